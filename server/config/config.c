@@ -200,6 +200,7 @@ struct coordinator_limits config_limits(const struct config *c)
 {
     return (struct coordinator_limits){
         .initial_rebalance_delay_ms = (int32_t)c->initial_rebalance_delay_ms,
+        .initial_rebalance_quiet_ms = (int32_t)c->initial_rebalance_quiet_ms,
         .session_timeout_min_ms = (int32_t)c->session_timeout_min_ms,
         .session_timeout_max_ms = (int32_t)c->session_timeout_max_ms,
         .group_size_max = (int32_t)c->group_size_max,

@@ -96,6 +96,7 @@ struct coordinator_limits {
 
     /* Classic groups. */
     int32_t initial_rebalance_delay_ms; /* group.initial.rebalance.delay.ms */
+    int32_t initial_rebalance_quiet_ms; /* group.initial.rebalance.quiet.ms */
     int32_t session_timeout_min_ms;     /* group.min.session.timeout.ms */
     int32_t session_timeout_max_ms;     /* group.max.session.timeout.ms */
     int32_t group_size_max;             /* group.max.size: GROUP_MAX_SIZE_REACHED */

@@ -38,7 +38,7 @@ DAMAGE = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant|ERROR:
 
 # Short timeouts, so that a test takes seconds. The shortest session is four election timeouts.
 QUICK = {
-    "group.initial.rebalance.delay.ms": 400,
+    "group.initial.rebalance.quiet.ms": 400,
     "group.min.session.timeout.ms": 1200,
 }
 

@@ -400,6 +400,7 @@ static void run_config(struct command *cmd)
     {key_, offsetof(struct coordinator_limits, member_), \
      sizeof(((struct coordinator_limits *)0)->member_) == 8}
         KEY("group.initial.rebalance.delay.ms", initial_rebalance_delay_ms),
+        KEY("group.initial.rebalance.quiet.ms", initial_rebalance_quiet_ms),
         KEY("group.min.session.timeout.ms", session_timeout_min_ms),
         KEY("group.max.session.timeout.ms", session_timeout_max_ms),
         KEY("group.max.size", group_size_max),

@@ -30,7 +30,9 @@ void world_fail(struct world *w, const char *format, ...)
 void world_init(struct world *w)
 {
     *w = (struct world){.limits = test_limits, .leader = -1};
-    w->limits.initial_rebalance_delay_ms = 0; /* most transcripts do without this delay */
+    /* Most transcripts do without the initial delay, and most others want all of it. */
+    w->limits.initial_rebalance_delay_ms = 0;
+    w->limits.initial_rebalance_quiet_ms = INT32_MAX;
     w->names = calloc(1, sizeof *w->names);
     ensure(w->names != NULL);
 }

@@ -41,6 +41,7 @@ class Node:
             "cluster.nodes": f"1@127.0.0.1:{port + 1}",
             "admin.listen": "",
             "group.initial.rebalance.delay.ms": 200,
+            "group.initial.rebalance.quiet.ms": 600000,  # joins wait for the whole delay
             "group.min.session.timeout.ms": 1200,
             **settings,
         }

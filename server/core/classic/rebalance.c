@@ -48,19 +48,22 @@ static void answer_syncs(struct coordinator *c, struct live_group *live)
     }
 }
 
-/* Kafka's group.initial.rebalance.delay.ms: while clients go on joining an empty group, the delay
- * starts again, for at most the rebalance timeout in all. */
+/* The first rebalance of a group waits until no client has joined for a while, so that members that
+ * start together share one generation. */
+static void await_quiet(struct coordinator *c, struct live_group *live)
+{
+    int64_t left_ms = live->delay_end_ms - c->now_ms;
+    int32_t quiet_ms = c->limits.initial_rebalance_quiet_ms;
+    rebalance_expect_joins(c, live, left_ms < quiet_ms ? (int32_t)left_ms : quiet_ms);
+}
+
 static void join_due(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct live_group *live = container_of(deadline, struct live_group, join_due);
-    if (live->stage == REBALANCE_DELAYED && live->has_newcomer && live->remaining_ms > 0) {
-        int32_t full_ms = c->limits.initial_rebalance_delay_ms;
-        int32_t last_ms = live->delay_ms;
-        live->has_newcomer = false;
-        live->delay_ms = full_ms < live->remaining_ms ? full_ms : live->remaining_ms;
-        live->remaining_ms = live->remaining_ms > last_ms ? live->remaining_ms - last_ms : 0;
-        deadline_set(&c->deadlines, deadline, c->now_ms + live->delay_ms);
+    bool expects_more = live->pending + live->pending_proposed > 0; /* they have asked for ids */
+    if (live->stage == REBALANCE_DELAYED && expects_more && c->now_ms < live->delay_end_ms) {
+        await_quiet(c, live);
         return;
     }
     live->is_overdue = true;
@@ -73,21 +76,13 @@ void rebalance_expect_joins(struct coordinator *c, struct live_group *live, int3
     deadline_set(&c->deadlines, &live->join_due, c->now_ms + timeout_ms);
 }
 
-static void start_delay(struct coordinator *c, struct live_group *live)
-{
-    int32_t timeout_ms = rebalance_timeout_ms(c, live);
-    live->stage = REBALANCE_DELAYED;
-    live->delay_ms = c->limits.initial_rebalance_delay_ms;
-    live->remaining_ms = timeout_ms > live->delay_ms ? timeout_ms - live->delay_ms : 0;
-    live->has_newcomer = false;
-    rebalance_expect_joins(c, live, live->delay_ms);
-}
-
 void rebalance_restart(struct coordinator *c, struct live_group *live)
 {
     live->is_overdue = false;
     if (live->slot->facts->members_count == 0) {
-        start_delay(c, live);
+        live->stage = REBALANCE_DELAYED;
+        live->delay_end_ms = c->now_ms + c->limits.initial_rebalance_delay_ms;
+        await_quiet(c, live);
     } else {
         live->stage = REBALANCE_JOINING;
         rebalance_expect_joins(c, live, rebalance_timeout_ms(c, live));
@@ -155,8 +150,8 @@ void rebalance_join(struct coordinator *c,
     } else {
         bool is_new = seat->join == NULL;
         seat_become_candidate(c, seat, call);
-        if (is_new) {
-            live->has_newcomer = live->stage == REBALANCE_DELAYED;
+        if (is_new && live->stage == REBALANCE_DELAYED) {
+            await_quiet(c, live);
         }
     }
     rebalance_begin(c, live, cause, seat_id(seat), call->client_id);

@@ -47,7 +47,7 @@ static void go_on(struct coordinator *c, struct live_group *live)
         case REBALANCE_GENERATING:
             return;
         case REBALANCE_DELAYED:
-            is_complete = is_complete || live->delay_ms == 0;
+            is_complete = is_complete || c->now_ms >= live->delay_end_ms;
             break;
         case REBALANCE_JOINING:
             is_complete = is_complete || is_everybody_here(live);

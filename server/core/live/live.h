@@ -66,9 +66,7 @@ struct live_group {
     int64_t started_ms;
     struct deadline join_due; /* the end of the delay (DELAYED) or of the rebalance timeout */
     bool is_overdue;          /* join_due has passed */
-    int32_t delay_ms;         /* DELAYED: the part of the delay that runs now */
-    int32_t remaining_ms;     /* DELAYED: by how much it may still be extended */
-    bool has_newcomer;        /* DELAYED: a client has joined during the present part */
+    int64_t delay_end_ms;     /* DELAYED: no join extends the delay beyond this */
     struct deadline sync_due; /* members that have sent no SyncGroup by then are removed */
     struct deadline grace;    /* until then members_unheard are waited for */
     int32_t generation_tried; /* chunks of this generation may be in the log, so its number cannot

@@ -110,10 +110,8 @@ static void run(int groups, int members)
         join(&rig, &workers[i], i, i % groups);
         rig_commit(&rig);
     }
-    for (int i = 0; i < 2; i++) { /* the initial delay, and its extension */
-        rig_tick(&rig, rig.now_ms + 3000);
-        rig_commit(&rig);
-    }
+    rig_tick(&rig, rig.now_ms + 3000); /* the initial delay */
+    rig_commit(&rig);
     beat_on(&rig, members); /* buffers get their sizes */
     uint64_t made = beat_on(&rig, members);
     printf("groups=%d members=%d heartbeats=%d allocations=%" PRIu64 "\n", groups, members,

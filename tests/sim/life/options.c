@@ -30,6 +30,7 @@ int options_nodes(const struct play_setting *setting)
 
 static const struct coordinator_limits defaults = {
     .initial_rebalance_delay_ms = 3000,
+    .initial_rebalance_quiet_ms = 200,
     .session_timeout_min_ms = 6000,
     .session_timeout_max_ms = 1800000,
     .group_size_max = 100000,
