@@ -78,6 +78,7 @@ add_library(core STATIC
     facts/lineage_edit.c
     facts/member.c
     facts/node.c
+    facts/offset_row.c
     facts/offsets.c
     facts/offsets_edit.c
     facts/run_set.c
@@ -85,7 +86,9 @@ add_library(core STATIC
     facts/staged.c
     facts/state.c
     facts/state_check.c
+    facts/state_offsets.c
     facts/topic.c
+    facts/weight.c
     groups/consumer_describe.c
     groups/delete_groups.c
     groups/describe_groups.c

@@ -3,6 +3,10 @@
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
 
+/* Room for so many rows of a record is made at once. More could be wasted, since a record may name
+ * one partition again and again. */
+enum { RESERVED_MAX = 16 };
+
 /* As in Kafka, one partition that the member may not commit refuses the whole request. Topics that
  * were deleted do not count. */
 static int16_t judge_consumer(const struct state *state,
@@ -45,13 +49,17 @@ static int16_t judge(const struct state *state,
     return group->has_assignment ? KAFKA_NONE : KAFKA_REBALANCE_IN_PROGRESS;
 }
 
-/* Raises the latest offset that ListOffsets answers, so that no committed offset is above it. */
-static void raise_high(struct state *state, uint64_t topic_id, int32_t partition, int64_t offset)
+/* Raises the latest offset that ListOffsets answers, so that no committed offset is above it.
+ * Returns the topic's newest version. */
+static const struct topic *raise_high(struct state *state,
+                                      const struct topic *topic,
+                                      int32_t partition,
+                                      int64_t offset)
 {
-    const struct topic *topic = state_topic_by_id(state, topic_id);
+    uint64_t topic_id = topic->id;
     int64_t high = topic->high_offsets[partition];
     if (offset <= high) {
-        return;
+        return topic;
     }
     struct topic *edited = state_edit_topic(state, topic);
     uint64_t change =
@@ -59,6 +67,7 @@ static void raise_high(struct state *state, uint64_t topic_id, int32_t partition
     edited->high_offsets[partition] = offset;
     edited->hash += change;
     state->rows_hash += change;
+    return edited;
 }
 
 static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
@@ -71,32 +80,22 @@ static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
 }
 
 static void put_row(struct state *state,
-                    struct group_slot *slot,
                     struct group *group,
                     uint64_t topic,
                     int64_t retention_ms,
                     const struct record_offset *from)
 {
-    uint32_t before = group->offsets.count;
-    apply_shard_read(state, slot, topic, (int32_t)from->partition,
-                     offsets_find(&group->offsets, topic, (int32_t)from->partition), from->offset);
     int64_t epoch = from->leader_epoch;
     int64_t commit_ms = from->commit_ms == -1 ? state->totals.stamp_ms : from->commit_ms;
-    struct offset_row *row = offsets_put(&group->offsets, topic, (int32_t)from->partition);
-    if (group->offsets.count == before) {
-        state->rows_hash -= offset_row_hash(group->id, row);
-        blob_drop(&state->editions, row->metadata);
-    } else {
-        state->totals.offsets++;
-    }
-    row->leader_epoch = epoch < 0 || epoch > INT32_MAX ? -1 : (int32_t)epoch;
-    row->offset = from->offset;
-    row->commit_ms = commit_ms;
-    row->expire_ms = expiry_of(commit_ms, retention_ms);
-    row->version = state->totals.index;
-    row->metadata = from->metadata.len == 0 ? NULL : blob_new(&state->editions, from->metadata);
-    state->rows_hash += offset_row_hash(group->id, row);
-    raise_high(state, topic, row->partition, row->offset);
+    struct offset_value value = {
+        .leader_epoch = epoch < 0 || epoch > INT32_MAX ? -1 : (int32_t)epoch,
+        .offset = from->offset,
+        .commit_ms = commit_ms,
+        .expire_ms = expiry_of(commit_ms, retention_ms),
+        .version = state->totals.index,
+        .metadata = from->metadata,
+    };
+    state_put_offset(state, group, topic, (int32_t)from->partition, &value);
 }
 
 static void put_topic(struct state *state,
@@ -110,10 +109,21 @@ static void put_topic(struct state *state,
     }
     uint64_t partitions = (uint64_t)topic->partitions_count;
     struct group *group = state_edit_group(state, slot);
+    uint32_t count = (uint32_t)offsets->offsets_count;
+    offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
-        if (offsets->offsets[i].partition < partitions) {
-            put_row(state, slot, group, offsets->topic, retention_ms, &offsets->offsets[i]);
+        const struct record_offset *from = &offsets->offsets[i];
+        if (from->partition >= partitions) {
+            continue;
         }
+        int32_t partition = (int32_t)from->partition;
+        if (topic->lineage != NULL) {
+            const struct offset_row *before = offsets_find(&group->offsets, topic->id, partition);
+            apply_shard_read(state, slot, topic->id, partition, before, from->offset);
+            topic = state_topic_by_id(state, offsets->topic); /* that may have replaced it */
+        }
+        put_row(state, group, topic->id, retention_ms, from);
+        topic = raise_high(state, topic, partition, from->offset);
     }
 }
 
@@ -141,10 +151,7 @@ static void remove_row(struct state *state, struct group_slot *slot, const struc
     struct group *group = state_edit_group(state, slot);
     const struct offset_row *row = offsets_find(&group->offsets, topic, partition);
     apply_shard_read(state, slot, topic, partition, row, -1);
-    state->rows_hash -= offset_row_hash(group->id, row);
-    state->totals.offsets--;
-    blob_drop(&state->editions, row->metadata);
-    offsets_remove(&group->offsets, row);
+    state_remove_offset(state, group, row);
 }
 
 static const struct offset_row *find_row(const struct group_slot *slot,
@@ -184,7 +191,7 @@ void apply_offsets_expired(struct apply *apply, const void *body)
     for (int32_t i = 0; i < record->offsets_count; i++) {
         const struct record_expired_offset *expired = &record->offsets[i];
         const struct offset_row *row = find_row(slot, expired->topic, expired->partition);
-        bool is_as_seen = row != NULL && row->version == expired->version;
+        bool is_as_seen = row != NULL && offset_row_version(row) == expired->version;
         if (is_as_seen) {
             remove_row(apply->state, slot, row);
         }

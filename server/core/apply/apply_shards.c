@@ -75,11 +75,10 @@ static void add_children(struct state *state,
     for (int32_t i = 0; i < record->shards_count; i++) {
         parents[i] = (int32_t)record->shards[i].partition;
     }
-    topic_grow(topic, first + record->children);
+    state_grow_topic(state, topic, first + record->children);
     for (int32_t i = 0; i < record->children; i++) {
         lineage_add_child(topic->lineage, first + i, parents, record->shards_count);
     }
-    state->totals.partitions += (uint64_t)record->children;
 }
 
 void apply_shards_sealed(struct apply *apply, const void *body)

@@ -44,8 +44,7 @@ void apply_topic_grown(struct apply *apply, const void *body)
         return;
     }
     struct topic *edited = state_edit_topic(state, topic);
-    state->totals.partitions += (uint64_t)(record->partitions - edited->partitions_count);
-    topic_grow(edited, record->partitions);
+    state_grow_topic(state, edited, record->partitions);
     state_update_topic(state, edited);
 }
 

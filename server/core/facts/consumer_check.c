@@ -2,8 +2,10 @@
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/weight.h"
 
 struct found {
+    struct consumer_weights weights;
     uint64_t step_parts;
     uint64_t target_parts;
     uint64_t staged_parts;
@@ -85,6 +87,10 @@ static void check_member(const struct group *group,
     found->target_parts += part;
     found->staged_parts += is_staged ? consumer_target_part(group, member, consumer->staged) : 0;
     found->replaced_parts += is_staged ? part : 0;
+    found->weights.held += weight_of_holding(consumer->holding);
+    found->weights.target += weight_of_target(target);
+    found->weights.staged += is_staged ? weight_of_target(consumer->staged) : 0;
+    found->weights.replaced += is_staged ? weight_of_target(target) : 0;
     found->settled += consumer_is_settled(group, member);
     found->classic += consumer->is_classic;
     found->users += !span_is_null(consumer->regex);
@@ -131,6 +137,7 @@ void consumer_check(const struct group *group)
     ensure(found.target_parts == consumer->target_parts);
     ensure(found.staged_parts == consumer->staged_parts);
     ensure(found.replaced_parts == consumer->replaced_parts);
+    ensure(memcmp(&found.weights, &consumer->weights, sizeof found.weights) == 0);
     ensure(found.settled == consumer->settled_count);
     ensure(found.classic == consumer->classic_count);
     check_patterns(group, found.users);

@@ -5,6 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/weight.h"
 #include "server/core/store/ids.h"
 
 /* ---- What a member counts for ---- */
@@ -29,12 +30,17 @@ static void account(struct group *group, const struct member *member, int32_t si
     struct consumer_group *consumer = group->consumer;
     uint64_t times = (uint64_t)(int64_t)sign;
     uint64_t target = consumer_target_part(group, member, in_force(group, member));
+    int64_t weight = weight_of_target(in_force(group, member));
+    consumer->weights.held += sign * weight_of_holding(member->consumer->holding);
+    consumer->weights.target += sign * weight;
     consumer->step_parts += times * consumer_step_part(group, member);
     consumer->target_parts += times * target;
     if (consumer_is_staged(group, member)) {
         uint64_t staged = consumer_target_part(group, member, member->consumer->staged);
         consumer->staged_parts += times * staged;
         consumer->replaced_parts += times * target;
+        consumer->weights.staged += sign * weight_of_target(member->consumer->staged);
+        consumer->weights.replaced += sign * weight;
     }
     consumer->settled_count += sign * consumer_is_settled(group, member);
     consumer->classic_count += sign * member->consumer->is_classic;
@@ -300,6 +306,9 @@ void consumer_close_target(struct group *group, int32_t epoch)
     consumer->target_parts += consumer->staged_parts - consumer->replaced_parts;
     consumer->staged_parts = 0;
     consumer->replaced_parts = 0;
+    consumer->weights.target += consumer->weights.staged - consumer->weights.replaced;
+    consumer->weights.staged = 0;
+    consumer->weights.replaced = 0;
     consumer->staged_epoch = 0;
     consumer->staged_term = 0;
     consumer->assignment_epoch = epoch;

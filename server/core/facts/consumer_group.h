@@ -93,6 +93,14 @@ struct consumer_pattern {
 
 struct consumer_owners;
 
+/* Sums over the members (weight.h). */
+struct consumer_weights {
+    int64_t held;
+    int64_t target;   /* the targets in force */
+    int64_t staged;   /* staged targets */
+    int64_t replaced; /* those in force that staged ones will replace */
+};
+
 struct consumer_group {
     int32_t assignment_epoch;
     struct span assignor; /* the one that made the target in force; empty before the first target */
@@ -105,6 +113,7 @@ struct consumer_group {
 
     /* Bookkeeping. */
     struct consumer_owners *owners;
+    struct consumer_weights weights;
     int32_t settled_count;   /* members that are consumer_is_settled() */
     int32_t classic_count;   /* members on the classic protocol */
     uint64_t step_parts;     /* the sum of the hashes of the members' steps */

@@ -66,18 +66,18 @@ struct group {
     /* 0: there was none yet. It never decreases (promise 2). In a server-assigned group this is
      * the group epoch. */
     int32_t generation;
+    bool has_assignment;
+    bool is_changed;
     /* Stays when the group becomes Empty; empty: the group only has offsets. */
     struct span protocol_type;
     struct span protocol_name; /* null while the group is Empty */
     /* Time of the batch that made the group Empty; -1: it has members, or never had any. */
     int64_t empty_since_ms;
-    bool has_assignment;
-    bool is_changed;
     uint64_t leader; /* member.id; 0: none */
 
     struct member **members; /* in the order in which they first joined */
-    int32_t members_count;
     struct pending_member *pending;
+    int32_t members_count;
     int32_t pending_count;
 
     struct offsets offsets;
@@ -88,6 +88,7 @@ struct group {
     uint64_t hash;  /* of the row without its offsets; a part of the state's hash */
     uint64_t parts; /* the sum of the hashes of members and pending ids, a part of [hash] */
     uint32_t made;  /* in which edition (copy on write) */
+    int64_t weight; /* weight_of_members(), as the totals have it */
     struct group_index *index; /* finds members and pending ids; NULL while there are few */
     size_t bytes; /* how much members, pending ids and names take, for group.max.metadata.bytes */
 };

@@ -71,7 +71,7 @@ void group_drop(struct editions *editions, struct group *group)
         blob_drop(editions, blob_of(group->pending[i].member_id));
     }
     for (uint32_t i = 0; i < group->offsets.count; i++) {
-        blob_drop(editions, group->offsets.rows[i].metadata);
+        offset_row_drop(editions, &group->offsets.rows[i]);
     }
     group_shards_drop(editions, group->shards);
     blob_drop(editions, blob_of(group->name));

@@ -4,7 +4,6 @@
 
 #include "rpc/arena.h"
 #include "server/core/facts/offsets_place.h"
-#include "server/core/store/editions.h"
 
 static bool is_row(const struct offset_row *row, uint64_t topic, int32_t partition)
 {
@@ -32,11 +31,6 @@ const struct offset_row *offsets_find(const struct offsets *offsets,
         }
     }
     return NULL;
-}
-
-struct span offset_row_metadata(const struct offset_row *row)
-{
-    return row->metadata == NULL ? SPAN_EMPTY : blob_span(row->metadata);
 }
 
 const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *at)

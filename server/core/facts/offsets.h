@@ -1,6 +1,6 @@
 /* The committed offsets of one group, by topic and partition. The rows are an array without gaps.
- * If there are more than a few, an index finds them. A row takes at most 70 bytes, its metadata
- * apart. */
+ * If there are more than a few, an index finds them. A row takes 40 bytes. Metadata and a time of
+ * expiry, which most rows lack, stand in an allocation of their own. */
 #ifndef SERVER_CORE_FACTS_OFFSETS_H
 #define SERVER_CORE_FACTS_OFFSETS_H
 
@@ -10,19 +10,20 @@
 
 #include "rpc/span.h"
 
-struct blob;
-
 struct offset_row {
     uint64_t topic; /* topic.id; a topic that is created anew has another one, and so no offsets */
     int32_t partition;
     int32_t leader_epoch; /* -1: none */
     int64_t offset;
     int64_t commit_ms; /* time of the batch, or the one that OffsetCommit v1 named */
-    /* When it expires, if OffsetCommit v2 to v4 named a time; -1: after the retention time. */
-    int64_t expire_ms;
-    uint64_t version;      /* index of the batch that wrote the row, R5 (conditional decisions) */
-    struct blob *metadata; /* offset_row_metadata(); NULL: empty */
+    uint64_t rest;     /* the functions below read it (offset_row.c) */
 };
+
+struct span offset_row_metadata(const struct offset_row *row);
+/* When the row expires, if OffsetCommit v2 to v4 named a time; -1: after the retention time. */
+int64_t offset_row_expire_ms(const struct offset_row *row);
+/* Index of the batch that wrote the row, R5 (conditional decisions). */
+uint64_t offset_row_version(const struct offset_row *row);
 
 struct offsets {
     struct offset_row *rows;
@@ -35,7 +36,6 @@ struct offsets {
 const struct offset_row *offsets_find(const struct offsets *offsets,
                                       uint64_t topic,
                                       int32_t partition);
-struct span offset_row_metadata(const struct offset_row *row);
 
 /* Iterates over the rows in an order that may differ between nodes, so nothing may be decided by
  * it. [*at] begins at 0; NULL: the end. */

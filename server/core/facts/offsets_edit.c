@@ -36,14 +36,16 @@ static void grow_index(struct offsets *offsets)
     }
 }
 
-/* Makes room for an eighth more rows. Most rows are in tables that do not grow any more, so little
- * room is left over. */
-static void grow_rows(struct offsets *offsets)
+/* The table grows by an eighth at least. Most rows are in tables that do not grow any more, so
+ * little room is left over. */
+void offsets_reserve(struct offsets *offsets, uint32_t count)
 {
-    uint32_t least = offsets->cap < 4 ? 1 : 2;
-    uint32_t more = offsets->cap / 8 < least ? least : offsets->cap / 8;
-    ensure(offsets->cap < UINT32_MAX / 2);
-    offsets->cap += more;
+    if (count <= offsets->cap) {
+        return;
+    }
+    ensure(count < UINT32_MAX / 2);
+    uint32_t least = offsets->cap + offsets->cap / 8;
+    offsets->cap = count < least ? least : count;
     offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);
 }
 
@@ -53,9 +55,7 @@ struct offset_row *offsets_put(struct offsets *offsets, uint64_t topic, int32_t 
     if (found != NULL) {
         return &offsets->rows[found - offsets->rows];
     }
-    if (offsets->count == offsets->cap) {
-        grow_rows(offsets);
-    }
+    offsets_reserve(offsets, offsets->count + 1);
     struct offset_row *row = &offsets->rows[offsets->count++];
     *row = (struct offset_row){.topic = topic, .partition = partition};
     if (offsets->count > SEARCHED_MAX && offsets->count > offsets->index_cap / 4 * 3) {
@@ -121,18 +121,4 @@ struct offsets offsets_copy(const struct offsets *offsets)
     copy.rows = memory_copy(offsets->rows, offsets->count * sizeof *offsets->rows);
     copy.index = memory_copy(offsets->index, offsets->index_cap * sizeof *offsets->index);
     return copy;
-}
-
-uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
-{
-    uint64_t hash = hash_begin(1);
-    hash = hash_word(hash, group);
-    hash = hash_word(hash, row->topic);
-    hash = hash_word(hash, (uint64_t)(uint32_t)row->partition << 32 | (uint32_t)row->leader_epoch);
-    hash = hash_word(hash, (uint64_t)row->offset);
-    hash = hash_word(hash, (uint64_t)row->commit_ms);
-    hash = hash_word(hash, (uint64_t)row->expire_ms);
-    hash = hash_word(hash, row->version);
-    hash = hash_span(hash, offset_row_metadata(row));
-    return hash_end(hash);
 }

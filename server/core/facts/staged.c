@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/weight.h"
 #include "server/core/store/hash.h"
 
 uint64_t staged_hash(const struct staged *staged)
@@ -27,6 +28,7 @@ void state_stage(struct state *state, const struct staged *facts, struct span bo
     staged->made = state->editions.current;
     staged->hash = staged_hash(staged);
     state->rows_hash += staged->hash;
+    state->totals.members_weight += weight_of_text(staged->len);
     *state->staged_last = staged;
     state->staged_last = &staged->next;
 }
@@ -42,6 +44,7 @@ void state_drop_staged(struct state *state, uint64_t group)
         }
         *link = staged->next;
         state->rows_hash -= staged->hash;
+        state->totals.members_weight -= weight_of_text(staged->len);
         editions_drop(&state->editions, staged, staged->made);
     }
     state->staged_last = link;

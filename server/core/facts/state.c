@@ -9,6 +9,7 @@
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/weight.h"
 #include "server/core/store/hash.h"
 
 struct state *state_new(void)
@@ -33,7 +34,6 @@ static void clear_groups(struct state *state, struct editions *editions)
     }
     roll_close(&state->groups);
     table_close(&state->groups_by_name);
-    table_close(&state->groups_by_id);
 }
 
 void state_clear(struct state *state, struct editions *editions)
@@ -102,11 +102,6 @@ static bool slot_has_name(const void *item, const void *key)
     return span_equal(((const struct group_slot *)item)->facts->name, *(const struct span *)key);
 }
 
-static bool slot_has_id(const void *item, const void *key)
-{
-    return ((const struct group_slot *)item)->facts->id == *(const uint64_t *)key;
-}
-
 static bool topic_has_name(const void *item, const void *key)
 {
     return span_equal(((const struct topic *)item)->name, *(const struct span *)key);
@@ -134,7 +129,7 @@ struct group_slot *state_group(const struct state *state, struct span name)
 
 struct group_slot *state_group_by_id(const struct state *state, uint64_t id)
 {
-    return table_find(&state->groups_by_id, hash_of_id(id), slot_has_id, &id);
+    return roll_find(&state->groups, id);
 }
 
 const struct topic *state_topic(const struct state *state, struct span name)
@@ -180,10 +175,10 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
     slot->facts = group;
     roll_put(&state->groups, group->id, slot);
     table_put(&state->groups_by_name, hash_of_span(group->name), slot);
-    table_put(&state->groups_by_id, hash_of_id(group->id), slot);
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
     state->totals.groups++;
+    state->totals.stored_weight += weight_of_group(group->name);
     return slot;
 }
 
@@ -195,15 +190,15 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     }
     state_drop_staged(state, group->id);
     for (uint32_t i = 0; i < group->offsets.count; i++) {
-        state->rows_hash -= offset_row_hash(group->id, &group->offsets.rows[i]);
+        state_count_offset(state, group->id, &group->offsets.rows[i], -1);
     }
     state->rows_hash -= group->hash;
     state->totals.groups--;
     state->totals.members -= (uint64_t)group->members_count;
-    state->totals.offsets -= group->offsets.count;
+    state->totals.stored_weight -= weight_of_group(group->name);
+    state->totals.members_weight -= group->weight;
     roll_remove(&state->groups, group->id);
     table_remove(&state->groups_by_name, hash_of_span(group->name), slot);
-    table_remove(&state->groups_by_id, hash_of_id(group->id), slot);
     group_drop(&state->editions, group);
     free(slot);
 }
@@ -233,6 +228,9 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
     state->rows_hash += group->hash;
     state->totals.members += (uint64_t)group->members_count;
     state->totals.members -= (uint64_t)members_before;
+    state->totals.members_weight -= group->weight;
+    group->weight = weight_of_members(group);
+    state->totals.members_weight += group->weight;
 }
 
 /* ---- Topics and nodes ---- */
@@ -246,6 +244,7 @@ void state_add_topic(struct state *state, struct topic *topic)
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
     state->totals.topics++;
+    state->totals.stored_weight += weight_of_topic(topic->name, topic->partitions_count);
     state->totals.partitions += (uint64_t)topic->partitions_count;
     state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
 }
@@ -258,6 +257,7 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state->totals.topics--;
+    state->totals.stored_weight -= weight_of_topic(topic->name, topic->partitions_count);
     state->totals.partitions -= (uint64_t)topic->partitions_count;
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->editions, topic);
@@ -284,6 +284,14 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
     table_put(&state->topics_by_uuid, hash_of_uuid(&copy->uuid), copy);
     topic_drop(&state->editions, old);
     return copy;
+}
+
+void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count)
+{
+    int64_t more = partitions_count - topic->partitions_count;
+    state->totals.partitions += (uint64_t)more;
+    state->totals.stored_weight += more * WEIGHT_PARTITION;
+    topic_grow(topic, partitions_count);
 }
 
 void state_update_topic(struct state *state, struct topic *topic)

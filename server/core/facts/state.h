@@ -52,6 +52,9 @@ struct state_totals {
     /* Index of the last batch that created, deleted or enlarged a topic, or changed which of its
      * partitions may be handed out; 0: none did. */
     uint64_t topics_version;
+    /* The size of the facts is the sum of these two (weight.h). */
+    int64_t stored_weight;  /* topics, groups and offsets */
+    int64_t members_weight; /* what groups know of their members, and staged chunks */
     uint64_t hash;
 };
 const struct state_totals *state_totals(const struct state *state);

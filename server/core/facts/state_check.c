@@ -2,6 +2,7 @@
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/weight.h"
 
 static void check_groups(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
@@ -15,8 +16,11 @@ static void check_groups(const struct state *state, struct state_totals *found, 
         *hash += group->hash;
         for (uint32_t i = 0; i < group->offsets.count; i++) {
             *hash += offset_row_hash(group->id, &group->offsets.rows[i]);
+            found->stored_weight += weight_of_row(&group->offsets.rows[i]);
         }
         found->groups++;
+        found->stored_weight += weight_of_group(group->name);
+        found->members_weight += weight_of_members(group);
         found->members += (uint64_t)group->members_count;
         found->offsets += group->offsets.count;
     }
@@ -35,6 +39,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
         *hash += topic->hash;
         found->topics++;
+        found->stored_weight += weight_of_topic(topic->name, topic->partitions_count);
         found->partitions += (uint64_t)topic->partitions_count;
         for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {
             found->ended += lineage_shard(topic, i)->state != SHARD_ACTIVE;
@@ -42,7 +47,7 @@ static void check_topics(const struct state *state, struct state_totals *found, 
     }
 }
 
-static void check_rest(const struct state *state, uint64_t *hash)
+static void check_rest(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
     uint64_t at = 0;
     for (const struct node *node; (node = roll_next(&state->nodes, &at)) != NULL;) {
@@ -56,6 +61,7 @@ static void check_rest(const struct state *state, uint64_t *hash)
         ensure(staged->hash == staged_hash(staged));
         ensure(state_group_by_id(state, staged->group) != NULL);
         *hash += staged->hash;
+        found->members_weight += weight_of_text(staged->len);
         last = staged->id;
     }
 }
@@ -67,12 +73,14 @@ void state_check(const struct state *state)
     uint64_t hash = 0;
     check_groups(state, &found, &hash);
     check_topics(state, &found, &hash);
-    check_rest(state, &hash);
+    check_rest(state, &found, &hash);
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);
     ensure(found.offsets == totals->offsets);
     ensure(found.topics == totals->topics && found.topics == state->topics.count);
     ensure(found.partitions == totals->partitions);
     ensure(found.ended == totals->ended);
+    ensure(found.stored_weight == totals->stored_weight);
+    ensure(found.members_weight == totals->members_weight);
     ensure(hash == state->rows_hash);
 }

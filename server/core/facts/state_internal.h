@@ -31,7 +31,6 @@ struct state {
 
     struct roll groups; /* struct group_slot */
     struct table groups_by_name;
-    struct table groups_by_id;
     struct roll topics; /* struct topic */
     struct table topics_by_name;
     struct table topics_by_id;
@@ -49,14 +48,49 @@ struct state {
 
 /* ---- offsets_edit.c ---- */
 
-/* Returns the row of the partition. A new row is zeroed. The caller keeps state_totals.offsets up
- * to date. */
+/* Makes room for [count] rows in all. */
+void offsets_reserve(struct offsets *offsets, uint32_t count);
+/* Returns the row of the partition. A new row is zeroed. */
 struct offset_row *offsets_put(struct offsets *offsets, uint64_t topic, int32_t partition);
-/* Removes a row. The caller has dropped its metadata. */
+/* Removes a row. The caller has called offset_row_drop(). */
 void offsets_remove(struct offsets *offsets, const struct offset_row *row);
 /* Copies the rows. Both versions share the metadata. */
 struct offsets offsets_copy(const struct offsets *offsets);
+
+/* ---- offset_row.c ---- */
+
+/* All that a row says of its partition; offsets.h explains the fields. */
+struct offset_value {
+    int32_t leader_epoch;
+    int64_t offset;
+    int64_t commit_ms;
+    int64_t expire_ms;
+    uint64_t version;
+    struct span metadata;
+};
+
+/* Fills a row that is new or was dropped. */
+void offset_row_set(const struct editions *editions,
+                    struct offset_row *row,
+                    const struct offset_value *value);
+/* Drops what the row has outside its table. */
+void offset_row_drop(struct editions *editions, const struct offset_row *row);
 uint64_t offset_row_hash(uint64_t group, const struct offset_row *row);
+
+/* ---- state_offsets.c: the caller edits a version of its own (state_edit_group()) ---- */
+
+/* Adds an offset, or replaces it. */
+void state_put_offset(struct state *state,
+                      struct group *group,
+                      uint64_t topic,
+                      int32_t partition,
+                      const struct offset_value *value);
+void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
+/* Adds a row to the totals and the hash, or takes it away ([sign] -1). */
+void state_count_offset(struct state *state,
+                        uint64_t group,
+                        const struct offset_row *row,
+                        int sign);
 
 /* ---- member.c ---- */
 
@@ -191,6 +225,8 @@ void state_add_topic(struct state *state, struct topic *topic);
 void state_remove_topic(struct state *state, struct topic *topic);
 /* Returns a version of the topic that may be changed. Call state_update_topic() afterwards. */
 struct topic *state_edit_topic(struct state *state, const struct topic *topic);
+/* Gives more partitions to such a version. */
+void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count);
 /* Updates version and hash of a topic with other partitions, or other sealed ones. */
 void state_update_topic(struct state *state, struct topic *topic);
 void state_set_node(struct state *state, struct node *node);

@@ -63,7 +63,7 @@ static bool look_at_rows(struct coordinator *c, const struct group_slot *slot, i
             sweep->expired[(*expired)++] =
                 (struct record_expired_offset){.topic = row->topic,
                                                .partition = (uint64_t)row->partition,
-                                               .version = row->version};
+                                               .version = offset_row_version(row)};
         }
     }
     sweep->work -= rule->work / MEMBERS_PER_ROW;

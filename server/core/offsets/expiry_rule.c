@@ -54,10 +54,11 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
         return EXPIRY_KEEP;
     }
     int64_t base = rule->since_ms >= 0 ? rule->since_ms : row->commit_ms;
-    bool is_due = row->expire_ms >= 0 ? row->expire_ms <= now
-                                      : base <= now - rule->c->limits.offsets_retention_ms;
+    bool is_due = offset_row_expire_ms(row) >= 0
+                      ? offset_row_expire_ms(row) <= now
+                      : base <= now - rule->c->limits.offsets_retention_ms;
     if (!is_due || (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic))) {
         return EXPIRY_KEEP;
     }
-    return row->expire_ms >= 0 ? EXPIRY_EXPLICIT : EXPIRY_RETENTION;
+    return offset_row_expire_ms(row) >= 0 ? EXPIRY_EXPLICIT : EXPIRY_RETENTION;
 }

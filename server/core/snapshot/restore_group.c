@@ -17,7 +17,6 @@ bool restore_finish_group(struct restoring *r)
         return true;
     }
     state_account_group(r->state, group, 0);
-    r->state->totals.offsets += group->offsets.count;
     r->group = NULL;
     if (group->consumer != NULL && !consumer_restore_finish(group)) {
         return false;
@@ -153,14 +152,15 @@ static bool restore_offset(struct restoring *r, uint64_t topic, const struct sna
         from->expire_ms < -1) {
         return false;
     }
-    struct offset_row *row = offsets_put(&group->offsets, topic, (int32_t)from->partition);
-    row->leader_epoch = (int32_t)from->leader_epoch;
-    row->offset = from->offset;
-    row->commit_ms = from->commit_ms;
-    row->expire_ms = from->expire_ms;
-    row->version = from->version;
-    row->metadata = from->metadata.len == 0 ? NULL : blob_new(&r->state->editions, from->metadata);
-    r->state->rows_hash += offset_row_hash(group->id, row);
+    struct offset_value value = {
+        .leader_epoch = (int32_t)from->leader_epoch,
+        .offset = from->offset,
+        .commit_ms = from->commit_ms,
+        .expire_ms = from->expire_ms,
+        .version = from->version,
+        .metadata = from->metadata,
+    };
+    state_put_offset(r->state, group, topic, (int32_t)from->partition, &value);
     return true;
 }
 
@@ -170,6 +170,7 @@ bool restore_offsets(struct restoring *r, const void *body)
     if (row->topic == 0 || row->topic >= r->state->next_id) {
         return false;
     }
+    offsets_reserve(&r->group->offsets, r->group->offsets.count + (uint32_t)row->offsets_count);
     for (int32_t i = 0; i < row->offsets_count; i++) {
         if (!restore_offset(r, row->topic, &row->offsets[i])) {
             return false;

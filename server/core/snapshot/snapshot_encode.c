@@ -135,8 +135,8 @@ static uint32_t put_offsets_of_topic(struct encoding *e,
             .leader_epoch = row->leader_epoch,
             .offset = row->offset,
             .commit_ms = row->commit_ms,
-            .expire_ms = row->expire_ms,
-            .version = row->version,
+            .expire_ms = offset_row_expire_ms(row),
+            .version = offset_row_version(row),
             .metadata = offset_row_metadata(row),
         };
     }

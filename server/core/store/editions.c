@@ -51,25 +51,29 @@ void editions_drop(struct editions *editions, void *memory, uint32_t made)
     editions->held[editions->count++] = memory;
 }
 
+/* All empty blobs are this one. */
+static const struct blob empty;
+
 struct blob *blob_new(const struct editions *editions, struct span bytes)
 {
     if (span_is_null(bytes)) {
         return NULL;
+    }
+    if (bytes.len == 0) {
+        return (struct blob *)(uintptr_t)&empty;
     }
     ensure(bytes.len <= UINT32_MAX);
     struct blob *blob = malloc(sizeof *blob + bytes.len);
     ensure(blob != NULL);
     blob->made = editions->current;
     blob->len = (uint32_t)bytes.len;
-    if (bytes.len > 0) {
-        memcpy(blob->bytes, bytes.data, bytes.len);
-    }
+    memcpy(blob->bytes, bytes.data, bytes.len);
     return blob;
 }
 
 void blob_drop(struct editions *editions, struct blob *blob)
 {
-    if (blob != NULL) {
+    if (blob != NULL && blob != &empty) {
         editions_drop(editions, blob, blob->made);
     }
 }

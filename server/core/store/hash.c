@@ -1,13 +1,11 @@
 #include "server/core/store/hash.h"
 
-/* Little-endian, whatever the machine is; compilers make one load of it. */
+/* Little-endian, whatever the machine is. Compilers do not make one load of a loop over bytes. */
 static uint64_t load_le64(const uint8_t *at)
 {
-    uint64_t word = 0;
-    for (unsigned i = 0; i < 8; i++) {
-        word |= (uint64_t)at[i] << (8 * i);
-    }
-    return word;
+    uint64_t word;
+    memcpy(&word, at, sizeof word);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap64(word);
 }
 
 uint64_t hash_span(uint64_t hash, struct span bytes)

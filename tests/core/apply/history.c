@@ -229,7 +229,7 @@ static void put_offsets_gone(struct history *h, const struct group *group, struc
         const struct offset_row *row = sorted[count];
         expired[count].topic = row->topic;
         expired[count].partition = (uint64_t)row->partition;
-        expired[count].version = row->version - (history_random(h, 4) == 0);
+        expired[count].version = offset_row_version(row) - (history_random(h, 4) == 0);
         partitions[count] = (uint64_t)row->partition;
         count++;
     }

@@ -81,19 +81,19 @@ Test(commits, write_all_of_the_row)
     cr_assert_eq(one->offset, -1);
     cr_assert_eq(one->leader_epoch, 7);
     cr_assert_eq(one->commit_ms, t.stamp_ms);
-    cr_assert_eq(one->expire_ms, t.stamp_ms + 60);
-    cr_assert_eq(one->version, t.index);
+    cr_assert_eq(offset_row_expire_ms(one), t.stamp_ms + 60);
+    cr_assert_eq(offset_row_version(one), t.index);
     cr_assert(span_equal(offset_row_metadata(one), text("x")));
     const struct offset_row *two = trial_offset(&t, g, topic, 2);
     cr_assert_eq(two->leader_epoch, -1);
     cr_assert_eq(two->commit_ms, 500);
-    cr_assert_eq(two->expire_ms, 560);
+    cr_assert_eq(offset_row_expire_ms(two), 560);
     cr_assert(span_equal(offset_row_metadata(two), SPAN_EMPTY));
     cr_assert_null(trial_offset(&t, g, topic, 4), "beyond the topic's partitions");
     cr_assert_eq(state_totals(t.state)->offsets, 2);
     record.retention_ms = INT64_MAX;
     trial_put(&t, RECORD_OFFSETS, &record);
-    cr_assert_eq(trial_offset(&t, g, topic, 1)->expire_ms, INT64_MAX);
+    cr_assert_eq(offset_row_expire_ms(trial_offset(&t, g, topic, 1)), INT64_MAX);
     cr_assert_eq(state_totals(t.state)->offsets, 2);
 }
 
@@ -126,12 +126,13 @@ Test(commits, expire_only_as_they_were_seen)
     uint64_t topic = trial_topic(&t, "topic", 4);
     uint64_t g = trial_group(&t, "g");
     trial_commit(&t, g, 0, -1, topic, 0, 1, "");
-    struct record_expired_offset seen = {topic, 0, trial_offset(&t, g, topic, 0)->version};
+    struct record_expired_offset seen = {topic, 0,
+                                         offset_row_version(trial_offset(&t, g, topic, 0))};
     struct record_offsets_expired record = {g, trial_facts(&t, g)->version, &seen, 1};
     trial_commit(&t, g, 0, -1, topic, 0, 2, "");
     cr_assert_eq(trial_put(&t, RECORD_OFFSETS_EXPIRED, &record).error, 0);
     cr_assert_not_null(trial_offset(&t, g, topic, 0), "committed again meanwhile");
-    seen.version = trial_offset(&t, g, topic, 0)->version;
+    seen.version = offset_row_version(trial_offset(&t, g, topic, 0));
     trial_generation(&t, g, 1, NAMES("a"));
     cr_assert_eq(trial_put(&t, RECORD_OFFSETS_EXPIRED, &record).error, KAFKA_REBALANCE_IN_PROGRESS);
     cr_assert_not_null(trial_offset(&t, g, topic, 0), "the group changed meanwhile");
@@ -221,11 +222,11 @@ Test(topics, made_again_have_no_offsets)
     cr_assert_neq(again, id);
     cr_assert_null(trial_offset(&t, g, again, 0));
     cr_assert_eq(state_topic_by_id(t.state, again)->high_offsets[0], 0);
-    uint64_t version = trial_offset(&t, g, id, 0)->version;
+    uint64_t version = offset_row_version(trial_offset(&t, g, id, 0));
     cr_assert_eq(trial_commit(&t, g, 0, -1, id, 0, 1, "").error, 0, "skipped");
-    cr_assert_eq(trial_offset(&t, g, id, 0)->version, version);
+    cr_assert_eq(offset_row_version(trial_offset(&t, g, id, 0)), version);
     /* The sweep removes the rows of a deleted topic. */
-    struct record_expired_offset dead = {id, 0, trial_offset(&t, g, id, 0)->version};
+    struct record_expired_offset dead = {id, 0, offset_row_version(trial_offset(&t, g, id, 0))};
     struct record_offsets_expired expired = {g, trial_facts(&t, g)->version, &dead, 1};
     trial_put(&t, RECORD_OFFSETS_EXPIRED, &expired);
     cr_assert_eq(state_totals(t.state)->offsets, 0);

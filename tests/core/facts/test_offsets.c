@@ -85,7 +85,7 @@ Test(offsets, sorts_by_topic_then_partition)
 
 /* The memory that a table uses: its rows and its index, without the room that is reserved for
  * further rows. */
-Test(offsets, takes_at_most_70_bytes_a_row)
+Test(offsets, takes_at_most_50_bytes_a_row)
 {
     struct offsets offsets = {0};
     for (int32_t p = 0; p < 1000000; p++) {
@@ -93,13 +93,13 @@ Test(offsets, takes_at_most_70_bytes_a_row)
     }
     double bytes = (double)offsets.count * sizeof *offsets.rows +
                    (double)offsets.index_cap * sizeof *offsets.index;
-    cr_assert_leq(bytes / offsets.count, 70.0);
+    cr_assert_leq(bytes / offsets.count, 50.0);
     close_offsets(&offsets);
     for (int32_t p = 0; p < 10; p++) {
         offsets_put(&offsets, 1, p);
     }
     bytes = (double)offsets.cap * sizeof *offsets.rows;
-    cr_assert_leq(bytes / offsets.count, 70.0, "small tables, too");
+    cr_assert_leq(bytes / offsets.count, 50.0, "small tables, too");
     close_offsets(&offsets);
 }
 

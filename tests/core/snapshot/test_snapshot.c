@@ -17,6 +17,9 @@ static struct buf encode(struct state *state)
     void *frozen = state_freeze(state);
     state_encode(frozen, &bytes);
     state_release(state, frozen);
+    /* The weight of the facts bounds their snapshot. The rest is header, end and nodes. */
+    const struct state_totals *totals = state_totals(state);
+    cr_assert_leq((int64_t)bytes.len, totals->stored_weight + totals->members_weight + 300);
     return bytes;
 }
 
@@ -45,6 +48,8 @@ Test(snapshot, and_suffix_is_replay_is_live)
         cr_assert_eq(state_restore(other, buf_span(&snapshot)), 0);
         state_check(other);
         cr_assert_eq(state_totals(other)->hash, state_totals(one)->hash);
+        cr_assert_eq(state_totals(other)->stored_weight, state_totals(one)->stored_weight);
+        cr_assert_eq(state_totals(other)->members_weight, state_totals(one)->members_weight);
         struct buf again = encode(other);
         cr_assert(is_equal(&snapshot, &again), "seed %u: other bytes", (unsigned)seed);
         suffix = live;

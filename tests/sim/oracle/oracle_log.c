@@ -159,8 +159,9 @@ static void check_expiry(struct life *life,
         group->empty_since_ms >= 0) {
         base_ms = group->empty_since_ms;
     }
-    int64_t due_ms =
-        row->expire_ms >= 0 ? row->expire_ms : base_ms + life->options.limits.offsets_retention_ms;
+    int64_t due_ms = offset_row_expire_ms(row) >= 0
+                         ? offset_row_expire_ms(row)
+                         : base_ms + life->options.limits.offsets_retention_ms;
     bool is_protected = group->members_count > 0 &&
                         (group_phase(group) != GROUP_STABLE || group_subscribes(group, topic));
     if (due_ms > now_ms || is_protected) {
@@ -191,7 +192,7 @@ static void look_at_expired(struct life *life,
         oracle_text(names[1], topic->name);
         if (!applying->is_after) {
             book_set_number(life->oracle->book, key, row == NULL ? -1 : row->offset);
-            if (row != NULL && row->version == expired->version &&
+            if (row != NULL && offset_row_version(row) == expired->version &&
                 group->version == record->version) {
                 check_expiry(life, group, topic, row);
             }

@@ -1,0 +1,79 @@
+/* What offset_row.rest holds. Most rows have neither metadata nor a time of expiry. Then it is the
+ * row's version, shifted left by one, with the lowest bit set. Otherwise it is the address of a
+ * struct annex, which is even. */
+#include "server/core/facts/state_internal.h"
+#include "server/core/store/hash.h"
+
+/* It never changes, so versions of a group share it. */
+struct annex {
+    uint64_t version;
+    int64_t expire_ms;
+    uint32_t made; /* in which edition (copy on write) */
+    uint32_t len;
+    uint8_t metadata[];
+};
+
+static struct annex *annex_of(const struct offset_row *row)
+{
+    return (row->rest & 1) != 0 ? NULL : (struct annex *)(uintptr_t)row->rest;
+}
+
+struct span offset_row_metadata(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL ? SPAN_EMPTY : span_of(annex->metadata, annex->len);
+}
+
+int64_t offset_row_expire_ms(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL ? -1 : annex->expire_ms;
+}
+
+uint64_t offset_row_version(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL ? row->rest >> 1 : annex->version;
+}
+
+void offset_row_set(const struct editions *editions,
+                    struct offset_row *row,
+                    const struct offset_value *value)
+{
+    size_t len = value->metadata.len;
+    row->leader_epoch = value->leader_epoch;
+    row->offset = value->offset;
+    row->commit_ms = value->commit_ms;
+    if (len == 0 && value->expire_ms == -1 && value->version <= INT64_MAX) {
+        row->rest = value->version << 1 | 1;
+        return;
+    }
+    struct annex *annex = memory_resize(NULL, sizeof *annex + len);
+    *annex = (struct annex){value->version, value->expire_ms, editions->current, (uint32_t)len};
+    if (len > 0) {
+        memcpy(annex->metadata, value->metadata.data, len);
+    }
+    row->rest = (uintptr_t)annex;
+}
+
+void offset_row_drop(struct editions *editions, const struct offset_row *row)
+{
+    struct annex *annex = annex_of(row);
+    if (annex != NULL) {
+        editions_drop(editions, annex, annex->made);
+    }
+}
+
+uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
+{
+    uint64_t hash = hash_begin(1);
+    hash = hash_word(hash, group);
+    hash = hash_word(hash, row->topic);
+    hash = hash_word(hash, (uint64_t)(uint32_t)row->partition << 32 | (uint32_t)row->leader_epoch);
+    hash = hash_word(hash, (uint64_t)row->offset);
+    hash = hash_word(hash, (uint64_t)row->commit_ms);
+    hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
+    hash = hash_word(hash, offset_row_version(row));
+    hash = hash_span(hash, offset_row_metadata(row));
+    return hash_end(hash);
+}

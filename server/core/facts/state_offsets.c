@@ -1,0 +1,34 @@
+/* Offsets come and go here, with the state's totals and hash. */
+#include "server/core/facts/state_internal.h"
+#include "server/core/facts/weight.h"
+
+void state_count_offset(struct state *state, uint64_t group, const struct offset_row *row, int sign)
+{
+    uint64_t times = (uint64_t)(int64_t)sign;
+    state->rows_hash += times * offset_row_hash(group, row);
+    state->totals.offsets += times;
+    state->totals.stored_weight += sign * weight_of_row(row);
+}
+
+void state_put_offset(struct state *state,
+                      struct group *group,
+                      uint64_t topic,
+                      int32_t partition,
+                      const struct offset_value *value)
+{
+    uint32_t before = group->offsets.count;
+    struct offset_row *row = offsets_put(&group->offsets, topic, partition);
+    if (group->offsets.count == before) {
+        state_count_offset(state, group->id, row, -1);
+        offset_row_drop(&state->editions, row);
+    }
+    offset_row_set(&state->editions, row, value);
+    state_count_offset(state, group->id, row, 1);
+}
+
+void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row)
+{
+    state_count_offset(state, group->id, row, -1);
+    offset_row_drop(&state->editions, row);
+    offsets_remove(&group->offsets, row);
+}

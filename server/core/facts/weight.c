@@ -1,0 +1,63 @@
+#include "server/core/facts/weight.h"
+
+_Static_assert(sizeof(struct record_member_protocol) == WEIGHT_PROTOCOL &&
+                   sizeof(struct span) == WEIGHT_NAME,
+               "member.bytes has the weight of a member's protocols and topics");
+
+int64_t weight_of_target(const struct consumer_target *target)
+{
+    return target == NULL
+               ? 0
+               : weight_of_runs(target->count, runs_partitions(target->runs, target->count));
+}
+
+int64_t weight_of_holding(const struct consumer_holding *holding)
+{
+    if (holding == NULL) {
+        return 0;
+    }
+    int32_t count = holding->owned_count + holding->revoking_count;
+    return weight_of_runs(count, held_runs_partitions(holding->runs, count));
+}
+
+/* What a member weighs beyond member.bytes, which has its structs and texts. */
+static int64_t surplus(bool is_consumer)
+{
+    size_t structs = sizeof(struct member) + (is_consumer ? sizeof(struct consumer_member) : 0);
+    return WEIGHT_MEMBER - (int64_t)structs;
+}
+
+int64_t weight_of_member(const struct member *member)
+{
+    if (member == NULL) {
+        return 0;
+    }
+    return surplus(member->consumer != NULL) + member->bytes - (int64_t)member->assignment.len;
+}
+
+int64_t weight_of_shares(const struct consumer_group *consumer)
+{
+    const struct consumer_weights *weights = &consumer->weights;
+    return weights->held > weights->target ? weights->held : weights->target;
+}
+
+int64_t weight_of_members(const struct group *group)
+{
+    const struct consumer_group *consumer = group->consumer;
+    const struct group_shards *shards = group->shards;
+    int64_t weight = (int64_t)(group->bytes - group->name.len + group->protocol_name.len);
+    weight += group->members_count * surplus(consumer != NULL);
+    weight += (int64_t)group->pending_count * WEIGHT_MEMBER;
+    if (shards != NULL) {
+        weight +=
+            weight_of_runs(shards->handed_out_count + shards->passed_count + shards->seen_count, 0);
+    }
+    if (consumer == NULL) {
+        return weight;
+    }
+    for (int32_t i = 0; i < consumer->patterns_count; i++) {
+        const struct consumer_pattern *pattern = &consumer->patterns[i];
+        weight += weight_of_text(pattern->regex.len) + (int64_t)pattern->topics_count * WEIGHT_NAME;
+    }
+    return weight + weight_of_shares(consumer) + consumer->weights.staged;
+}

@@ -1,0 +1,68 @@
+/* The weight of facts: the bytes that they count for coordinator.max.state.bytes.
+ *
+ * A row weighs a fixed number of bytes, and the length of its texts. That is more than it takes in
+ * a snapshot, whatever its numbers are, and about what it takes in the leader's memory. Weights
+ * follow from the facts alone, so they are equal on all nodes, and after a restart. The registry of
+ * nodes has no weight, because LIMIT_NODES keeps it small. */
+#ifndef SERVER_CORE_FACTS_WEIGHT_H
+#define SERVER_CORE_FACTS_WEIGHT_H
+
+#include "server/core/facts/group.h"
+
+enum {
+    WEIGHT_TOPIC = 256,
+    WEIGHT_PARTITION = 48, /* with its lineage, which it may get at any time */
+    WEIGHT_GROUP = 384,
+    WEIGHT_OFFSET = 64,
+    WEIGHT_TEXT = 48,     /* an offset's metadata, a regular expression or a staged chunk */
+    WEIGHT_MEMBER = 512,  /* or a member id that was handed out */
+    WEIGHT_PROTOCOL = 32, /* of a member */
+    WEIGHT_NAME = 16,     /* a topic that a member names, or that a regular expression matches */
+    WEIGHT_RUN = 128,     /* of partitions in a server-assigned group, ... */
+    WEIGHT_OWNER = 12,    /* ... and each partition of it */
+};
+
+static inline int64_t weight_of_topic(struct span name, int64_t partitions)
+{
+    return WEIGHT_TOPIC + (int64_t)name.len + partitions * WEIGHT_PARTITION;
+}
+
+/* A group without members and offsets. */
+static inline int64_t weight_of_group(struct span name)
+{
+    return WEIGHT_GROUP + (int64_t)name.len;
+}
+
+static inline int64_t weight_of_text(size_t len)
+{
+    return len == 0 ? 0 : WEIGHT_TEXT + (int64_t)len;
+}
+
+static inline int64_t weight_of_offset(struct span metadata)
+{
+    return WEIGHT_OFFSET + weight_of_text(metadata.len);
+}
+
+static inline int64_t weight_of_row(const struct offset_row *row)
+{
+    return weight_of_offset(offset_row_metadata(row));
+}
+
+static inline int64_t weight_of_runs(int64_t runs, int64_t partitions)
+{
+    return runs * WEIGHT_RUN + partitions * WEIGHT_OWNER;
+}
+
+/* NULL weighs nothing, here and in the next two functions. */
+int64_t weight_of_target(const struct consumer_target *target);
+int64_t weight_of_holding(const struct consumer_holding *holding);
+/* A member of the facts, without its assignment, target and holding. */
+int64_t weight_of_member(const struct member *member);
+
+/* The shares of a server-assigned group. Its target counts for what the members will hold, so their
+ * steps towards it need no room. */
+int64_t weight_of_shares(const struct consumer_group *consumer);
+/* All that a group has beside its name and its offsets. O(regular expressions). */
+int64_t weight_of_members(const struct group *group);
+
+#endif
