@@ -112,6 +112,17 @@ static unsigned count_trailing(const struct fsm *fsm)
     return (unsigned)count;
 }
 
+/* The node goes on without the snapshot, because only a running cluster can delete anything. It
+ * tries again when the log has grown by another threshold. */
+static void log_too_large(const struct fsm *fsm)
+{
+    report_log(fsm->report, RAFTLOG_ERROR,
+               "raftlog_snapshot_too_large index=%" PRIu64 " max_bytes=%" PRIu64
+               ": the state does not fit into a snapshot, so the log keeps growing; delete groups, "
+               "offsets or topics",
+               fsm->index, fsm->snapshot_bytes_max);
+}
+
 static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct fsm *fsm = fsm_of(raft);
@@ -128,8 +139,13 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
                                            .stamp_ms = fsm->stamp_ms,
                                            .state_hash = events->state_hash(fsm->report->ctx)},
                                 .out = BUF_EMPTY};
-    fsm->job.frozen = events->freeze(fsm->report->ctx);
+    fsm->job.frozen = events->freeze(fsm->report->ctx, fsm->snapshot_bytes_max);
     fsm->log_bytes = 0;
+    if (fsm->job.frozen == NULL) {
+        fsm->job.is_running = false;
+        log_too_large(fsm);
+        return RAFT_BUSY;
+    }
     return 0;
 }
 
@@ -142,7 +158,7 @@ static int on_encode(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned
     fsm->report->events->encode(job->frozen, &state);
     log_snapshot_encode(&job->header, buf_span(&state), &job->out);
     buf_close(&state);
-    job->is_too_large = job->out.len > LOG_SNAPSHOT_BYTES_MAX;
+    job->is_too_large = job->out.len > fsm->snapshot_bytes_max;
     *bufs = raft_malloc(sizeof **bufs);
     ensure(*bufs != NULL);
     **bufs = (struct raft_buffer){.base = job->out.data, .len = job->out.len};
@@ -159,16 +175,14 @@ static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
     *n_bufs = 0;
     fsm->report->events->release(fsm->report->ctx, job->frozen);
     if (job->is_too_large) {
-        report_fatal(fsm->report,
-                     "raftlog_snapshot_too_large bytes=%zu max=%" PRIu64
-                     ": the state does not fit; delete groups or topics",
-                     job->out.len, LOG_SNAPSHOT_BYTES_MAX);
+        log_too_large(fsm);
+    } else {
+        report_log(
+            fsm->report, RAFTLOG_INFO,
+            "raftlog_snapshot_taken index=%" PRIu64 " bytes=%zu raw_bytes=%" PRIu64 " trailing=%u",
+            job->header.index, job->out.len, job->header.raw_len, fsm->library->snapshot.trailing);
+        fsm->snapshots_taken++;
     }
-    report_log(
-        fsm->report, RAFTLOG_INFO,
-        "raftlog_snapshot_taken index=%" PRIu64 " bytes=%zu raw_bytes=%" PRIu64 " trailing=%u",
-        job->header.index, job->out.len, job->header.raw_len, fsm->library->snapshot.trailing);
-    fsm->snapshots_taken++;
     buf_close(&job->out);
     job->is_running = false;
     return 0;
@@ -226,6 +240,7 @@ static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
 
 void fsm_init(struct fsm *fsm)
 {
+    fsm->snapshot_bytes_max = LOG_SNAPSHOT_BYTES_MAX;
     fsm->raft = (struct raft_fsm){.version = 3,
                                   .data = fsm,
                                   .apply = on_apply,

@@ -95,11 +95,12 @@ struct raftlog_events {
     /* The card of another node, which it tells at each new connection. */
     void (*peer_card)(void *ctx, uint64_t node_id, struct span card);
 
-    /* Returns a version of the state that stays as it is while apply() goes on. */
-    void *(*freeze)(void *ctx);
+    /* Returns a version of the state that stays as it is while apply() goes on. NULL: it may take
+     * more than [bytes_max], so no snapshot is made. */
+    void *(*freeze)(void *ctx, uint64_t bytes_max);
     /* Appends that version to [out]. Called in a thread of the pool. */
     void (*encode)(void *frozen, struct buf *out);
-    /* Frees that version. Always called once for each freeze(). */
+    /* Frees that version. Always called once for each version. */
     void (*release)(void *ctx, void *frozen);
     /* Replaces the whole state by one that encode() has written. Non-zero: these bytes are none. */
     int (*restore)(void *ctx, struct span snapshot);

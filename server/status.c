@@ -52,6 +52,8 @@ static void add_facts(struct line *line, const struct server *server)
     add(line, "offsets", totals->offsets);
     add(line, "topics", totals->topics);
     add(line, "partitions", totals->partitions);
+    add(line, "state_bytes", (uint64_t)(totals->stored_weight + totals->members_weight));
+    add(line, "state_bytes_max", (uint64_t)server->config->state_bytes_max);
     add(line, "log_applied_index", stats.applied_index);
     add(line, "log_bytes", stats.log_bytes);
     add(line, "log_batches", stats.batches_submitted);

@@ -27,6 +27,7 @@ add_library(core STATIC
     call/effect.c
     call/proposal.c
     call/reply.c
+    call/room.c
     classic/classic_live.c
     classic/heartbeat.c
     classic/join_check.c

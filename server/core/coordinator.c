@@ -251,6 +251,7 @@ void coordinator_check(const struct coordinator *c)
     state_check(c->state);
     deadlines_check(&c->deadlines);
     live_check(c);
+    ensure(c->promised == 0 || (c->promised > 0 && (c->parked > 0 || c->proposals.first != NULL)));
 }
 
 /* ---- Snapshots ---- */

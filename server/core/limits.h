@@ -34,6 +34,10 @@ enum {
     LIMIT_UNSETTLED_CALLS = 20000, /* calls that wait for a new leader: NOT_COORDINATOR */
     LIMIT_NODES = 64,              /* none: the log says which node is ignored */
 
+    /* Each reserve beyond coordinator.max.state.bytes is that limit divided by this (call/room.h).
+     */
+    LIMIT_STATE_RESERVE_PART = 8,
+
     /* The size of replies. */
     LIMIT_REPLY_BYTES = 64 << 20, /* roughly. INVALID_REQUEST answers OffsetFetch, and each further
                                    * group of the describe calls */
@@ -61,6 +65,8 @@ enum {
 
     /* A decision that the log had no room for is made again after this time. */
     LIMIT_RETRY_MS = 100,
+    /* A target or matches that the state had no room for are tried again after this time. */
+    LIMIT_FULL_RETRY_MS = 5000,
     /* A call waits this long for its proposal: R11 (deadlines). */
     LIMIT_PROPOSAL_TIMEOUT_MS = 5000,
     /* A call of a server-assigned group may wait for one thing after another. It is answered
@@ -85,10 +91,11 @@ enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION
 
 /* Each comment has the key of the configuration, and the error that refuses more. */
 struct coordinator_limits {
-    int32_t groups_max;     /* coordinator.max.groups: POLICY_VIOLATION */
-    int32_t topics_max;     /* coordinator.max.topics: POLICY_VIOLATION */
-    int64_t partitions_max; /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
-    int64_t offsets_max;    /* coordinator.max.offsets: POLICY_VIOLATION */
+    int32_t groups_max;      /* coordinator.max.groups: POLICY_VIOLATION */
+    int32_t topics_max;      /* coordinator.max.topics: POLICY_VIOLATION */
+    int64_t partitions_max;  /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
+    int64_t offsets_max;     /* coordinator.max.offsets: POLICY_VIOLATION */
+    int64_t state_bytes_max; /* coordinator.max.state.bytes: call/room.h */
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "server/core/coordinator.h"
+#include "server/core/facts/state.h"
 #include "server/system/log.h"
 
 /* EX_SOFTWARE of <sysexits.h>: the service manager starts the node again. */
@@ -70,10 +71,12 @@ static void on_peer_card(void *ctx, uint64_t node_id, struct span card)
     driver_end_input(driver, now_ms);
 }
 
-static void *on_freeze(void *ctx)
+static void *on_freeze(void *ctx, uint64_t bytes_max)
 {
     struct driver *driver = ctx;
-    return coordinator_freeze(driver->coordinator);
+    const struct state_totals *totals = state_totals(driver_state(driver));
+    bool fits = (uint64_t)(totals->stored_weight + totals->members_weight) <= bytes_max;
+    return fits ? coordinator_freeze(driver->coordinator) : NULL;
 }
 
 static void on_release(void *ctx, void *frozen)

@@ -19,6 +19,7 @@ static const struct coordinator_limits test_limits = {
     .topics_max = 200000,
     .partitions_max = 1000000,
     .offsets_max = 2000000,
+    .state_bytes_max = 536870912,
     .member_metadata_bytes_max = 1 << 20,
     .group_metadata_bytes_max = 64 << 20,
     .consumer_session_timeout_ms = 45000,

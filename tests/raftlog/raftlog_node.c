@@ -137,8 +137,9 @@ static void on_peer_card(void *ctx, uint64_t node_id, struct span card)
     say("card node=%" PRIu64 " '%.*s'", node_id, (int)card.len, (const char *)card.data);
 }
 
-static void *on_freeze(void *ctx)
+static void *on_freeze(void *ctx, uint64_t bytes_max)
 {
+    (void)bytes_max;
     const struct node *node = ctx;
     return id_list_copy(&node->state);
 }

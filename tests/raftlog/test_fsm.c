@@ -7,9 +7,13 @@
 
 TestSuite(fsm, .fini = leaks_abort);
 
-static void *on_freeze(void *ctx)
+static bool is_freezable = true;
+
+static void *on_freeze(void *ctx, uint64_t bytes_max)
 {
-    return ctx;
+    (void)bytes_max;
+    (void)ctx;
+    return is_freezable ? &is_freezable : NULL;
 }
 
 static uint64_t on_state_hash(void *ctx)
@@ -114,10 +118,12 @@ static int on_restore(void *ctx, struct span snapshot)
     return 0;
 }
 
+static int errors;
+
 static void on_log(void *ctx, enum raftlog_level level, const char *line)
 {
     (void)ctx;
-    (void)level;
+    errors += level == RAFTLOG_ERROR;
     (void)line;
 }
 
@@ -148,5 +154,54 @@ Test(fsm, a_state_with_another_hash_is_refused)
     cr_assert_not_null(strstr(machine.failure, "another hash"));
     cr_assert_eq(restore(0), 0);
     cr_assert_eq(machine.index, 7);
+    fsm_close(&machine);
+}
+
+/* ---- A state that is too large ---- */
+
+static void on_encode(void *frozen, struct buf *out)
+{
+    (void)frozen;
+    buf_put_u8(out, 1);
+}
+
+static void on_release(void *ctx, void *frozen)
+{
+    (void)ctx;
+    cr_assert_not_null(frozen);
+}
+
+static int take_snapshot(void)
+{
+    struct raft_buffer *bufs;
+    unsigned n_bufs;
+    int rv = machine.raft.snapshot(&machine.raft, &bufs, &n_bufs);
+    if (rv == 0) {
+        rv = machine.raft.snapshot_async(&machine.raft, &bufs, &n_bufs);
+        machine.raft.snapshot_finalize(&machine.raft, &bufs, &n_bufs);
+    }
+    return rv;
+}
+
+Test(fsm, goes_on_if_the_state_is_too_large)
+{
+    static const struct raftlog_events events = {.freeze = on_freeze,
+                                                 .encode = on_encode,
+                                                 .release = on_release,
+                                                 .state_hash = on_state_hash,
+                                                 .log = on_log};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    machine = (struct fsm){.library = &library, .report = &report, .dir = ""};
+    fsm_init(&machine);
+    is_freezable = false;
+    cr_assert_eq(take_snapshot(), RAFT_BUSY, "any other error ends a follower");
+    is_freezable = true;
+    machine.snapshot_bytes_max = LOG_SNAPSHOT_HEADER_LEN + LOG_SNAPSHOT_FRAME_HEADER_LEN;
+    cr_assert_eq(take_snapshot(), RAFT_TOOBIG);
+    machine.snapshot_bytes_max++;
+    cr_assert_eq(take_snapshot(), 0);
+    cr_assert_eq(errors, 2);
+    cr_assert_eq(machine.snapshots_taken, 1);
     fsm_close(&machine);
 }

@@ -411,6 +411,7 @@ static void run_config(struct command *cmd)
         KEY("coordinator.max.topics", topics_max),
         KEY("coordinator.max.partitions", partitions_max),
         KEY("coordinator.max.offsets", offsets_max),
+        KEY("coordinator.max.state.bytes", state_bytes_max),
         KEY("group.max.member.metadata.bytes", member_metadata_bytes_max),
         KEY("group.max.metadata.bytes", group_metadata_bytes_max),
         KEY("group.consumer.session.timeout.ms", consumer_session_timeout_ms),

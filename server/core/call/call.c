@@ -4,6 +4,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind)
 {
@@ -15,6 +16,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->seat = NULL;
     call->arrived_ms = c->now_ms;
     call->deadline_ms = INT64_MAX;
+    call->promised = 0;
     call->done = 0;
     call->attempts = 0;
     call->epoch = 0;
@@ -35,6 +37,7 @@ static void wait_until_settled(struct coordinator *c, struct call *call)
 
 void call_decide(struct coordinator *c, struct call *call)
 {
+    room_release(c, &call->promised);
     switch (c->role) {
         case ROLE_FOLLOWING:
             reply_deposed(c, call);

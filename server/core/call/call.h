@@ -38,6 +38,7 @@ struct call {
     uint64_t sequence;   /* order of arrival */
     uint64_t fresh;      /* the number of the first proposal that was made after the call came */
     struct seat *seat;   /* the member that waits with it; NULL: none */
+    int64_t promised;    /* room in the state (call/room.h) */
     int32_t done;        /* enum heartbeat_step: the steps that were taken for it already */
     int32_t attempts;    /* how often records were proposed for it */
     int32_t epoch;       /* the group epoch that its join made */

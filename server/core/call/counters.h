@@ -41,6 +41,7 @@
     X(limit_topics, "requests refused: coordinator.max.topics")                       \
     X(limit_partitions, "requests refused: coordinator.max.partitions")               \
     X(limit_offsets, "commits refused: coordinator.max.offsets")                      \
+    X(limit_state_bytes, "growth refused: coordinator.max.state.bytes")               \
     X(limit_offset_metadata, "commits refused: offset.metadata.max.bytes")            \
     X(limit_proposal_bytes, "requests refused: too much for one entry of the log")    \
     X(limit_changes, "requests refused: too many topics or groups to change at once") \

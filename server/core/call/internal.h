@@ -52,6 +52,7 @@ struct coordinator {
     uint64_t applied;         /* the number of the last one that was applied */
     struct verdict *verdicts; /* room for the verdicts on one proposal */
     size_t verdicts_cap;
+    int64_t promised; /* room in the state, to all calls and proposals (call/room.h) */
 
     /* Groups. */
     struct live_groups live;

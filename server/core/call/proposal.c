@@ -6,6 +6,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 
 void proposals_init(struct proposals *proposals)
 {
@@ -25,6 +26,9 @@ struct proposal *proposal_make(struct coordinator *c,
     proposal->call = call;
     proposal->done = done;
     proposal->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
+    if (call != NULL) {
+        room_keep(c, &proposal->promised, room_release(c, &call->promised));
+    }
     proposal->prev = c->proposals.last;
     if (proposal->prev != NULL) {
         proposal->prev->next = proposal;
@@ -43,8 +47,10 @@ struct proposal *proposal_make(struct coordinator *c,
 }
 
 /* Takes the proposal out of the queue. */
-static struct proposal *take(struct proposals *proposals, struct proposal *proposal)
+static struct proposal *take(struct coordinator *c, struct proposal *proposal)
 {
+    struct proposals *proposals = &c->proposals;
+    room_release(c, &proposal->promised);
     if (proposal->prev != NULL) {
         proposal->prev->next = proposal->next;
     } else {
@@ -89,7 +95,7 @@ void proposals_applied(struct coordinator *c,
                        int count)
 {
     ensure(c->proposals.first != NULL && c->proposals.first->number == number);
-    struct proposal *proposal = take(&c->proposals, c->proposals.first);
+    struct proposal *proposal = take(c, c->proposals.first);
     c->applied = number;
     proposal->done(c, proposal, verdicts, count);
     free(proposal);
@@ -104,7 +110,7 @@ static void void_decision(struct coordinator *c, struct proposal *first, int16_t
         next = proposal->next;
         bool is_behind = group != 0 && proposal->group == group;
         if (proposal == first || (is_behind && effects_cancel(&c->effects, proposal->number))) {
-            take(&c->proposals, proposal);
+            take(c, proposal);
             give_up(c, proposal, error, true);
             dispose(proposal);
         }
@@ -146,7 +152,7 @@ int64_t proposals_next_deadline(const struct coordinator *c)
 void proposals_drop(struct coordinator *c)
 {
     while (c->proposals.first != NULL) {
-        struct proposal *proposal = take(&c->proposals, c->proposals.first);
+        struct proposal *proposal = take(c, c->proposals.first);
         if (proposal->call != NULL) {
             reply_deposed(c, proposal->call);
         }

@@ -3,6 +3,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/room.h"
 #include "server/core/classic/join.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
@@ -128,6 +129,24 @@ static bool is_too_heavy(const struct coordinator *c,
     return more > 0 && bytes + more > c->limits.group_metadata_bytes_max;
 }
 
+/* Asks for what the client adds to the state. Its member, its pending id or its earlier JoinGroup
+ * count already, and the promise to that JoinGroup ends when this one takes its place. */
+static bool has_room(struct coordinator *c, const struct seat *own, struct call *call)
+{
+    const struct join_group_request *request = call->request;
+    int64_t more = join_request_weight(call);
+    if (own != NULL) {
+        bool is_pending = own->kind == SEAT_PENDING || own->was_pending;
+        more -= is_pending ? WEIGHT_MEMBER + (int64_t)seat_id(own).len
+                           : weight_of_member(seat_member(own));
+    }
+    if (own != NULL && own->join != NULL && more <= own->join->promised) {
+        room_keep(c, &call->promised, more);
+        return true;
+    }
+    return room_take(c, call, ROOM_MEMBERS, request->group_id, more);
+}
+
 bool join_check_group_refuses(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct join_group_request *request = call->request;
@@ -146,6 +165,10 @@ bool join_check_group_refuses(struct coordinator *c, struct group_slot *slot, st
     if (!protocols_accept(c, slot, request)) {
         protocols_log_misfit(c, slot, call);
         refuse(c, call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        return true;
+    }
+    if (!has_room(c, own, call)) {
+        join_refuse(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return true;
     }
     return false;

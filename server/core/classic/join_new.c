@@ -8,6 +8,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 #include "server/core/classic/join.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/member_id.h"
@@ -157,6 +158,11 @@ void join_missing_group(struct coordinator *c, struct call *call)
     if (state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
         join_request_log_refused(c, &c->counters.limit_groups, "coordinator.max.groups",
                                  request->group_id, call);
+        refuse(c, call, KAFKA_POLICY_VIOLATION);
+        return;
+    }
+    int64_t weight = weight_of_group(request->group_id) + join_request_weight(call);
+    if (!room_take(c, call, ROOM_NEW, request->group_id, weight)) {
         refuse(c, call, KAFKA_POLICY_VIOLATION);
         return;
     }

@@ -6,6 +6,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 #include "server/core/classic/classic_calls.h"
 #include "server/core/classic/rebalance.h"
 #include "server/core/live/gate.h"
@@ -127,17 +128,29 @@ static bool read_assignments(struct coordinator *c,
     return bytes <= c->limits.group_metadata_bytes_max;
 }
 
+static int64_t weight_of(const struct record_assignment *record)
+{
+    int64_t weight = 0;
+    for (int32_t i = 0; i < record->assignments_count; i++) {
+        weight += (int64_t)record->assignments[i].assignment.len;
+    }
+    return weight;
+}
+
 static void assign(struct coordinator *c, struct seat *leader)
 {
     struct live_group *live = leader->live;
     const struct group *group = live->slot->facts;
     struct record_assignment record = {.group = group->id, .generation = group->generation};
-    if (!read_assignments(c, group, leader->sync->request, &record)) {
+    bool fits = read_assignments(c, group, leader->sync->request, &record);
+    if (!fits) {
         c->counters.limit_group_metadata++;
         effects_log(&c->effects, EFFECT_WARN,
                     "assignment_refused group=%s limit=group.max.metadata.bytes member=%s",
                     effect_text(&c->effects, group->name),
                     effect_text(&c->effects, seat_id(leader)));
+    }
+    if (!fits || !room_take(c, leader->sync, ROOM_SHARES, group->name, weight_of(&record))) {
         reply_error(c, seat_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
         rebalance_begin(c, live, CAUSE_SYNC, seat_id(leader), SPAN_EMPTY);
         return;

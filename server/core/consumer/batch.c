@@ -5,7 +5,9 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/consumer_live.h"
+#include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/gate.h"
@@ -53,6 +55,31 @@ int32_t batch_epoch(const struct live_group *live)
     return live->consumer->batch.is_raised ? batch_next_epoch(live) : live->slot->facts->generation;
 }
 
+/* Asks for what the record adds to the member of [seat], which is NULL for a new member. False: the
+ * call is refused. */
+static bool has_room(struct coordinator *c,
+                     struct live_group *live,
+                     struct call *call,
+                     const struct seat *seat,
+                     const struct record_consumer_member *record)
+{
+    const struct group *group = live->slot->facts;
+    int64_t more =
+        weight_of_record(record) - weight_of_member(seat == NULL ? NULL : seat_member(seat));
+    if (record->regex.len > 0 && consumer_pattern(group, record->regex) == NULL) {
+        more += weight_of_text(record->regex.len);
+    }
+    if (room_take(c, call, ROOM_MEMBERS, group->name, more)) {
+        return true;
+    }
+    if (record->is_classic) {
+        reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED);
+    } else {
+        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, ROOM_REFUSAL);
+    }
+    return false;
+}
+
 bool batch_add(struct coordinator *c,
                struct live_group *live,
                struct call *call,
@@ -68,6 +95,9 @@ bool batch_add(struct coordinator *c,
     }
     if (!wait_is_allowed(c, call, LIMIT_PROPOSAL_TIMEOUT_MS)) {
         reply_timed_out(c, call);
+        return false;
+    }
+    if (type == RECORD_CONSUMER_MEMBER && !has_room(c, live, call, seat, record)) {
         return false;
     }
     record_append(&own->batch.records, type, record);

@@ -4,6 +4,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_advance.h"
 #include "server/core/consumer/consumer_live.h"
@@ -58,6 +59,10 @@ void consumer_join_create(struct coordinator *c, struct call *call)
     struct record_consumer_begun begun_record = {.epoch = 1};
     struct buf records = BUF_EMPTY;
     if (!has_room(c, call)) {
+        return;
+    }
+    if (!room_take_group(c, call, request->group_id)) {
+        consumer_reply_error(c, call, KAFKA_POLICY_VIOLATION, ROOM_REFUSAL);
         return;
     }
     record_append(&records, RECORD_GROUP_CREATED, &created_record);

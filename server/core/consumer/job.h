@@ -54,6 +54,7 @@ struct job {
     int32_t chunks_count;
     struct job_subscriptions *subscriptions; /* needed while members are added */
     int64_t moved;                           /* partitions that go to another member */
+    int64_t weight;                          /* of the whole target (facts/weight.h) */
     bool is_exhausted;
 
     /* JOB_PATTERNS */

@@ -4,6 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/consumer/job.h"
+#include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "server/core/records/record.h"
 
@@ -127,6 +128,7 @@ void job_assign(struct job *job)
     job->is_exhausted = result.is_exhausted;
     for (int32_t i = 0; i < job->input.member_count; i++) {
         const struct assignor_member *member = &job->input.members[i];
+        job->weight += weight_of_runs(result.shares[i].run_count, result.shares[i].partition_count);
         if (job->is_reduced[i] || !is_same(member, &result.shares[i])) {
             job->moved += moved_to(member, &result.shares[i]);
             write_share(&writer, i, &result.shares[i]);

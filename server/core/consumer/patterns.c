@@ -3,6 +3,7 @@
 #include "rpc/api.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/job.h"
@@ -175,6 +176,16 @@ static bool is_open(const struct job *job,
     return found->is_valid && !found->is_settled && pattern->topics_version != job->topics_version;
 }
 
+/* The state has no room for the result. The expressions match what they did, until a later job. */
+static void postpone(struct coordinator *c, struct live_group *live)
+{
+    struct consumer_live *own = live->consumer;
+    job_free(own->patterns);
+    own->patterns = NULL;
+    own->patterns_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
+    patterns_look(c, live);
+}
+
 bool patterns_propose(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
@@ -183,6 +194,7 @@ bool patterns_propose(struct coordinator *c, struct live_group *live)
     bool is_raised = false;
     bool is_done = true;
     int64_t looked = 0;
+    int64_t more = 0;
     size_t count = (size_t)group->consumer->patterns_count;
     record.patterns = arena_alloc(&c->effects.arena, count * sizeof *record.patterns);
     for (size_t i = 0; i < count; i++) {
@@ -202,12 +214,17 @@ bool patterns_propose(struct coordinator *c, struct live_group *live)
         if (compare(pattern, found, out)) {
             is_raised = is_raised || found->topics_count > 0 || pattern->topics_count > 0;
             record.patterns_count++;
+            more += (int64_t)(found->topics_count - pattern->topics_count) * WEIGHT_NAME;
         } else {
             found->is_settled = true;
         }
     }
+    if (!room_take(c, NULL, ROOM_SHARES, group->name, more)) {
+        postpone(c, live);
+        return true;
+    }
     if (record.patterns_count > 0) {
-        topic_changes_propose(c, live, &record, is_raised);
+        room_keep(c, &topic_changes_propose(c, live, &record, is_raised)->promised, more);
     }
     return is_done;
 }

@@ -1,6 +1,7 @@
 #include "server/core/consumer/target.h"
 
 #include "rpc/errors.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_shards.h"
 #include "server/core/consumer/job.h"
@@ -102,9 +103,21 @@ void target_propose(struct coordinator *c, struct live_group *live)
     struct consumer_live *own = live->consumer;
     struct job *job = own->target;
     own->target = NULL;
+    const struct group *group = live->slot->facts;
+    int64_t more = job->weight - weight_of_shares(group->consumer);
+    if (!room_take(c, NULL, ROOM_SHARES, group->name, more)) {
+        /* The members keep what they have. The next target is computed later than usual. */
+        own->target_job = 0;
+        own->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
+        job_free(job);
+        live_mark(c, live);
+        return;
+    }
     for (int32_t i = 0; i < job->chunks_count; i++) {
         bool is_last = i + 1 == job->chunks_count;
-        gate_propose(c, live, &job->chunks[i], is_last ? applied : NULL, is_last ? given_up : NULL);
+        struct proposal *chunk = gate_propose(c, live, &job->chunks[i], is_last ? applied : NULL,
+                                              is_last ? given_up : NULL);
+        room_keep(c, &chunk->promised, is_last ? more : 0);
     }
     if (job->is_exhausted) {
         effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",

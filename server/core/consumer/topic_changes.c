@@ -26,17 +26,17 @@ static void given_up(struct coordinator *c,
     }
 }
 
-void topic_changes_propose(struct coordinator *c,
-                           struct live_group *live,
-                           struct record_consumer_patterns *record,
-                           bool is_raised)
+struct proposal *topic_changes_propose(struct coordinator *c,
+                                       struct live_group *live,
+                                       struct record_consumer_patterns *record,
+                                       bool is_raised)
 {
     struct buf records = BUF_EMPTY;
     record->group = live->slot->facts->id;
     record->seen_epoch = live->slot->facts->generation;
     record->epoch = is_raised ? batch_next_epoch(live) : record->seen_epoch;
     record_append(&records, RECORD_CONSUMER_PATTERNS, record);
-    gate_propose(c, live, &records, applied, given_up);
+    return gate_propose(c, live, &records, applied, given_up);
 }
 
 /* ---- The target against the topics ---- */

@@ -13,9 +13,9 @@ bool topic_changes_may_look(struct coordinator *c, struct live_group *live);
 
 /* Proposes what was found out about the group's topics. [is_raised]: the group epoch rises with it,
  * so that a new target becomes due. */
-void topic_changes_propose(struct coordinator *c,
-                           struct live_group *live,
-                           struct record_consumer_patterns *record,
-                           bool is_raised);
+struct proposal *topic_changes_propose(struct coordinator *c,
+                                       struct live_group *live,
+                                       struct record_consumer_patterns *record,
+                                       bool is_raised);
 
 #endif

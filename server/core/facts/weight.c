@@ -35,6 +35,21 @@ int64_t weight_of_member(const struct member *member)
     return surplus(member->consumer != NULL) + member->bytes - (int64_t)member->assignment.len;
 }
 
+int64_t weight_of_record(const struct record_consumer_member *record)
+{
+    size_t bytes = record->member_id.len + record->instance_id.len + record->client_id.len +
+                   record->client_host.len + record->rack_id.len + record->regex.len +
+                   record->server_assignor.len;
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        bytes += WEIGHT_NAME + record->topics[i].len;
+    }
+    for (int32_t i = 0; i < record->protocols_count; i++) {
+        bytes +=
+            WEIGHT_PROTOCOL + record->protocols[i].name.len + record->protocols[i].metadata.len;
+    }
+    return WEIGHT_MEMBER + (int64_t)bytes;
+}
+
 int64_t weight_of_shares(const struct consumer_group *consumer)
 {
     const struct consumer_weights *weights = &consumer->weights;

@@ -58,6 +58,8 @@ int64_t weight_of_target(const struct consumer_target *target);
 int64_t weight_of_holding(const struct consumer_holding *holding);
 /* A member of the facts, without its assignment, target and holding. */
 int64_t weight_of_member(const struct member *member);
+/* The same of the member that a record makes. */
+int64_t weight_of_record(const struct record_consumer_member *record);
 
 /* The shares of a server-assigned group. Its target counts for what the members will hold, so their
  * steps towards it need no room. */

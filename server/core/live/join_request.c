@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "server/core/call/internal.h"
+#include "server/core/facts/weight.h"
+#include "server/core/live/member_id.h"
 
 int32_t join_request_timeout_ms(const struct call *call)
 {
@@ -29,6 +31,19 @@ int64_t join_request_member_bytes(const struct member *member)
         bytes += (int64_t)(member->protocols[i].name.len + member->protocols[i].metadata.len);
     }
     return bytes;
+}
+
+int64_t join_request_weight(struct call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct span instance_id = request->group_instance_id;
+    struct span member_id = request->member_id;
+    if (member_id.len == 0) {
+        member_id = member_id_make(call, span_is_null(instance_id) ? call->client_id : instance_id);
+    }
+    size_t texts = member_id.len + instance_id.len + call->client_id.len + call->client_host.len;
+    return WEIGHT_MEMBER + (int64_t)texts + (int64_t)request->protocols_count * WEIGHT_PROTOCOL +
+           join_request_bytes(request);
 }
 
 bool join_request_has_same_names(const struct join_group_request *request,

@@ -13,6 +13,8 @@ int32_t join_request_timeout_ms(const struct call *call);
 int64_t join_request_bytes(const struct join_group_request *request);
 /* The same of the protocols that the facts about a member have. */
 int64_t join_request_member_bytes(const struct member *member);
+/* The weight of the member that the call makes (facts/weight.h). */
+int64_t join_request_weight(struct call *call);
 /* Whether it has the protocols of the member, in the same order. */
 bool join_request_has_same_names(const struct join_group_request *request,
                                  const struct member *member);

@@ -1,4 +1,5 @@
 #include "rpc/errors.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/facts/consumer_protocol.h"
@@ -9,10 +10,33 @@
 #include "server/core/live/protocols.h"
 #include "server/core/mixed/mixed.h"
 
-/* Why the group cannot become server-assigned; NULL: it can. */
+static int64_t most_of(const struct consumer_protocol_topic_partition *topics, int32_t count)
+{
+    int64_t partitions = 0;
+    for (int32_t i = 0; i < count; i++) {
+        partitions += topics[i].partitions_count;
+    }
+    return weight_of_runs(partitions, partitions);
+}
+
+/* The most that a member gains in weight: its topics get a list, and each partition may be a run.
+ */
+static int64_t gain_of(const struct consumer_protocol_subscription *subscription,
+                       const struct consumer_protocol_assignment *assignment)
+{
+    int64_t gain = (int64_t)subscription->rack_id.len;
+    for (int32_t i = 0; i < subscription->topics_count; i++) {
+        gain += WEIGHT_NAME + (int64_t)subscription->topics[i].len;
+    }
+    return gain + most_of(assignment->assigned_partitions, assignment->assigned_partitions_count) +
+           most_of(subscription->owned_partitions, subscription->owned_partitions_count);
+}
+
+/* Why the group cannot become server-assigned; NULL: it can, and gains up to [*gain] in weight. */
 static const char *what_forbids(const struct coordinator *c,
                                 const struct live_group *live,
-                                struct arena *arena)
+                                struct arena *arena,
+                                int64_t *gain)
 {
     const struct group *group = live->slot->facts;
     bool is_deserted = group->members_count == 0 && live->candidates_joined == 0;
@@ -36,6 +60,7 @@ static const char *what_forbids(const struct coordinator *c,
             return "The group is a classic one whose assignor has data of its own in its "
                    "assignments.";
         }
+        *gain += gain_of(&subscription, &assignment);
     }
     return NULL;
 }
@@ -119,9 +144,14 @@ void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *
         gate_wait(c, live, call);
         return;
     }
-    const char *why = what_forbids(c, live, call->arena);
+    int64_t gain = 0;
+    const char *why = what_forbids(c, live, call->arena, &gain);
     if (why != NULL) {
         refuse_upgrade(c, call, why);
+        return;
+    }
+    if (!room_take(c, call, ROOM_MEMBERS, group->name, gain)) {
+        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, ROOM_REFUSAL);
         return;
     }
     propose(c, live, call, upgraded);

@@ -4,6 +4,7 @@
 #define SERVER_CORE_COMMIT_H
 
 #include "server/core/call/internal.h"
+#include "server/core/call/room.h"
 
 /* This struct is in the call's arena. */
 struct commit {
@@ -12,6 +13,7 @@ struct commit {
     uint64_t *topics; /* the id of each topic of the request; 0: there is no such topic */
     uint64_t group;   /* the group's id; 0: the commit creates the group */
     uint64_t member;  /* the member's id; 0: the commit names none */
+    bool is_full[ROOM_METADATA + 1]; /* the state has had no room for this use */
 };
 
 /* Returns the error that refuses the whole commit. [*member] is the member that commits; NULL: none
@@ -27,9 +29,9 @@ void commit_check_log(struct coordinator *c, const struct call *call, const char
 /* Counts and logs a commit of a client that is no member any more, or not up to date. */
 void commit_check_log_fenced(struct coordinator *c, const struct call *call, int16_t error);
 
-/* Writes the partitions that are not refused, and refuses those whose metadata is too long. [group]
- * may be NULL: the first record creates it. Returns the error that refuses the whole commit. There
- * may be no records, if nothing remains to be written. */
+/* Writes the partitions that are not refused, and refuses those whose metadata is too long or that
+ * the state has no room for. [group] may be NULL: the first record creates it. Returns the error
+ * that refuses the whole commit. There may be no records, if nothing remains to be written. */
 int16_t commit_records_put(struct coordinator *c,
                            struct call *call,
                            const struct group *group,

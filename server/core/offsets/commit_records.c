@@ -20,6 +20,28 @@ static void fill_offset(struct record_offset *offset,
         span_is_null(asked->committed_metadata) ? SPAN_EMPTY : asked->committed_metadata;
 }
 
+/* Asks for room for an offset, and for its group if that is new. [row] is what it replaces; NULL:
+ * nothing. After one refusal a commit asks no more for that use, so that it leaves few lines. */
+static bool has_room(struct coordinator *c,
+                     struct call *call,
+                     struct commit *commit,
+                     const struct offset_row *row,
+                     struct span metadata)
+{
+    const struct offset_commit_request *request = call->request;
+    int64_t more = weight_of_offset(metadata) - (row == NULL ? 0 : weight_of_row(row));
+    if (more <= 0) {
+        return true;
+    }
+    if (commit->group == 0 && call->promised == 0) {
+        more += weight_of_group(request->group_id);
+    }
+    enum room_use use = row == NULL ? ROOM_NEW : ROOM_METADATA;
+    commit->is_full[use] =
+        commit->is_full[use] || !room_take(c, call, use, request->group_id, more);
+    return !commit->is_full[use];
+}
+
 /* Writes the partitions of one topic. Returns how many of them are new to the group. */
 static int64_t put_topic(struct coordinator *c,
                          struct call *call,
@@ -47,8 +69,13 @@ static int64_t put_topic(struct coordinator *c,
             c->counters.limit_offset_metadata++;
             continue;
         }
-        added += group == NULL ||
-                 offsets_find(&group->offsets, out->topic, from->partition_index) == NULL;
+        const struct offset_row *row =
+            group == NULL ? NULL : offsets_find(&group->offsets, out->topic, from->partition_index);
+        if (!has_room(c, call, commit, row, from->committed_metadata)) {
+            answer->partitions[i].error_code = KAFKA_POLICY_VIOLATION;
+            continue;
+        }
+        added += row == NULL;
         fill_offset(&out->offsets[out->offsets_count++], from);
     }
     return added;

@@ -3,6 +3,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/calls.h"
+#include "server/core/facts/weight.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
 
@@ -47,7 +48,7 @@ static struct refusal check_topic(struct coordinator *c,
     }
     if (refusal.error == KAFKA_NONE) {
         int64_t more = *added + asked->count - topic->partitions_count;
-        refusal = topics_check_room(c, call, more);
+        refusal = topics_check_room(c, call, more, topic->name, (more - *added) * WEIGHT_PARTITION);
         *added = refusal.error == KAFKA_NONE ? more : *added;
     }
     return refusal;

@@ -9,6 +9,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/calls.h"
+#include "server/core/facts/weight.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
 
@@ -91,6 +92,7 @@ static struct refusal check_shape(const struct coordinator *c,
 static struct refusal check_room(struct coordinator *c,
                                  struct call *call,
                                  const struct creation *creation,
+                                 struct span name,
                                  int32_t partitions)
 {
     uint64_t have = state_totals(c->state)->topics;
@@ -101,7 +103,8 @@ static struct refusal check_room(struct coordinator *c,
                              ": delete some or raise coordinator.max.topics.",
                              have, c->limits.topics_max);
     }
-    return topics_check_room(c, call, creation->partitions + partitions);
+    return topics_check_room(c, call, creation->partitions + partitions, name,
+                             weight_of_topic(name, partitions));
 }
 
 static void set_error(struct create_topics_response_topic *result, struct refusal refusal)
@@ -120,7 +123,8 @@ static struct refusal check_topic(struct coordinator *c,
     int32_t partitions = asked->num_partitions == -1 ? PARTITIONS_DEFAULT : asked->num_partitions;
     struct refusal refusal = check_name(c, call, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : check_shape(c, call, asked);
-    refusal = refusal.error != KAFKA_NONE ? refusal : check_room(c, call, creation, partitions);
+    refusal = refusal.error != KAFKA_NONE ? refusal
+                                          : check_room(c, call, creation, asked->name, partitions);
     if (refusal.error == KAFKA_NONE) {
         creation->topics++;
         creation->partitions += partitions;

@@ -4,6 +4,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/room.h"
 #include "server/core/calls.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/core/topics/topics.h"
@@ -21,6 +22,9 @@ static struct refusal check(struct coordinator *c, struct call *call, const stru
                              "The cluster has %d groups and may have no more: delete some or raise "
                              "coordinator.max.groups.",
                              c->limits.groups_max);
+    }
+    if (slot == NULL && !room_take_group(c, call, request->group_id)) {
+        return (struct refusal){KAFKA_POLICY_VIOLATION, ROOM_REFUSAL};
     }
     return REFUSAL_NONE;
 }

@@ -1,6 +1,7 @@
 #include "server/core/topics/topics.h"
 
 #include "rpc/errors.h"
+#include "server/core/call/room.h"
 
 struct refusal topics_find(const struct coordinator *c,
                            struct span name,
@@ -14,11 +15,17 @@ struct refusal topics_find(const struct coordinator *c,
                             SPAN_LITERAL("There is no topic of this name.")};
 }
 
-struct refusal topics_check_room(struct coordinator *c, struct call *call, int64_t partitions)
+struct refusal topics_check_room(struct coordinator *c,
+                                 struct call *call,
+                                 int64_t partitions,
+                                 struct span name,
+                                 int64_t weight)
 {
     int64_t have = (int64_t)state_totals(c->state)->partitions;
     if (have + partitions <= c->limits.partitions_max) {
-        return REFUSAL_NONE;
+        return room_take(c, call, ROOM_NEW, name, weight)
+                   ? REFUSAL_NONE
+                   : (struct refusal){KAFKA_POLICY_VIOLATION, ROOM_REFUSAL};
     }
     c->counters.limit_partitions++;
     return reply_refusal(

@@ -10,8 +10,13 @@ struct refusal topics_find(const struct coordinator *c,
                            struct span name,
                            const struct topic **topic);
 
-/* Refuses with POLICY_VIOLATION if the cluster may not have [partitions] more. */
-struct refusal topics_check_room(struct coordinator *c, struct call *call, int64_t partitions);
+/* Refuses with POLICY_VIOLATION if the cluster may not have [partitions] more, which the
+ * request adds in all, or if the state has no room for [weight], which it adds to topic [name]. */
+struct refusal topics_check_room(struct coordinator *c,
+                                 struct call *call,
+                                 int64_t partitions,
+                                 struct span name,
+                                 int64_t weight);
 
 /* The replication factor of every topic: the number of nodes that are known, at least 1. */
 int16_t topics_replication(const struct coordinator *c);

@@ -41,6 +41,7 @@ static const struct coordinator_limits defaults = {
     .topics_max = 100000,
     .partitions_max = 1000000,
     .offsets_max = 20000000,
+    .state_bytes_max = 536870912,
     .member_metadata_bytes_max = 786432,
     .group_metadata_bytes_max = 67108864,
     .election_timeout_ms = 300,

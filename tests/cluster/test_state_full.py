@@ -1,0 +1,58 @@
+"""Clients fill the state up to coordinator.max.state.bytes. The nodes go on serving."""
+
+import os
+
+from base import ClusterTest, groups, log_text, settled, status
+
+LIMIT = 1 << 20
+POLICY_VIOLATION = 44
+JOBS = [("jobs", p) for p in range(8)]
+
+
+class StateFull(ClusterTest):
+    def flood(self, cluster):
+        """Sends twice as much as fits, all at once. Returns the groups that got in whole."""
+        clients = {f"flood-{i}": groups.connect(cluster, cluster.wait_leader()) for i in range(64)}
+        for name, client in clients.items():
+            self.addCleanup(client.socket.close)
+            client.commit_begin(name, {job: (1, -1, os.urandom(2048).hex()) for job in JOBS})
+        errors = {name: set(client.commit_end().values()) for name, client in clients.items()}
+        self.assertEqual(set.union(*errors.values()), {0, POLICY_VIOLATION})
+        return [name for name in errors if errors[name] == {0}]
+
+    def test_a_full_cluster_serves_restarts_and_is_emptied(self):
+        cluster = self.start(3, {"coordinator.max.state.bytes": LIMIT,
+                                 "raft.snapshot.threshold.bytes": 65536,
+                                 "raft.election.timeout.ms": 1000,
+                                 "group.min.session.timeout.ms": 4000})
+        cluster.create_topic("jobs", len(JOBS))
+        old = self.member(cluster, "workers", "old", session_ms=300_000)
+        groups.rebalance([old], JOBS)
+        self.assertEqual(old.commit({JOBS[0]: 1}), {JOBS[0]: 0})
+
+        stored = self.flood(cluster)
+        leader = cluster.wait_leader()
+        figures = status(cluster, leader)
+        self.assertIn(int(figures["state_bytes"]), range(LIMIT - 5000, LIMIT + 1))
+        self.assertEqual(int(figures["state_bytes_max"]), LIMIT)
+        self.assertGreater(int(figures["core_limit_state_bytes"]), 0)
+        self.assertIn("state_full limit=coordinator.max.state.bytes", log_text(cluster, leader))
+
+        for i in cluster.ids:
+            self.wait(lambda: "raftlog_snapshot_taken" in log_text(cluster, i), 20, "no snapshot")
+        for i in cluster.ids:
+            cluster.kill(i)
+        cluster.start()
+        self.assertEqual(old.open().commit({JOBS[0]: 2}), {JOBS[0]: 0})
+        settled(cluster)
+        for i in cluster.ids:
+            self.assertEqual(status(cluster, i)["state_bytes"], figures["state_bytes"])
+
+        self.assertEqual(old.beat(), 0)
+        new = self.member(cluster, "workers", "n" * 6000)  # needs the reserve
+        old.leave()
+        groups.rebalance([new], JOBS)
+        large = {job: (3, -1, "x" * 4096) for job in JOBS[1:]}
+        self.assertEqual(set(new.commit(large).values()), {POLICY_VIOLATION})
+        new.client.delete_groups(stored)
+        self.assertEqual(set(new.commit(large).values()), {0})
