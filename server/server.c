@@ -129,13 +129,12 @@ static void on_prepare(uv_prepare_t *prepare)
     if (server->turn_began_ms != 0 && turn_ms > server->longest_turn_ms) {
         server->longest_turn_ms = turn_ms;
     }
-    int64_t cpu_us = clock_thread_cpu_us();
-    int64_t turn_cpu_us = cpu_us - server->cpu_us;
+    int64_t began_us = server->conns.turn.began_us;
+    conns_begin_turn(&server->conns);
+    int64_t turn_cpu_us = server->conns.turn.began_us - began_us;
     if (server->turn_began_ms != 0 && turn_cpu_us > server->longest_turn_cpu_us) {
         server->longest_turn_cpu_us = turn_cpu_us;
     }
-    server->cpu_us = cpu_us;
-    conns_begin_turn(&server->conns);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -209,8 +208,8 @@ bool server_open(struct server *server,
                  char *message,
                  size_t message_len)
 {
-    static const struct conns_events events = {dispatch_request, dispatch_gone,
-                                               clock_thread_cpu_us};
+    static const struct conns_events events = {
+        dispatch_request, dispatch_gone, {clock_thread_cpu_us, clock_monotonic_us}};
     rlim_t descriptors;
     memset(server, 0, sizeof *server);
     server->config = config;

@@ -65,11 +65,10 @@ struct server {
     struct alarm stop_alarm;
     bool is_handed_over;
     enum stop_phase stop_phase;
-    int64_t stop_due_ms;     /* when the phase ends at the latest */
-    int64_t stop_limit_ms;   /* when the process ends at the latest */
-    int64_t turn_began_ms;   /* when the loop stopped waiting for events; 0: no turn yet */
-    int64_t longest_turn_ms; /* since the last line of status, without the time spent waiting */
-    int64_t cpu_us;          /* processor time of the loop's thread when it last began to wait */
+    int64_t stop_due_ms;         /* when the phase ends at the latest */
+    int64_t stop_limit_ms;       /* when the process ends at the latest */
+    int64_t turn_began_ms;       /* when the loop stopped waiting for events; 0: no turn yet */
+    int64_t longest_turn_ms;     /* since the last line of status, without the time spent waiting */
     int64_t longest_turn_cpu_us; /* since the last line of status */
 };
 

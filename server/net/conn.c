@@ -220,7 +220,6 @@ void conn_flush(struct conn *conn)
     if (sent > 0) {
         conn->unsent -= (size_t)sent;
         conn_account_give(conn, (size_t)sent);
-        turn_weigh(&conn->conns->turn, (size_t)sent);
         conn->active_ms = (int64_t)uv_now(conn->conns->loop);
     }
     if (conn->is_ending && outbox_is_empty(&conn->outbox)) {

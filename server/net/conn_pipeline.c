@@ -43,7 +43,6 @@ static void begin(struct conn *conn)
     struct conns *conns = conn->conns;
     struct request *request = conn->todo;
     turn_count(&conns->turn, TURN_REQUEST);
-    turn_weigh(&conns->turn, request->frame.len);
     conn->begun++;
     conn->todo = request->next;
     request->state = REQUEST_RUNNING;

@@ -45,7 +45,6 @@ static void add_unsent(struct conn *conn, size_t bytes)
 {
     conn->unsent += bytes;
     conn_account_take(conn, bytes);
-    turn_weigh(&conn->conns->turn, bytes);
 }
 
 /* Encodes the reply into a buffer of its own, to be sent later. */

@@ -83,8 +83,7 @@ struct conns_events {
     void (*request)(void *ctx, struct request *request);
     /* The connection of a running request is gone. The receiver must still answer the request. */
     void (*gone)(void *ctx, struct request *request);
-    /* Returns the processor time of the loop's thread, in microseconds. */
-    int64_t (*cpu_us)(void);
+    struct turn_clocks clocks;
 };
 
 enum { CONNS_READ_BYTES = 65536, CONNS_LISTENERS_MAX = 64 };

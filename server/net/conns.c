@@ -85,7 +85,7 @@ void conns_init(struct conns *conns,
     TAILQ_INIT(&conns->ready);
     TAILQ_INIT(&conns->dirty);
     TAILQ_INIT(&conns->waiting);
-    turn_init(&conns->turn, events->cpu_us);
+    turn_init(&conns->turn, events->clocks);
     request_pool_init(&conns->requests, on_hold_over);
     outbox_pool_init(&conns->outbufs);
     deadlines_init(&conns->holds);

@@ -12,51 +12,50 @@ static const struct {
     [TURN_WRITE] = {TURN_WRITES, TURN_WRITES_US},
 };
 
-void turn_init(struct turn *turn, int64_t (*cpu_us)(void))
+void turn_init(struct turn *turn, struct turn_clocks clocks)
 {
-    *turn = (struct turn){.cpu_us = cpu_us};
+    *turn = (struct turn){.clocks = clocks};
     turn_begin(turn);
 }
 
 void turn_begin(struct turn *turn)
 {
-    turn->began_us = turn->cpu_us();
+    turn->asked_us = turn->clocks.monotonic_us();
+    turn->began_us = turn->clocks.cpu_us();
     turn->used_us = 0;
-    turn->unasked = 0;
-    turn->bytes = 0;
-    turn->is_heavy = false;
     memset(turn->done, 0, sizeof turn->done);
     turn->number++;
 }
 
-static int64_t used_us(struct turn *turn)
+static bool has_used(struct turn *turn, int64_t us)
 {
-    if (turn->unasked == 0) {
-        turn->used_us = turn->cpu_us() - turn->began_us;
+    if (turn->used_us < us && turn->used_us + turn->now_us - turn->asked_us >= us) {
+        turn->asked_us = turn->now_us;
+        turn->used_us = turn->clocks.cpu_us() - turn->began_us;
     }
-    turn->unasked = (turn->unasked + 1) % TURN_ASK_EVERY;
-    return turn->used_us;
+    return turn->used_us >= us;
 }
 
 bool turn_has_time(struct turn *turn, enum turn_work work)
 {
-    if (turn->done[work] < (turn->is_heavy ? 1 : TURN_LEAST)) {
+    int32_t done = turn->done[work];
+    if (done == 0) {
         return true;
     }
-    return turn->done[work] < limits[work].count && used_us(turn) < limits[work].us;
+    if (turn->has_worked) {
+        turn->has_worked = false;
+        turn->now_us = turn->clocks.monotonic_us();
+    }
+    if (done < TURN_LEAST && turn->now_us - turn->first_us[work] < TURN_LEAST_US) {
+        return true;
+    }
+    return done < limits[work].count && !has_used(turn, limits[work].us);
 }
 
 void turn_count(struct turn *turn, enum turn_work work)
 {
-    turn->done[work]++;
-}
-
-void turn_weigh(struct turn *turn, size_t bytes)
-{
-    turn->bytes += bytes;
-    if (turn->bytes >= TURN_HEAVY_BYTES) {
-        turn->bytes = 0;
-        turn->unasked = 0;
-        turn->is_heavy = true;
+    turn->has_worked = true;
+    if (turn->done[work]++ == 0) {
+        turn->first_us[work] = turn->clocks.monotonic_us();
     }
 }

@@ -23,6 +23,11 @@ static inline int64_t clock_monotonic_ms(void)
     return clock_read_ms(CLOCK_MONOTONIC);
 }
 
+static inline int64_t clock_monotonic_us(void)
+{
+    return clock_read_us(CLOCK_MONOTONIC);
+}
+
 /* Like clock_monotonic_ms(), but it goes on while the machine sleeps. It is for deadlines that
  * another machine also watches. */
 static inline int64_t clock_boottime_ms(void)

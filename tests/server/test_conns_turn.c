@@ -150,8 +150,7 @@ Test(conns_turn, a_long_turn_begins_few_requests)
     begin_busy(fds);
     stage.request_us = US;
     uv_run(&stage.loop, UV_RUN_NOWAIT);
-    cr_assert_geq(stage.started, TURN_REQUESTS_US / US);
-    cr_assert_lt(stage.started, TURN_REQUESTS_US / US + TURN_ASK_EVERY);
+    cr_assert_eq(stage.started, TURN_REQUESTS_US / US);
     size_t before = stage.started;
     conns_end_turn(&stage.conns);
     conns_begin_turn(&stage.conns);
@@ -186,7 +185,6 @@ Test(conns_turn, a_turn_answers_one_costly_request)
 {
     enum { CLIENTS = 16 };
     int fds[CLIENTS];
-    cr_assert_geq(STAGE_LARGE_BYTES, TURN_HEAVY_BYTES);
     stage_begin();
     stage.answers_at_once = true;
     stage.request_us = TURN_REQUESTS_US;

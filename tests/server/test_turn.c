@@ -17,6 +17,7 @@ static const struct {
 
 static struct turn turn;
 static int64_t now_us;
+static int64_t waited_us;
 static int asked;
 
 static int64_t cpu_us(void)
@@ -24,6 +25,13 @@ static int64_t cpu_us(void)
     asked++;
     return now_us;
 }
+
+static int64_t monotonic_us(void)
+{
+    return now_us + waited_us;
+}
+
+static const struct turn_clocks clocks = {cpu_us, monotonic_us};
 
 static void work_off(enum turn_work work, int32_t count)
 {
@@ -35,7 +43,7 @@ static void work_off(enum turn_work work, int32_t count)
 
 Test(turn, so_many_of_each)
 {
-    turn_init(&turn, cpu_us);
+    turn_init(&turn, clocks);
     for (int i = 0; i < TURN_WORKS; i++) {
         work_off(bounds[i].work, bounds[i].count);
         cr_assert_not(turn_has_time(&turn, bounds[i].work));
@@ -46,7 +54,7 @@ Test(turn, so_many_of_each)
 
 Test(turn, for_so_long)
 {
-    turn_init(&turn, cpu_us);
+    turn_init(&turn, clocks);
     for (int i = 0; i < TURN_WORKS; i++) {
         turn_begin(&turn);
         work_off(bounds[i].work, TURN_LEAST);
@@ -59,28 +67,26 @@ Test(turn, for_so_long)
     }
 }
 
-Test(turn, looks_at_the_clock_now_and_then)
+Test(turn, asks_for_the_processor_time_only_if_it_may_be_up)
 {
-    turn_init(&turn, cpu_us);
-    work_off(TURN_REQUEST, TURN_LEAST);
+    turn_init(&turn, clocks);
     asked = 0;
-    work_off(TURN_REQUEST, TURN_ASK_EVERY);
+    waited_us += TURN_REQUESTS_US - 1;
+    work_off(TURN_REQUEST, TURN_REQUESTS / 2);
+    cr_assert_eq(asked, 0);
+    waited_us++;
+    work_off(TURN_REQUEST, TURN_REQUESTS / 2);
     cr_assert_eq(asked, 1);
-    work_off(TURN_REQUEST, 1);
-    cr_assert_eq(asked, 2);
 }
 
-Test(turn, looks_at_the_clock_after_so_many_bytes)
+Test(turn, the_least_work_is_measured_in_time_too)
 {
-    turn_init(&turn, cpu_us);
-    turn_count(&turn, TURN_REQUEST);
-    now_us += TURN_REQUESTS_US;
-    turn_weigh(&turn, TURN_HEAVY_BYTES - 1);
-    cr_assert(turn_has_time(&turn, TURN_REQUEST));
-    turn_weigh(&turn, 1);
+    turn_init(&turn, clocks);
+    now_us += TURN_WRITES_US;
+    work_off(TURN_REQUEST, 1);
+    now_us += TURN_LEAST_US - 1;
+    work_off(TURN_REQUEST, 1);
+    now_us++;
     cr_assert_not(turn_has_time(&turn, TURN_REQUEST));
     cr_assert(turn_has_time(&turn, TURN_WRITE), "one at least");
-    turn_begin(&turn);
-    turn_count(&turn, TURN_REQUEST);
-    cr_assert(turn_has_time(&turn, TURN_REQUEST));
 }
