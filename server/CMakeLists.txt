@@ -54,6 +54,7 @@ add_library(shell STATIC
     net/turn.c
     system/alarm.c
     system/datadir.c
+    system/disposal.c
     system/entropy.c
     system/hint.c
     system/log.c

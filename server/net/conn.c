@@ -87,7 +87,7 @@ void conn_close(struct conn *conn)
     conn_queue_remove_ready(conn);
     conn_queue_remove_dirty(conn);
     conn_queue_remove_waiting(conn);
-    inbox_close(&conn->inbox);
+    conn_input_drop(conn);
     outbox_close(&conn->outbox, &conns->outbufs);
     budget_give(&conns->budget, conn->charged);
     conn->charged = 0;
@@ -221,6 +221,9 @@ void conn_flush(struct conn *conn)
         conn->unsent -= (size_t)sent;
         conn_account_give(conn, (size_t)sent);
         conn->active_ms = (int64_t)uv_now(conn->conns->loop);
+    }
+    if (outbox_can_flush(&conn->outbox)) {
+        conn_queue_add_dirty(conn);
     }
     if (conn->is_ending && outbox_is_empty(&conn->outbox)) {
         conn_close(conn);

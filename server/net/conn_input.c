@@ -4,6 +4,7 @@
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_requests.h"
+#include "server/system/disposal.h"
 
 /* ---- Whether it may read ---- */
 
@@ -174,5 +175,6 @@ void conn_input_drop(struct conn *conn)
 {
     conn_account_give(conn, conn->inbox_charged);
     conn->inbox_charged = 0;
+    disposal_buf(conn->conns->loop, &conn->inbox.kept);
     inbox_close(&conn->inbox);
 }

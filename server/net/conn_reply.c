@@ -20,10 +20,8 @@ static void send_done(struct conn *conn)
     struct conns *conns = conn->conns;
     while (conn->first != NULL && conn->first->state == REQUEST_DONE &&
            !conn_reply_is_refused(conn)) {
-        struct outbuf *reply = conn->first->reply;
-        buf_append(outbox_buf(&conn->outbox, &conns->outbufs), reply->bytes.data, reply->bytes.len);
+        outbox_add(&conn->outbox, &conns->outbufs, conn->first->reply);
         conn->first->reply = NULL;
-        outbox_pool_give(&conns->outbufs, reply);
         conn_requests_give_back(conns, conn, conn_requests_take_first(conn));
     }
     conn_queue_add_dirty(conn);
@@ -118,14 +116,15 @@ void conn_reply_refuse(struct request *request)
 static void shrink(struct request *request)
 {
     struct buf *reply = &request->reply->bytes;
-    struct buf exact = BUF_EMPTY;
-    buf_append(&exact, reply->data, reply->len);
-    buf_close(reply);
-    *reply = exact;
+    if (reply->len <= OUTBOX_PIECE_BYTES) {
+        struct buf exact = BUF_EMPTY;
+        buf_append(&exact, reply->data, reply->len);
+        buf_close(reply);
+        *reply = exact;
+    }
     conn_account_give(request->conn, request->charged);
     request->charged = 0;
-    arena_reset(&request->arena, 0);
-    buf_close(&request->frame);
+    request_empty(&request->conns->requests, request);
 }
 
 void conn_reply_later(struct request *request, const void *response, int32_t hold_ms)

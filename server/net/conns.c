@@ -86,8 +86,8 @@ void conns_init(struct conns *conns,
     TAILQ_INIT(&conns->dirty);
     TAILQ_INIT(&conns->waiting);
     turn_init(&conns->turn, events->clocks);
-    request_pool_init(&conns->requests, on_hold_over);
-    outbox_pool_init(&conns->outbufs);
+    request_pool_init(&conns->requests, loop, on_hold_over);
+    outbox_pool_init(&conns->outbufs, loop);
     deadlines_init(&conns->holds);
     alarm_init(&conns->hold_alarm, loop, release_due, conns);
     alarm_init(&conns->turn_alarm, loop, go_on, conns);

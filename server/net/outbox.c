@@ -4,15 +4,16 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/system/disposal.h"
 
-void outbox_pool_init(struct outbox_pool *pool)
+void outbox_pool_init(struct outbox_pool *pool, uv_loop_t *loop)
 {
-    *pool = (struct outbox_pool){NULL, 0};
+    *pool = (struct outbox_pool){.loop = loop};
 }
 
-static void free_buffer(struct outbuf *buffer)
+static void free_buffer(struct outbox_pool *pool, struct outbuf *buffer)
 {
-    buf_close(&buffer->bytes);
+    disposal_buf(pool->loop, &buffer->bytes);
     free(buffer);
 }
 
@@ -21,7 +22,7 @@ void outbox_pool_close(struct outbox_pool *pool)
     while (pool->first != NULL) {
         struct outbuf *buffer = pool->first;
         pool->first = buffer->next;
-        free_buffer(buffer);
+        free_buffer(pool, buffer);
     }
     pool->count = 0;
 }
@@ -46,7 +47,7 @@ void outbox_pool_give(struct outbox_pool *pool, struct outbuf *buffer)
         return;
     }
     if (pool->count >= OUTBOX_POOL_BUFFERS || buffer->bytes.cap > OUTBOX_POOL_BUFFER_BYTES) {
-        free_buffer(buffer);
+        free_buffer(pool, buffer);
         return;
     }
     buffer->bytes.len = 0;
@@ -57,29 +58,66 @@ void outbox_pool_give(struct outbox_pool *pool, struct outbuf *buffer)
 
 void outbox_init(struct outbox *outbox)
 {
-    *outbox = (struct outbox){NULL, NULL};
+    *outbox = (struct outbox){0};
 }
 
 void outbox_close(struct outbox *outbox, struct outbox_pool *pool)
 {
-    outbox_pool_give(pool, outbox->filling);
+    outbox_drop(outbox, pool);
     outbox_init(outbox);
+}
+
+static struct outbuf *take_first(struct outbox *outbox)
+{
+    struct outbuf *buffer = outbox->first;
+    outbox->first = buffer->next;
+    if (outbox->first == NULL) {
+        outbox->last = NULL;
+    }
+    return buffer;
+}
+
+static void push(struct outbox *outbox, struct outbuf *buffer)
+{
+    buffer->next = NULL;
+    buffer->sent = 0;
+    *(outbox->last == NULL ? &outbox->first : &outbox->last->next) = buffer;
+    outbox->last = buffer;
 }
 
 size_t outbox_drop(struct outbox *outbox, struct outbox_pool *pool)
 {
-    size_t len = outbox->filling == NULL ? 0 : outbox->filling->bytes.len;
-    outbox_pool_give(pool, outbox->filling);
-    outbox->filling = NULL;
+    size_t len = 0;
+    while (outbox->first != NULL) {
+        len += outbox->first->bytes.len - outbox->first->sent;
+        outbox_pool_give(pool, take_first(outbox));
+    }
     return len;
 }
 
 struct buf *outbox_buf(struct outbox *outbox, struct outbox_pool *pool)
 {
-    if (outbox->filling == NULL) {
-        outbox->filling = outbox_pool_take(pool);
+    if (outbox->last == NULL || outbox->last->bytes.len >= OUTBOX_PIECE_BYTES) {
+        push(outbox, outbox_pool_take(pool));
     }
-    return &outbox->filling->bytes;
+    return &outbox->last->bytes;
+}
+
+void outbox_add(struct outbox *outbox, struct outbox_pool *pool, struct outbuf *buffer)
+{
+    if (buffer->bytes.len > OUTBOX_POOL_BUFFER_BYTES) {
+        push(outbox, buffer);
+        return;
+    }
+    buf_append(outbox_buf(outbox, pool), buffer->bytes.data, buffer->bytes.len);
+    outbox_pool_give(pool, buffer);
+}
+
+static uv_buf_t next_piece(const struct outbuf *buffer, size_t most)
+{
+    size_t len = buffer->bytes.len - buffer->sent;
+    return (uv_buf_t){.base = (char *)buffer->bytes.data + buffer->sent,
+                      .len = len < most ? len : most};
 }
 
 ssize_t outbox_flush(struct outbox *outbox,
@@ -87,32 +125,30 @@ ssize_t outbox_flush(struct outbox *outbox,
                      uv_stream_t *stream,
                      uv_write_cb written)
 {
-    struct outbuf *buffer = outbox->filling;
-    if (buffer == NULL || outbox->writing != NULL) {
+    if (!outbox_can_flush(outbox)) {
         return 0;
     }
-    size_t len = buffer->bytes.len;
-    uv_buf_t bytes = {.base = (char *)buffer->bytes.data, .len = len};
-    int taken = uv_try_write(stream, &bytes, 1);
+    struct outbuf *buffer = outbox->first;
+    uv_buf_t piece = next_piece(buffer, OUTBOX_PIECE_BYTES);
+    int taken = uv_try_write(stream, &piece, 1);
     if (taken < 0 && taken != UV_EAGAIN) {
         return taken;
     }
     size_t done = taken < 0 ? 0 : (size_t)taken;
-    outbox->filling = NULL;
-    if (done == len) {
-        outbox_pool_give(pool, buffer);
-        return (ssize_t)done;
-    }
-    bytes.base += done;
-    bytes.len -= done;
-    outbox->writing = buffer;
-    buffer->left = bytes.len;
-    buffer->write.data = stream->data;
-    int failed = uv_write(&buffer->write, stream, &bytes, 1, written);
-    if (failed != 0) {
-        outbox->writing = NULL;
-        outbox->filling = buffer;
-        return failed;
+    buffer->sent += done;
+    if (buffer->sent == buffer->bytes.len) {
+        outbox_pool_give(pool, take_first(outbox));
+    } else if (done < piece.len) {
+        piece = next_piece(buffer, OUTBOX_WAITING_BYTES);
+        buffer->write.data = stream->data;
+        int failed = uv_write(&buffer->write, stream, &piece, 1, written);
+        if (failed != 0) {
+            buffer->sent -= done;
+            return failed;
+        }
+        buffer->sent += piece.len;
+        buffer->left = piece.len;
+        outbox->writing = take_first(outbox);
     }
     return (ssize_t)done;
 }
@@ -120,8 +156,15 @@ ssize_t outbox_flush(struct outbox *outbox,
 size_t outbox_written(struct outbox *outbox, struct outbox_pool *pool)
 {
     ensure(outbox->writing != NULL);
-    size_t left = outbox->writing->left;
-    outbox_pool_give(pool, outbox->writing);
+    struct outbuf *buffer = outbox->writing;
+    size_t left = buffer->left;
+    if (buffer->sent == buffer->bytes.len) {
+        outbox_pool_give(pool, buffer);
+    } else {
+        buffer->next = outbox->first;
+        outbox->first = buffer;
+        outbox->last = outbox->last == NULL ? buffer : outbox->last;
+    }
     outbox->writing = NULL;
     return left;
 }

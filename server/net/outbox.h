@@ -2,8 +2,8 @@
  * in one write.
  *
  * The buffers come from a pool. So an idle connection owns none, and in steady use nothing is
- * allocated. If the socket does not take everything at once, libuv gets the rest together with its
- * buffer, and the outbox fills the next buffer meanwhile. */
+ * allocated. A large reply leaves in pieces, so that the turn can end between them. If the socket
+ * is full, libuv gets a few further bytes, and so tells when there is room again. */
 #ifndef SERVER_OUTBOX_H
 #define SERVER_OUTBOX_H
 
@@ -15,54 +15,65 @@
 
 struct outbuf {
     struct buf bytes;
-    struct outbuf *next; /* the list of the pool */
-    size_t left;         /* bytes that libuv has still to write */
+    struct outbuf *next; /* the list of the outbox, or of the pool */
+    size_t sent;         /* bytes that the socket or libuv has got */
+    size_t left;         /* of these, what libuv has still to write */
     uv_write_t write;
 };
 
 enum {
+    OUTBOX_PIECE_BYTES = 256 << 10,  /* of one write */
+    OUTBOX_WAITING_BYTES = 16384,    /* that libuv gets; its writes do not ask the turn for time */
     OUTBOX_POOL_BUFFERS = 256,       /* buffers that the pool keeps */
     OUTBOX_POOL_BUFFER_BYTES = 16384 /* larger buffers are freed */
 };
 
 struct outbox_pool {
+    uv_loop_t *loop;
     struct outbuf *first;
     size_t count;
 };
 
-void outbox_pool_init(struct outbox_pool *pool);
+void outbox_pool_init(struct outbox_pool *pool, uv_loop_t *loop);
 void outbox_pool_close(struct outbox_pool *pool);
 struct outbuf *outbox_pool_take(struct outbox_pool *pool);
 void outbox_pool_give(struct outbox_pool *pool, struct outbuf *buffer); /* [buffer] may be NULL. */
 
 struct outbox {
-    struct outbuf *filling; /* new replies; NULL: there are none */
-    struct outbuf *writing; /* what libuv is writing; NULL: nothing */
+    struct outbuf *first, *last; /* replies that wait; NULL: there are none */
+    struct outbuf *writing;      /* what libuv is writing; NULL: nothing */
 };
 
 void outbox_init(struct outbox *outbox);
-/* Returns the buffer with new replies to the pool. The buffer that libuv writes comes back by its
- * callback. */
+/* Returns the buffers with waiting replies to the pool. The buffer that libuv writes comes back by
+ * its callback. */
 void outbox_close(struct outbox *outbox, struct outbox_pool *pool);
 
-/* Drops the new replies, and returns how many bytes they had. */
+/* Drops the waiting replies, and returns how many bytes they had. */
 size_t outbox_drop(struct outbox *outbox, struct outbox_pool *pool);
 
 /* Returns the buffer to which the next reply must be appended. */
 struct buf *outbox_buf(struct outbox *outbox, struct outbox_pool *pool);
 
+/* Appends replies that are in a buffer from the pool. The outbox takes the buffer. */
+void outbox_add(struct outbox *outbox, struct outbox_pool *pool, struct outbuf *buffer);
+/* Whether outbox_flush() would write. */
+static inline bool outbox_can_flush(const struct outbox *outbox)
+{
+    return outbox->first != NULL && outbox->writing == NULL;
+}
 static inline bool outbox_is_empty(const struct outbox *outbox)
 {
-    return outbox->filling == NULL && outbox->writing == NULL;
+    return outbox->first == NULL && outbox->writing == NULL;
 }
 
-/* Writes the new replies, unless a write is in progress. Returns the number of bytes that the
- * socket took at once. If that is negative, the connection is broken, and the replies are still in
- * the outbox.
+/* Writes a piece of the replies, unless a write is in progress. Returns the number of bytes that
+ * the socket took at once. If that is negative, the connection is broken, and the replies are still
+ * in the outbox.
  *
- * libuv writes the rest and then calls [written], whose write->data is the stream's data. That
- * function must call outbox_written(), or, if the outbox has been closed, return the buffer to the
- * pool. */
+ * If the socket is full, libuv writes some more and then calls [written], whose write->data is the
+ * stream's data. That function must call outbox_written(), or, if the outbox has been closed,
+ * return the buffer to the pool. */
 ssize_t outbox_flush(struct outbox *outbox,
                      struct outbox_pool *pool,
                      uv_stream_t *stream,

@@ -6,10 +6,11 @@
 #include "rpc/ensure.h"
 #include "rpc/frame.h"
 #include "rpc/limits.h"
+#include "server/system/disposal.h"
 
-void request_pool_init(struct request_pool *pool, deadline_fn *hold_over)
+void request_pool_init(struct request_pool *pool, uv_loop_t *loop, deadline_fn *hold_over)
 {
-    *pool = (struct request_pool){.hold_over = hold_over};
+    *pool = (struct request_pool){.loop = loop, .hold_over = hold_over};
 }
 
 static void free_request(struct request *request)
@@ -59,10 +60,19 @@ struct request *request_take(struct request_pool *pool)
     return request;
 }
 
+void request_empty(struct request_pool *pool, struct request *request)
+{
+    disposal_arena(pool->loop, &request->arena);
+    disposal_buf(pool->loop, &request->frame);
+}
+
 void request_give(struct request_pool *pool, struct request *request)
 {
     ensure(request->reply == NULL && request->charged == 0 && pool->in_use > 0);
     pool->in_use--;
+    if (request_bytes(request) >= DISPOSAL_BYTES) {
+        request_empty(pool, request);
+    }
     if (pool->count >= REQUEST_POOL) {
         free_request(request);
         return;

@@ -12,6 +12,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <uv.h>
 
 #include "rpc/api.h"
 #include "rpc/arena.h"
@@ -48,6 +49,7 @@ enum {
 };
 
 struct request_pool {
+    uv_loop_t *loop;
     struct request *first;
     size_t count;
     size_t in_use;
@@ -55,10 +57,12 @@ struct request_pool {
 };
 
 /* The deadline [hold] of each request calls [hold_over]. */
-void request_pool_init(struct request_pool *pool, deadline_fn *hold_over);
+void request_pool_init(struct request_pool *pool, uv_loop_t *loop, deadline_fn *hold_over);
 void request_pool_close(struct request_pool *pool);
 
 struct request *request_take(struct request_pool *pool);
+/* Frees the frame and the arena. */
+void request_empty(struct request_pool *pool, struct request *request);
 /* The request must be in no list and have no reply. */
 void request_give(struct request_pool *pool, struct request *request);
 
