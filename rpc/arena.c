@@ -3,23 +3,11 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "rpc/sanitizer.h"
 
 /* AddressSanitizer then reports any use of memory that is not handed out. */
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define ARENA_POISONS 1
-#endif
-#elif defined(__SANITIZE_ADDRESS__)
-#define ARENA_POISONS 1
-#endif
-#ifdef ARENA_POISONS
-#include <sanitizer/asan_interface.h>
-#define poison(at, n) ASAN_POISON_MEMORY_REGION(at, n)
-#define unpoison(at, n) ASAN_UNPOISON_MEMORY_REGION(at, n)
-#else
-#define poison(at, n) ((void)(at), (void)(n))
-#define unpoison(at, n) ((void)(at), (void)(n))
-#endif
+#define poison ASAN_POISON_MEMORY_REGION
+#define unpoison ASAN_UNPOISON_MEMORY_REGION
 
 enum { ALIGNMENT = 16, BLOCK_MIN = 4096, BLOCK_MAX = 65536 };
 
@@ -121,13 +109,26 @@ void *arena_alloc(struct arena *arena, size_t size)
     return memset(arena_alloc_raw(arena, size), 0, size);
 }
 
-void *arena_try_alloc(struct arena *arena, size_t size)
+void *arena_alloc_paced(struct arena *arena, size_t size, struct pace *pace)
+{
+    pace_step(pace, size); /* if the work has to wait for other long work, it does without this */
+    uint8_t *memory = arena_alloc_raw(arena, size);
+    size_t at = 0;
+    for (; size - at > BLOCK_MAX; at += BLOCK_MAX) {
+        memset(memory + at, 0, BLOCK_MAX);
+        pace_step(pace, BLOCK_MAX);
+    }
+    memset(memory + at, 0, size - at);
+    return memory;
+}
+
+void *arena_try_alloc(struct arena *arena, size_t size, struct pace *pace)
 {
     if (size > arena->limit || arena->used > arena->limit ||
         aligned(size) > arena->limit - arena->used) {
         return NULL;
     }
-    return arena_alloc(arena, size);
+    return arena_alloc_paced(arena, size, pace);
 }
 
 struct span arena_copy(struct arena *arena, struct span from)

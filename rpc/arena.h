@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "rpc/pace.h"
 #include "rpc/span.h"
 
 struct arena_block;
@@ -34,8 +35,10 @@ void *arena_alloc(struct arena *arena, size_t size);
 /* The same without zeroing, for memory that the caller fills at once. */
 void *arena_alloc_raw(struct arena *arena, size_t size);
 
-/* For sizes that a client chooses: returns NULL if the limit would be exceeded. */
-void *arena_try_alloc(struct arena *arena, size_t size);
+/* Does what arena_alloc() does, for memory so large that to touch its pages takes long. */
+void *arena_alloc_paced(struct arena *arena, size_t size, struct pace *pace);
+/* The same for sizes that a client chooses: returns NULL if the limit would be exceeded. */
+void *arena_try_alloc(struct arena *arena, size_t size, struct pace *pace);
 
 /* Copies bytes into the arena. Null stays null. */
 struct span arena_copy(struct arena *arena, struct span from);

@@ -34,6 +34,14 @@ enum codec_error codec_decode(const struct kafka_schema *schema,
                               struct arena *arena,
                               void *out);
 
+/* Does the same without the limits on the number of elements, for records and snapshots. A node
+ * must be able to read whatever a leader has written. */
+enum codec_error codec_decode_own(const struct kafka_schema *schema,
+                                  int version,
+                                  struct reader *reader,
+                                  struct arena *arena,
+                                  void *out);
+
 /* Appends one message. The schema must have this version. Fields that the version does not have are
  * left out. If the version does not allow null, an empty value is written instead. Strings must not
  * be longer than RPC_STRING_BYTES_MAX. */
@@ -45,5 +53,23 @@ void codec_set_defaults(const struct kafka_schema *schema, void *out);
 
 /* Makes an array of [count] structs in [arena]; all fields have their defaults. */
 void *codec_new(struct arena *arena, const struct kafka_schema *schema, int32_t count);
+
+/* ---- The same for large messages, with pauses (pace.h) ---- */
+
+enum codec_error codec_decode_paced(const struct kafka_schema *schema,
+                                    int version,
+                                    struct reader *reader,
+                                    struct arena *arena,
+                                    void *out,
+                                    struct pace *pace);
+void codec_encode_paced(const struct kafka_schema *schema,
+                        int version,
+                        const void *in,
+                        struct buf *buf,
+                        struct pace *pace);
+void *codec_new_paced(struct arena *arena,
+                      const struct kafka_schema *schema,
+                      int32_t count,
+                      struct pace *pace);
 
 #endif

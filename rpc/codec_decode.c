@@ -8,6 +8,7 @@
 struct decoder {
     struct reader *reader;
     struct arena *arena;
+    struct pace *pace;
     int version;
     bool is_flexible;
     size_t elements_left;
@@ -153,14 +154,16 @@ static uint8_t *decode_count(struct decoder *d,
         return NULL;
     }
     uint8_t *items = NULL;
-    if ((uint64_t)n <= d->elements_left) {
-        items = arena_try_alloc(d->arena, (size_t)n * item_size);
+    size_t structs = f->kind == KIND_array || value_is_span(f->item_kind) ? (size_t)n : 0;
+    if ((uint64_t)n <= d->elements_left && structs <= d->structs_left) {
+        items = arena_try_alloc(d->arena, (size_t)n * item_size, d->pace);
     }
     if (items == NULL) {
         fail(d, CODEC_LIMIT);
         return NULL;
     }
     d->elements_left -= (size_t)n;
+    d->structs_left -= structs;
     *value_count(f, out) = (int32_t)n;
     *(void **)(void *)(out + f->offset) = items;
     return items;
@@ -173,14 +176,10 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     if (item == NULL) {
         return;
     }
-    if ((size_t)*value_count(f, out) > d->structs_left) {
-        fail(d, CODEC_LIMIT);
-        return;
-    }
-    d->structs_left -= (size_t)*value_count(f, out);
     for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
         decode_fields(d, element, item);
         item += element->size;
+        pace_steps(d->pace, 1);
     }
 }
 
@@ -203,6 +202,7 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
     for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
         decode_simple(d, &item_field, kind, item);
         item += size;
+        pace_steps(d->pace, 1);
     }
 }
 
@@ -218,7 +218,7 @@ static void decode_optional(struct decoder *d, const struct kafka_field *f, uint
         return;
     }
     const struct kafka_schema *element = f->element();
-    uint8_t *part = arena_try_alloc(d->arena, element->size);
+    uint8_t *part = arena_try_alloc(d->arena, element->size, NULL);
     if (part == NULL) {
         fail(d, CODEC_LIMIT);
         return;
@@ -286,6 +286,7 @@ static void decode_tagged_section(struct decoder *d,
             return;
         }
         last = tag;
+        pace_steps(d->pace, 1);
         while (f < end && f->tag < last) {
             f++;
         }
@@ -317,26 +318,55 @@ static void decode_fields(struct decoder *d, const struct kafka_schema *schema, 
     }
 }
 
+static enum codec_error decode(struct decoder *d, const struct kafka_schema *schema, void *out)
+{
+    if (d->version < schema->min_version || d->version > schema->max_version) {
+        return CODEC_UNSUPPORTED_VERSION;
+    }
+    d->is_flexible = d->version >= schema->flexible_since;
+    decode_fields(d, schema, out);
+    return reader_is_failed(d->reader) && d->error == CODEC_OK ? CODEC_MALFORMED : d->error;
+}
+
+enum codec_error codec_decode_paced(const struct kafka_schema *schema,
+                                    int version,
+                                    struct reader *reader,
+                                    struct arena *arena,
+                                    void *out,
+                                    struct pace *pace)
+{
+    struct decoder d = {
+        .reader = reader,
+        .arena = arena,
+        .pace = pace,
+        .version = version,
+        .elements_left = RPC_ELEMENTS_MAX,
+        .structs_left = RPC_STRUCTS_MAX,
+    };
+    return decode(&d, schema, out);
+}
+
 enum codec_error codec_decode(const struct kafka_schema *schema,
                               int version,
                               struct reader *reader,
                               struct arena *arena,
                               void *out)
 {
-    if (version < schema->min_version || version > schema->max_version) {
-        return CODEC_UNSUPPORTED_VERSION;
-    }
+    return codec_decode_paced(schema, version, reader, arena, out, NULL);
+}
+
+enum codec_error codec_decode_own(const struct kafka_schema *schema,
+                                  int version,
+                                  struct reader *reader,
+                                  struct arena *arena,
+                                  void *out)
+{
     struct decoder d = {
         .reader = reader,
         .arena = arena,
         .version = version,
-        .is_flexible = version >= schema->flexible_since,
-        .elements_left = RPC_ELEMENTS_MAX,
-        .structs_left = RPC_STRUCTS_MAX,
+        .elements_left = INT32_MAX,
+        .structs_left = INT32_MAX,
     };
-    decode_fields(&d, schema, out);
-    if (reader_is_failed(reader) && d.error == CODEC_OK) {
-        d.error = CODEC_MALFORMED;
-    }
-    return d.error;
+    return decode(&d, schema, out);
 }

@@ -4,6 +4,8 @@
 #include "rpc/limits.h"
 #include "rpc/value.h"
 
+enum { COPY_BYTES = 64 << 10 }; /* copy_again() may pause after so many */
+
 /* The last array that was written, if all its elements took the same number of bytes. */
 struct written {
     const uint8_t *items; /* NULL: there is none */
@@ -15,6 +17,7 @@ struct written {
 
 struct encoder {
     struct buf *buf;
+    struct pace *pace;
     int version;
     bool is_flexible;
     struct written last;
@@ -45,6 +48,7 @@ static void encode_span(struct encoder *e,
     ensure(in->len <= (kind == KIND_string ? RPC_STRING_BYTES_MAX : INT32_MAX));
     put_length(e, f, kind == KIND_string, span_is_null(*in) ? -1 : (int64_t)in->len);
     buf_append(e->buf, in->data, in->len);
+    pace_step(e->pace, in->len);
 }
 
 static void encode_simple(struct encoder *e,
@@ -109,9 +113,13 @@ static bool copy_again(struct encoder *e, const struct written *array)
         return false;
     }
     size_t bytes = (size_t)array->count * last->element_bytes;
-    uint8_t *to = buf_reserve(e->buf, bytes);
-    memcpy(to, e->buf->data + last->at, bytes);
-    e->buf->len += bytes;
+    for (size_t at = 0; at < bytes; at += COPY_BYTES) {
+        size_t part = bytes - at < COPY_BYTES ? bytes - at : COPY_BYTES;
+        uint8_t *to = buf_reserve(e->buf, part);
+        memcpy(to, e->buf->data + last->at + at, part);
+        e->buf->len += part;
+        pace_step(e->pace, part);
+    }
     return true;
 }
 
@@ -132,6 +140,7 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
             array.items = NULL;
         }
         array.element_bytes = bytes;
+        pace_steps(e->pace, 1);
     }
     if (array.count > 0) {
         e->last = array;
@@ -146,6 +155,7 @@ static void encode_list(struct encoder *e, const struct kafka_field *f, const ui
     for (int32_t n = encode_count(e, f, in); n > 0; n--) {
         encode_simple(e, &item_field, kind, item);
         item += value_size(kind);
+        pace_steps(e->pace, 1);
     }
 }
 
@@ -231,9 +241,19 @@ static void encode_fields(struct encoder *e, const struct kafka_schema *schema, 
 
 void codec_encode(const struct kafka_schema *schema, int version, const void *in, struct buf *buf)
 {
+    codec_encode_paced(schema, version, in, buf, NULL);
+}
+
+void codec_encode_paced(const struct kafka_schema *schema,
+                        int version,
+                        const void *in,
+                        struct buf *buf,
+                        struct pace *pace)
+{
     ensure(version >= schema->min_version && version <= schema->max_version);
     struct encoder e = {
         .buf = buf,
+        .pace = pace,
         .version = version,
         .is_flexible = version >= schema->flexible_since,
     };
@@ -249,7 +269,16 @@ void codec_set_defaults(const struct kafka_schema *schema, void *out)
 
 void *codec_new(struct arena *arena, const struct kafka_schema *schema, int32_t count)
 {
+    return codec_new_paced(arena, schema, count, NULL);
+}
+
+void *codec_new_paced(struct arena *arena,
+                      const struct kafka_schema *schema,
+                      int32_t count,
+                      struct pace *pace)
+{
     ensure(count >= 0);
+    pace_step(pace, (size_t)count * schema->size); /* as in arena_alloc_paced() */
     if (count == 0) {
         return arena_alloc(arena, 0);
     }
@@ -258,6 +287,7 @@ void *codec_new(struct arena *arena, const struct kafka_schema *schema, int32_t 
     codec_set_defaults(schema, structs);
     for (int32_t i = 1; i < count; i++) {
         memcpy(structs + (size_t)i * schema->size, structs, schema->size);
+        pace_step(pace, schema->size);
     }
     return structs;
 }

@@ -14,8 +14,8 @@ enum {
 
     /* The number of array elements in a message, all arrays together. */
     RPC_ELEMENTS_MAX = 1024 * 1024,
-    /* Of these, the number of structs. Each has to be looked at and answered, so they take the time
-     * of everybody else. A commit of all partitions of a topic still fits. */
+    /* Of these, the number of structs and strings. Each has to be looked at and answered, so they
+     * take the time of everybody else. A commit of all partitions of a topic still fits. */
     RPC_STRUCTS_MAX = 128 * 1024,
 
     /* The number of tagged fields in one struct, whether this program knows them or not. */

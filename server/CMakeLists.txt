@@ -53,12 +53,14 @@ add_library(shell STATIC
     net/request.c
     net/turn.c
     system/alarm.c
+    system/coroutine.c
     system/datadir.c
     system/disposal.c
     system/entropy.c
     system/hint.c
     system/log.c
-    system/signals.c)
+    system/signals.c
+    system/slicer.c)
 target_link_libraries(shell PUBLIC local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
 
 add_subdirectory(admin)

@@ -8,8 +8,22 @@
 #include "server/local/api_versions.h"
 #include "server/local/local.h"
 #include "server/net/conn_account.h"
+#include "server/net/conn_pipeline.h"
 #include "server/net/conn_reply.h"
+#include "server/net/conns_sweep.h"
+#include "server/system/clock.h"
 #include "server/system/entropy.h"
+
+/* A call on its way through this file. */
+struct errand {
+    struct dispatch *dispatch;
+    struct call *call;
+    struct request *request; /* NULL: the call names its own receiver */
+    struct request_header header;
+    struct reader body;
+    enum codec_error error;
+    struct local_reply reply;
+};
 
 void dispatch_init(struct dispatch *dispatch,
                    struct driver *driver,
@@ -20,6 +34,7 @@ void dispatch_init(struct dispatch *dispatch,
     dispatch->driver = driver;
     dispatch->cluster_id = cluster_id;
     dispatch->node_id = node_id;
+    slicer_init(&dispatch->slicer, driver->loop, clock_monotonic_us);
 }
 
 static void refuse(struct request *request, const struct request_header *header, const char *why)
@@ -46,6 +61,8 @@ static void set_up_call(struct request *request, const struct request_header *he
         .client_id = header->client_id,
         .client_host = span_of(request->client_host, conn->client_host_len),
         .arena = &request->arena,
+        .is_sliced = true,
+        .is_large = request->frame.len >= DISPATCH_LARGE_BYTES,
     };
     entropy_fill(request->call.entropy, sizeof request->call.entropy);
 }
@@ -62,8 +79,10 @@ static bool hears(void *ctx, uint64_t node_id)
     return driver_hears(dispatch->driver, node_id);
 }
 
-static void answer_locally(struct dispatch *dispatch, struct request *request)
+static void answer_locally(struct errand *errand, struct pace *pace)
 {
+    struct dispatch *dispatch = errand->dispatch;
+    struct request *request = errand->request;
     struct local_context context = {
         .state = driver_state(dispatch->driver),
         .limits = driver_limits(dispatch->driver),
@@ -78,70 +97,161 @@ static void answer_locally(struct dispatch *dispatch, struct request *request)
         .hint = give_hint,
         .hint_ctx = dispatch,
     };
-    struct local_reply reply = {0};
-    local_handle(&context, &request->call, &reply);
-    if (reply.response == NULL) {
-        conn_reply_refuse(request);
-    } else if (reply.hold_ms > 0) {
-        conn_reply_later(request, reply.response, reply.hold_ms);
-    } else {
-        conn_reply(request, reply.response);
+    request->call.pace = pace;
+    local_handle(&context, &request->call, &errand->reply);
+}
+
+/* ---- Chores ---- */
+
+static void begin_chore(const struct errand *errand, const struct chore_kind *kind)
+{
+    struct errand *kept = arena_alloc(errand->call->arena, sizeof *kept);
+    *kept = *errand;
+    struct chore *chore = slicer_add(&errand->dispatch->slicer, kind, kept);
+    if (errand->request != NULL) {
+        errand->request->chore = chore;
+    }
+    if (errand->call->gone && errand->request != NULL) {
+        slicer_cancel(&errand->dispatch->slicer, chore);
     }
 }
 
-static void hand_over(struct dispatch *dispatch,
-                      struct request *request,
-                      const struct request_header *header)
+static void charge(void *data)
 {
-    if (coordinator_serves(header->api_key)) {
+    struct request *request = ((struct errand *)data)->request;
+    if (request != NULL) {
+        conn_account_charge(request);
+        conns_sweep_shed(request->conns);
+    }
+}
+
+static void encode(void *data, struct pace *pace)
+{
+    struct errand *errand = data;
+    if (errand->request != NULL && errand->reply.response != NULL) {
+        conn_reply_encode(errand->request, errand->reply.response, pace);
+    }
+}
+
+/* ---- Requests ---- */
+
+/* Decodes the request, and makes the response if this node answers by itself. */
+static void take_in(struct errand *errand, struct pace *pace)
+{
+    struct call *call = errand->call;
+    const struct kafka_schema *schema = errand->request->api->request();
+    void *decoded = arena_alloc(call->arena, schema->size);
+    call->request = decoded;
+    errand->error =
+        codec_decode_paced(schema, call->api_version, &errand->body, call->arena, decoded, pace);
+    if (errand->error == CODEC_OK && local_serves(call->api_key)) {
+        answer_locally(errand, pace);
+    }
+}
+
+static void hand_over(const struct errand *errand)
+{
+    struct request *request = errand->request;
+    if (errand->error != CODEC_OK) {
+        refuse(request, &errand->header, codec_error_name(errand->error));
+    } else if (coordinator_serves(request->call.api_key)) {
         request->conn->is_members = true;
         conn_account_charge(request);
-        driver_request(dispatch->driver, &request->call);
-    } else if (local_serves(header->api_key)) {
-        answer_locally(dispatch, request);
+        driver_request(errand->dispatch->driver, &request->call);
+    } else if (!local_serves(request->call.api_key)) {
+        refuse(request, &errand->header, "not-served");
+    } else if (errand->reply.response == NULL) {
+        conn_reply_refuse(request);
+    } else if (errand->reply.hold_ms > 0) {
+        conn_reply_later(request, errand->reply.response, errand->reply.hold_ms);
     } else {
-        refuse(request, header, "not-served");
+        conn_reply(request, errand->reply.response);
+    }
+}
+
+static void take_in_slices(void *data, struct pace *pace)
+{
+    take_in(data, pace);
+    encode(data, pace);
+}
+
+static void taken_in(void *data, bool is_whole)
+{
+    struct errand *errand = data;
+    errand->request->chore = NULL;
+    if (is_whole) {
+        conn_pipeline_hold(errand->request->conn, false);
+        hand_over(errand);
+    } else {
+        conn_reply(errand->request, NULL);
     }
 }
 
 void dispatch_request(void *ctx, struct request *request)
 {
-    struct dispatch *dispatch = ctx;
-    struct reader reader = reader_of(
+    static const struct chore_kind taking_in = {take_in_slices, charge, taken_in};
+    struct errand errand = {.dispatch = ctx, .call = &request->call, .request = request};
+    errand.body = reader_of(
         span_of(request->frame.data + FRAME_PREFIX_BYTES, request->frame.len - FRAME_PREFIX_BYTES));
-    struct request_header header;
-    enum codec_error error = frame_read_header(&reader, &header, &request->api);
-    if (request->api == NULL) {
-        refuse(request, &header, codec_error_name(error));
-        return;
-    }
-    set_up_call(request, &header);
+    enum codec_error error = frame_read_header(&errand.body, &errand.header, &request->api);
+    set_up_call(request, &errand.header);
     if (error == CODEC_UNSUPPORTED_VERSION && request->api->key == API_ApiVersions) {
         request->call.api_version = 0;
         conn_reply(request, api_versions_unsupported(&request->call));
-        return;
+    } else if (error != CODEC_OK) {
+        refuse(request, &errand.header, codec_error_name(error));
+    } else if (request->call.is_large || request->api->key == API_Metadata) {
+        /* Of the local APIs, only Metadata can ask for much in few bytes. */
+        conn_pipeline_hold(request->conn, true);
+        begin_chore(&errand, &taking_in);
+    } else {
+        take_in(&errand, NULL);
+        hand_over(&errand);
     }
-    if (error == CODEC_OK) {
-        const struct kafka_schema *schema = request->api->request();
-        void *decoded = arena_alloc(&request->arena, schema->size);
-        error = codec_decode(schema, header.api_version, &reader, &request->arena, decoded);
-        request->call.request = decoded;
-    }
-    if (error != CODEC_OK) {
-        refuse(request, &header, codec_error_name(error));
-        return;
-    }
-    hand_over(dispatch, request, &header);
 }
 
 void dispatch_gone(void *ctx, struct request *request)
 {
     struct dispatch *dispatch = ctx;
-    driver_gone(dispatch->driver, &request->call);
+    if (request->chore != NULL) {
+        request->call.gone = true;
+        slicer_cancel(&dispatch->slicer, request->chore);
+    } else {
+        driver_gone(dispatch->driver, &request->call);
+    }
 }
 
-void dispatch_reply(struct call *call, const void *response)
+/* ---- Responses of the coordinator ---- */
+
+static void make(void *data, struct pace *pace)
 {
+    struct errand *errand = data;
+    errand->reply.response =
+        coordinator_make(errand->dispatch->driver->coordinator, errand->call, pace);
+    encode(errand, pace);
+}
+
+static void made(void *data, bool is_whole)
+{
+    struct errand *errand = data;
+    if (errand->request != NULL) {
+        errand->request->chore = NULL;
+    } else if (!is_whole) {
+        make(errand, NULL); /* the node ends, and the receiver still needs a response */
+    }
+    driver_made(errand->dispatch->driver, errand->call, errand->reply.response);
+}
+
+void dispatch_make(void *ctx, struct call *call)
+{
+    static const struct chore_kind making = {make, charge, made};
+    struct request *request = call->answered == NULL ? request_of_call(call) : NULL;
+    begin_chore(&(struct errand){.dispatch = ctx, .call = call, .request = request}, &making);
+}
+
+void dispatch_reply(void *ctx, struct call *call, const void *response)
+{
+    (void)ctx;
     if (call->answered != NULL) {
         call->answered(call, response);
     } else {

@@ -1,7 +1,10 @@
 /* Decodes requests and hands each one to the code that answers it:
  *
  *   APIs of server/core/calls.def     the coordinator (driver.h) answers at once or later
- *   APIs of server/local/local.def    this node answers by itself (local.h), at once
+ *   APIs of server/local/local.def    this node answers by itself (local.h)
+ *
+ * What may take long is a chore of the slicer: to decode a large request, to answer it locally, to
+ * make the response of a read, and to encode these responses.
  *
  * A request that cannot be decoded, and one for any other API, closes its connection without a
  * reply, as in Kafka. */
@@ -11,8 +14,12 @@
 #include "server/driver/driver.h"
 #include "server/net/request.h"
 #include "server/system/hint.h"
+#include "server/system/slicer.h"
 
 struct node;
+
+/* A frame of this size or more is large. */
+enum { DISPATCH_LARGE_BYTES = 4096 };
 
 struct dispatch {
     struct driver *driver;
@@ -21,6 +28,7 @@ struct dispatch {
     /* This node's card: clients are told its addresses even before the registry has them. */
     const struct node *self;
     struct hints hints;
+    struct slicer slicer;
 };
 
 void dispatch_init(struct dispatch *dispatch,
@@ -32,8 +40,9 @@ void dispatch_init(struct dispatch *dispatch,
 void dispatch_request(void *ctx, struct request *request);
 void dispatch_gone(void *ctx, struct request *request);
 
-/* Delivers the coordinator's answer to a call. The call came from dispatch_request(), or it names
- * its own receiver. */
-void dispatch_reply(struct call *call, const void *response);
+/* The driver_events (driver.h). The call came from dispatch_request(), or it names its own
+ * receiver. */
+void dispatch_reply(void *ctx, struct call *call, const void *response);
+void dispatch_make(void *ctx, struct call *call);
 
 #endif

@@ -124,6 +124,7 @@ static void on_check(uv_check_t *check)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct server *server = prepare->data;
+    slicer_turn(&server->dispatch.slicer);
     end_turn(server);
     int64_t turn_ms = clock_monotonic_ms() - server->turn_began_ms;
     if (server->turn_began_ms != 0 && turn_ms > server->longest_turn_ms) {
@@ -224,7 +225,7 @@ bool server_open(struct server *server,
     struct coordinator_limits core_limits = config_limits(config);
     struct conns_limits conns_limits = limits_of(config, descriptors);
     driver_init(&server->driver, &server->loop, &core_limits, (uint64_t)config->node_id,
-                dispatch_reply);
+                (struct driver_events){dispatch_reply, dispatch_make, &server->dispatch});
     dispatch_init(&server->dispatch, &server->driver, config->cluster_id,
                   (uint64_t)config->node_id);
     conns_init(&server->conns, &server->loop, &conns_limits, &events, &server->dispatch);

@@ -94,6 +94,8 @@ void status_log(struct server *server)
     add(&line, "parked", driver_parked_calls(&server->driver));
     add(&line, "connections", conns->count);
     add(&line, "requests_in_use", conns->requests.in_use);
+    add(&line, "chores", server->dispatch.slicer.count);
+    add(&line, "chore_pauses", server->dispatch.slicer.pauses);
     add(&line, "paused", conns->paused);
     add(&line, "queued_bytes", conns->budget.used);
     add(&line, "queued_bytes_peak", conns->budget.peak);

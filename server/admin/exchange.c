@@ -73,6 +73,7 @@ void exchange_call(struct exchange *exchange, int16_t key, int16_t version, cons
         .client_host = span_from_cstr(exchange->client_host),
         .arena = &exchange->arena,
         .answered = on_answered,
+        .is_sliced = true,
     };
     entropy_fill(exchange->call.entropy, sizeof exchange->call.entropy);
     driver_request(&exchange->server->driver, &exchange->call);

@@ -96,6 +96,7 @@ add_library(core STATIC
     groups/group_state.c
     groups/list_groups.c
     groups/read.c
+    groups/reading.c
     live/cause.c
     live/gate.c
     live/join_request.c
@@ -139,6 +140,7 @@ add_library(core STATIC
     store/names.c
     store/repeated.c
     store/roll.c
+    store/sort.c
     store/table.c
     topics/create_partitions.c
     topics/create_topics.c

@@ -108,6 +108,18 @@ void coordinator_gone(struct coordinator *c, struct call *call, int64_t now_ms)
     live_turn(c);
 }
 
+const void *coordinator_make(struct coordinator *c, struct call *call, struct pace *pace)
+{
+    call->pace = pace;
+    return call->make(c, call);
+}
+
+void coordinator_made(struct coordinator *c, struct call *call, const void *response)
+{
+    call->pace = NULL;
+    reply_send(c, call, response);
+}
+
 /* ---- The log ---- */
 
 static void make_room(struct coordinator *c, size_t bytes)
@@ -274,5 +286,6 @@ void coordinator_release(struct coordinator *c, void *frozen)
 int coordinator_restore(struct coordinator *c, struct span snapshot)
 {
     ensure(c->role == ROLE_FOLLOWING && c->live.first == NULL);
+    c->restores++;
     return state_restore(c->state, snapshot);
 }

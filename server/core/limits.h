@@ -45,6 +45,10 @@ enum {
     LIMIT_DESCRIBED_SHARDS = 10000, /* ShardDescribe cuts a longer page */
     LIMIT_DESCRIBED_HOLDERS = 1000, /* ShardHolders names this many groups, but counts all */
 
+    /* OffsetFetch reads so many offsets of a group at one moment. It reads more in slices, and may
+     * then show only a part of a commit that is applied meanwhile. */
+    LIMIT_FETCHED_AT_ONCE = 1000,
+
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10, /* of a chunk of a larger decision */

@@ -36,7 +36,10 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
     while ((effect = effects_next(effects)) != NULL) {
         switch (effect->kind) {
             case EFFECT_REPLY:
-                driver->reply(effect->call, effect->response);
+                driver->events.reply(driver->events.ctx, effect->call, effect->response);
+                break;
+            case EFFECT_MAKE:
+                driver->events.make(driver->events.ctx, effect->call);
                 break;
             case EFFECT_PROPOSE:
                 propose(driver, effect, now_ms);
@@ -122,12 +125,12 @@ void driver_init(struct driver *driver,
                  uv_loop_t *loop,
                  const struct coordinator_limits *limits,
                  uint64_t node_id,
-                 void (*reply)(struct call *call, const void *response))
+                 struct driver_events events)
 {
     memset(driver, 0, sizeof *driver);
     driver->loop = loop;
     driver->node_id = node_id;
-    driver->reply = reply;
+    driver->events = events;
     driver->election_timeout_ms = limits->election_timeout_ms;
     driver->turn_ms = clock_monotonic_ms();
     effect_log_init(&driver->effect_log);
@@ -156,6 +159,13 @@ void driver_request(struct driver *driver, struct call *call)
 {
     int64_t now_ms = driver_begin_input(driver);
     coordinator_request(driver->coordinator, call, now_ms);
+    driver_end_input(driver, now_ms);
+}
+
+void driver_made(struct driver *driver, struct call *call, const void *response)
+{
+    int64_t now_ms = driver_begin_input(driver);
+    coordinator_made(driver->coordinator, call, response);
     driver_end_input(driver, now_ms);
 }
 

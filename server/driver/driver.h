@@ -25,11 +25,18 @@
 struct coordinator;
 struct state;
 
+/* Who carries out EFFECT_REPLY and EFFECT_MAKE. Neither may give the driver an input. */
+struct driver_events {
+    void (*reply)(void *ctx, struct call *call, const void *response);
+    void (*make)(void *ctx, struct call *call);
+    void *ctx;
+};
+
 struct driver {
     uv_loop_t *loop;
     struct raftlog *log; /* NULL: the log is not open */
     struct coordinator *coordinator;
-    void (*reply)(struct call *call, const void *response);
+    struct driver_events events;
     uint64_t node_id;
     uint64_t leader_id; /* as the log reports; 0: no known leader */
     int64_t election_timeout_ms;
@@ -50,7 +57,7 @@ void driver_init(struct driver *driver,
                  uv_loop_t *loop,
                  const struct coordinator_limits *limits,
                  uint64_t node_id,
-                 void (*reply)(struct call *call, const void *response));
+                 struct driver_events events);
 void driver_close(struct driver *driver); /* The log must be closed. */
 
 /* Registers this node in the coordinator: [card] holds its addresses (facts/node.h). */
@@ -60,6 +67,8 @@ void driver_set_card(struct driver *driver, struct span card);
 
 /* Decides a call. reply() gets the response, now or later. */
 void driver_request(struct driver *driver, struct call *call);
+/* The response for which make() was called is ready: coordinator_made(). */
+void driver_made(struct driver *driver, struct call *call, const void *response);
 /* The connection of an unanswered call is gone. The call must still be answered. */
 void driver_gone(struct driver *driver, struct call *call);
 /* This node is about to end. */

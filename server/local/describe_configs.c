@@ -62,6 +62,7 @@ struct answer {
     const struct local_context *ctx;
     const struct describe_configs_request *request;
     struct arena *arena;
+    struct pace *pace;
     int32_t nodes_count;
     bool denies; /* the reply says that a topic does not exist */
 };
@@ -87,12 +88,15 @@ static struct span value_of(const struct answer *answer, const struct row *row)
     return format_number(answer->arena, number);
 }
 
-static bool is_asked(const struct describe_configs_request_resource *resource, const char *name)
+static bool is_asked(const struct describe_configs_request_resource *resource,
+                     const char *name,
+                     struct pace *pace)
 {
     if (resource->configuration_keys_count < 0) {
         return true;
     }
     for (int32_t i = 0; i < resource->configuration_keys_count; i++) {
+        pace_steps(pace, 1);
         if (span_compare(resource->configuration_keys[i], span_from_cstr(name)) == 0) {
             return true;
         }
@@ -128,7 +132,8 @@ static void fill_table(const struct answer *answer,
     out->configs =
         codec_new(answer->arena, describe_configs_response_config_schema(), table.rows_count);
     for (int32_t i = 0; i < table.rows_count; i++) {
-        if (is_asked(resource, table.rows[i].name)) {
+        pace_steps(answer->pace, 1);
+        if (is_asked(resource, table.rows[i].name, answer->pace)) {
             fill_config(answer, &table.rows[i], &out->configs[out->configs_count++]);
         }
     }
@@ -199,14 +204,16 @@ static void describe(struct answer *answer,
 
 /* A resource that is named twice is answered once, as in metadata.c. */
 static const uint8_t *mark_repeated(struct arena *arena,
+                                    struct pace *pace,
                                     const struct describe_configs_request *request)
 {
-    struct repeated_key *keys = arena_alloc(arena, (size_t)request->resources_count * sizeof *keys);
+    struct repeated_key *keys =
+        arena_alloc_paced(arena, (size_t)request->resources_count * sizeof *keys, pace);
     for (int32_t i = 0; i < request->resources_count; i++) {
         keys[i] = (struct repeated_key){request->resources[i].resource_name,
                                         request->resources[i].resource_type, i};
     }
-    return repeated_mark(arena, keys, request->resources_count);
+    return repeated_mark(arena, keys, request->resources_count, pace);
 }
 
 void describe_configs_handle(const struct local_context *ctx,
@@ -216,13 +223,14 @@ void describe_configs_handle(const struct local_context *ctx,
     const struct describe_configs_request *request = call->request;
     struct local_cluster cluster;
     local_find_cluster(ctx, call->arena, &cluster);
-    struct answer answer = {ctx, request, call->arena, cluster.nodes_count, false};
+    struct answer answer = {ctx, request, call->arena, call->pace, cluster.nodes_count, false};
     struct describe_configs_response *response =
         codec_new(call->arena, describe_configs_response_schema(), 1);
-    response->results =
-        codec_new(call->arena, describe_configs_response_result_schema(), request->resources_count);
-    const uint8_t *marks = mark_repeated(call->arena, request);
+    response->results = codec_new_paced(call->arena, describe_configs_response_result_schema(),
+                                        request->resources_count, call->pace);
+    const uint8_t *marks = mark_repeated(call->arena, call->pace, request);
     for (int32_t i = 0; i < request->resources_count; i++) {
+        pace_step(call->pace, request->resources[i].resource_name.len);
         if (marks[i] != REPEATED_LATER) {
             struct describe_configs_response_result *result =
                 &response->results[response->results_count++];

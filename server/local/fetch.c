@@ -56,16 +56,18 @@ static int32_t answer_topic(const struct local_context *ctx,
                             struct fetch_response_topic *out)
 {
     const struct fetch_request *request = call->request;
-    const struct topic *topic = call->api_version >= 13
-                                    ? state_topic_by_uuid(ctx->state, &asked->topic_id)
-                                    : state_topic(ctx->state, asked->topic);
+    const struct topic *topic = NULL;
     out->topic = asked->topic;
     out->topic_id = asked->topic_id;
     out->partitions_count = asked->partitions_count;
-    out->partitions =
-        codec_new(call->arena, fetch_response_partition_schema(), asked->partitions_count);
+    out->partitions = codec_new_paced(call->arena, fetch_response_partition_schema(),
+                                      asked->partitions_count, call->pace);
     int32_t errors = 0;
     for (int32_t p = 0; p < asked->partitions_count; p++) {
+        if (pace_steps(call->pace, 1) || p == 0) {
+            topic = call->api_version >= 13 ? state_topic_by_uuid(ctx->state, &asked->topic_id)
+                                            : state_topic(ctx->state, asked->topic);
+        }
         int16_t error = check(ctx, topic, call->api_version, &asked->partitions[p]);
         answer_partition(&asked->partitions[p], error, request->isolation_level,
                          &out->partitions[p]);
@@ -80,8 +82,8 @@ static void answer_topics(const struct local_context *ctx,
                           struct local_reply *out)
 {
     const struct fetch_request *request = call->request;
-    response->responses =
-        codec_new(call->arena, fetch_response_topic_schema(), request->topics_count);
+    response->responses = codec_new_paced(call->arena, fetch_response_topic_schema(),
+                                          request->topics_count, call->pace);
     response->responses_count = request->topics_count;
     int32_t errors = 0;
     int32_t partitions = 0;

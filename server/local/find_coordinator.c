@@ -82,12 +82,13 @@ static void answer_batch(const struct local_context *ctx,
 {
     const struct find_coordinator_request *request = call->request;
     int32_t count = request->coordinator_keys_count;
-    response->coordinators =
-        codec_new(call->arena, find_coordinator_response_coordinator_schema(), count);
+    response->coordinators = codec_new_paced(
+        call->arena, find_coordinator_response_coordinator_schema(), count, call->pace);
     response->coordinators_count = count;
     for (int32_t i = 0; i < count; i++) {
         struct find_coordinator_response_coordinator *out = &response->coordinators[i];
         out->key = request->coordinator_keys[i];
+        pace_step(call->pace, out->key.len);
         out->error_message = SPAN_NULL;
         if (i < LOCAL_COORDINATOR_KEYS_MAX) {
             answer(ctx, cluster, request->key_type, out);

@@ -112,13 +112,15 @@ static void answer_partition(const struct local_context *ctx,
 }
 
 /* Returns a mark for each partition of the request, counted through all topics. */
-static const uint8_t *mark_repeated(struct arena *arena, const struct list_offsets_request *request)
+static const uint8_t *mark_repeated(struct arena *arena,
+                                    struct pace *pace,
+                                    const struct list_offsets_request *request)
 {
     int32_t count = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
         count += request->topics[i].partitions_count;
     }
-    struct repeated_key *keys = arena_alloc(arena, (size_t)count * sizeof *keys);
+    struct repeated_key *keys = arena_alloc_paced(arena, (size_t)count * sizeof *keys, pace);
     int32_t at = 0;
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct list_offsets_request_topic *topic = &request->topics[i];
@@ -126,7 +128,7 @@ static const uint8_t *mark_repeated(struct arena *arena, const struct list_offse
             keys[at] = (struct repeated_key){topic->name, topic->partitions[p].partition_index, at};
         }
     }
-    return repeated_mark(arena, keys, count);
+    return repeated_mark(arena, keys, count, pace);
 }
 
 void list_offsets_handle(const struct local_context *ctx,
@@ -136,19 +138,22 @@ void list_offsets_handle(const struct local_context *ctx,
     const struct list_offsets_request *request = call->request;
     struct list_offsets_response *response =
         codec_new(call->arena, list_offsets_response_schema(), 1);
-    response->topics =
-        codec_new(call->arena, list_offsets_response_topic_schema(), request->topics_count);
+    response->topics = codec_new_paced(call->arena, list_offsets_response_topic_schema(),
+                                       request->topics_count, call->pace);
     response->topics_count = request->topics_count;
-    const uint8_t *mark = mark_repeated(call->arena, request);
+    const uint8_t *mark = mark_repeated(call->arena, call->pace, request);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct list_offsets_request_topic *asked = &request->topics[i];
-        const struct topic *topic = state_topic(ctx->state, asked->name);
+        const struct topic *topic = NULL;
         struct list_offsets_response_topic *answer = &response->topics[i];
         answer->name = asked->name;
         answer->partitions_count = asked->partitions_count;
-        answer->partitions = codec_new(call->arena, list_offsets_response_partition_schema(),
-                                       asked->partitions_count);
+        answer->partitions = codec_new_paced(call->arena, list_offsets_response_partition_schema(),
+                                             asked->partitions_count, call->pace);
         for (int32_t p = 0; p < asked->partitions_count; p++, mark++) {
+            if (pace_steps(call->pace, 1) || p == 0) {
+                topic = state_topic(ctx->state, asked->name);
+            }
             answer->partitions[p].partition_index = asked->partitions[p].partition_index;
             if (*mark != REPEATED_NOT) {
                 answer->partitions[p].error_code = KAFKA_INVALID_REQUEST;

@@ -1,4 +1,4 @@
-/* The APIs that any node answers by itself, at once, from the committed facts: discovery, the
+/* The APIs that any node answers by itself, from the committed facts: discovery, the
  * metadata of topics, and the APIs for records, of which Roster has none (docs/PROTOCOL.md).
  * local.def lists them. */
 #ifndef SERVER_LOCAL_H

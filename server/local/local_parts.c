@@ -14,6 +14,7 @@ static bool is_away(const struct local_context *ctx, uint64_t node_id)
 
 static void add_node(const struct local_context *ctx,
                      const struct node *node,
+                     struct arena *arena,
                      struct local_cluster *cluster)
 {
     bool away = is_away(ctx, node->id);
@@ -31,9 +32,9 @@ static void add_node(const struct local_context *ctx,
     struct local_broker *broker = &cluster->brokers[cluster->brokers_count++];
     *broker = (struct local_broker){
         .id = (int32_t)node->id,
-        .host = listener->host,
+        .host = arena_copy(arena, listener->host),
         .port = listener->port,
-        .rack = node->rack,
+        .rack = arena_copy(arena, node->rack),
         .is_away = away,
     };
     uint64_t leader_id = ctx->leader_id;
@@ -67,13 +68,13 @@ void local_find_cluster(const struct local_context *ctx,
     at = 0;
     for (const struct node *node; (node = state_next_node(ctx->state, &at)) != NULL;) {
         if (self != NULL && self->id < node->id) {
-            add_node(ctx, self, cluster);
+            add_node(ctx, self, arena, cluster);
             self = NULL;
         }
-        add_node(ctx, node, cluster);
+        add_node(ctx, node, arena, cluster);
     }
     if (self != NULL) {
-        add_node(ctx, self, cluster);
+        add_node(ctx, self, arena, cluster);
     }
 }
 

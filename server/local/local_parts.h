@@ -34,7 +34,8 @@ enum {
 };
 
 /* Answers one API. [call]->request is the struct of that API. The response is built in the call's
- * arena. [out] is zeroed before. */
+ * arena. [out] is zeroed before. A handler counts its steps with call->pace, and keeps no pointer
+ * into the facts across one, nor in the response (rpc/pace.h). */
 typedef void local_handler(const struct local_context *ctx,
                            const struct call *call,
                            struct local_reply *out);

@@ -16,7 +16,6 @@
  * R20 (answers of followers): the raft leader is the leader of every partition and the
  * controller. */
 #include "rpc/codec.h"
-#include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/store/repeated.h"
 #include "server/local/local_parts.h"
@@ -24,6 +23,7 @@
 struct answer {
     const struct local_context *ctx;
     struct arena *arena;
+    struct pace *pace;
     int16_t version;
     struct local_cluster cluster;
     /* The partitions of any topic, which differ in nothing but their number. So all topics share
@@ -66,7 +66,8 @@ static void make_partitions(struct answer *answer, int32_t count)
     const struct local_cluster *cluster = &answer->cluster;
     int16_t error = leader_error(answer);
     answer->partitions_count = count;
-    answer->partitions = codec_new(answer->arena, metadata_response_partition_schema(), count);
+    answer->partitions =
+        codec_new_paced(answer->arena, metadata_response_partition_schema(), count, answer->pace);
     for (int32_t i = 0; i < count; i++) {
         struct metadata_response_partition *partition = &answer->partitions[i];
         partition->error_code = error;
@@ -79,6 +80,7 @@ static void make_partitions(struct answer *answer, int32_t count)
         partition->isr_nodes_count = cluster->present_count;
         partition->offline_replicas = cluster->away_ids;
         partition->offline_replicas_count = cluster->away_count;
+        pace_steps(answer->pace, 1);
     }
 }
 
@@ -86,25 +88,30 @@ static void fill_topic(struct answer *answer,
                        const struct topic *topic,
                        struct metadata_response_topic *out)
 {
-    out->name = topic->name;
+    int32_t count = topic->partitions_count;
+    out->name = arena_copy(answer->arena, topic->name);
     out->topic_id = topic->uuid;
-    if (topic->partitions_count > answer->partitions_count) {
+    if (count > answer->partitions_count) {
         int32_t twice = 2 * answer->partitions_count;
-        make_partitions(answer, topic->partitions_count > twice ? topic->partitions_count : twice);
+        make_partitions(answer, count > twice ? count : twice);
     }
     out->partitions = answer->partitions;
-    out->partitions_count = topic->partitions_count;
+    out->partitions_count = count;
 }
 
+/* Topics that are created meanwhile come last, so they take no older topic's room. */
 static void fill_all_topics(struct answer *answer, struct metadata_response *response)
 {
     int32_t count = (int32_t)state_totals(answer->ctx->state)->topics;
-    response->topics = codec_new(answer->arena, metadata_response_topic_schema(), count);
+    response->topics =
+        codec_new_paced(answer->arena, metadata_response_topic_schema(), count, answer->pace);
     uint64_t at = 0;
     answer->denies = true;
-    for (const struct topic *topic; (topic = state_next_topic(answer->ctx->state, &at)) != NULL;) {
-        ensure(response->topics_count < count);
-        fill_topic(answer, topic, &response->topics[response->topics_count++]);
+    for (const struct topic *topic; response->topics_count < count &&
+                                    (topic = state_next_topic(answer->ctx->state, &at)) != NULL;) {
+        struct metadata_response_topic *out = &response->topics[response->topics_count++];
+        fill_topic(answer, topic, out);
+        pace_step(answer->pace, out->name.len);
     }
 }
 
@@ -165,9 +172,12 @@ static void fill_asked(struct answer *answer,
 
 /* A topic that is named twice is answered once, as in Kafka. So what exists limits the size of a
  * reply, not the number of questions. */
-static const uint8_t *mark_repeated(struct arena *arena, const struct metadata_request *request)
+static const uint8_t *mark_repeated(struct arena *arena,
+                                    struct pace *pace,
+                                    const struct metadata_request *request)
 {
-    struct repeated_key *keys = arena_alloc(arena, (size_t)request->topics_count * sizeof *keys);
+    struct repeated_key *keys =
+        arena_alloc_paced(arena, (size_t)request->topics_count * sizeof *keys, pace);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct metadata_request_topic *asked = &request->topics[i];
         bool by_id = !uuid_is_zero(asked->topic_id);
@@ -177,17 +187,18 @@ static const uint8_t *mark_repeated(struct arena *arena, const struct metadata_r
             .at = i,
         };
     }
-    return repeated_mark(arena, keys, request->topics_count);
+    return repeated_mark(arena, keys, request->topics_count, pace);
 }
 
 static void fill_asked_topics(struct answer *answer,
                               const struct metadata_request *request,
                               struct metadata_response *response)
 {
-    const uint8_t *marks = mark_repeated(answer->arena, request);
-    response->topics =
-        codec_new(answer->arena, metadata_response_topic_schema(), request->topics_count);
+    const uint8_t *marks = mark_repeated(answer->arena, answer->pace, request);
+    response->topics = codec_new_paced(answer->arena, metadata_response_topic_schema(),
+                                       request->topics_count, answer->pace);
     for (int32_t i = 0; i < request->topics_count; i++) {
+        pace_step(answer->pace, request->topics[i].name.len);
         if (marks[i] != REPEATED_LATER) {
             fill_asked(answer, &request->topics[i], &response->topics[response->topics_count++]);
         }
@@ -199,7 +210,8 @@ void metadata_handle(const struct local_context *ctx,
                      struct local_reply *out)
 {
     const struct metadata_request *request = call->request;
-    struct answer answer = {.ctx = ctx, .arena = call->arena, .version = call->api_version};
+    struct answer answer = {
+        .ctx = ctx, .arena = call->arena, .pace = call->pace, .version = call->api_version};
     local_find_cluster(ctx, call->arena, &answer.cluster);
     if (answer.cluster.brokers_count == 0) {
         /* Clients ignore a reply without brokers, or forget all brokers that they know. So there is

@@ -37,19 +37,22 @@ void offset_for_leader_epoch_handle(const struct local_context *ctx,
     const struct offset_for_leader_epoch_request *request = call->request;
     struct offset_for_leader_epoch_response *response =
         codec_new(call->arena, offset_for_leader_epoch_response_schema(), 1);
-    response->topics = codec_new(call->arena, offset_for_leader_epoch_response_topic_schema(),
-                                 request->topics_count);
+    response->topics = codec_new_paced(call->arena, offset_for_leader_epoch_response_topic_schema(),
+                                       request->topics_count, call->pace);
     response->topics_count = request->topics_count;
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_for_leader_epoch_request_topic *asked = &request->topics[i];
         struct offset_for_leader_epoch_response_topic *answer = &response->topics[i];
-        const struct topic *topic = state_topic(ctx->state, asked->topic);
+        const struct topic *topic = NULL;
         answer->topic = asked->topic;
         answer->partitions_count = asked->partitions_count;
         answer->partitions =
-            codec_new(call->arena, offset_for_leader_epoch_response_partition_schema(),
-                      asked->partitions_count);
+            codec_new_paced(call->arena, offset_for_leader_epoch_response_partition_schema(),
+                            asked->partitions_count, call->pace);
         for (int32_t p = 0; p < asked->partitions_count; p++) {
+            if (pace_steps(call->pace, 1) || p == 0) {
+                topic = state_topic(ctx->state, asked->topic);
+            }
             answer_partition(ctx, topic, &asked->partitions[p], &answer->partitions[p]);
         }
     }

@@ -15,7 +15,7 @@ static const char reason[] =
     "Roster coordinates consumer groups and stores no records: produce to the system that holds "
     "the data.";
 
-static void refuse_topic(struct arena *arena,
+static void refuse_topic(const struct call *call,
                          const struct produce_request_topic *asked,
                          int32_t *texts_left,
                          struct produce_response_topic *out)
@@ -23,9 +23,10 @@ static void refuse_topic(struct arena *arena,
     out->name = asked->name;
     out->topic_id = asked->topic_id;
     out->partition_responses_count = asked->partition_data_count;
-    out->partition_responses =
-        codec_new(arena, produce_response_partition_schema(), asked->partition_data_count);
+    out->partition_responses = codec_new_paced(call->arena, produce_response_partition_schema(),
+                                               asked->partition_data_count, call->pace);
     for (int32_t p = 0; p < asked->partition_data_count; p++) {
+        pace_steps(call->pace, 1);
         struct produce_response_partition *partition = &out->partition_responses[p];
         partition->index = asked->partition_data[p].index;
         partition->error_code = KAFKA_POLICY_VIOLATION;
@@ -47,12 +48,12 @@ void produce_handle(const struct local_context *ctx,
         return;
     }
     struct produce_response *response = codec_new(call->arena, produce_response_schema(), 1);
-    response->responses =
-        codec_new(call->arena, produce_response_topic_schema(), request->topic_data_count);
+    response->responses = codec_new_paced(call->arena, produce_response_topic_schema(),
+                                          request->topic_data_count, call->pace);
     response->responses_count = request->topic_data_count;
     int32_t texts_left = LOCAL_PRODUCE_TEXTS_MAX;
     for (int32_t i = 0; i < request->topic_data_count; i++) {
-        refuse_topic(call->arena, &request->topic_data[i], &texts_left, &response->responses[i]);
+        refuse_topic(call, &request->topic_data[i], &texts_left, &response->responses[i]);
     }
     out->response = response;
 }

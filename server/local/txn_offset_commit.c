@@ -9,15 +9,16 @@
 #include "rpc/errors.h"
 #include "server/local/local_parts.h"
 
-static void refuse_topic(struct arena *arena,
+static void refuse_topic(const struct call *call,
                          const struct txn_offset_commit_request_topic *asked,
                          struct txn_offset_commit_response_topic *out)
 {
     out->name = asked->name;
     out->partitions_count = asked->partitions_count;
-    out->partitions =
-        codec_new(arena, txn_offset_commit_response_partition_schema(), asked->partitions_count);
+    out->partitions = codec_new_paced(call->arena, txn_offset_commit_response_partition_schema(),
+                                      asked->partitions_count, call->pace);
     for (int32_t p = 0; p < asked->partitions_count; p++) {
+        pace_steps(call->pace, 1);
         out->partitions[p].partition_index = asked->partitions[p].partition_index;
         out->partitions[p].error_code = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
@@ -33,11 +34,11 @@ void txn_offset_commit_handle(const struct local_context *ctx,
                "them without one");
     struct txn_offset_commit_response *response =
         codec_new(call->arena, txn_offset_commit_response_schema(), 1);
-    response->topics =
-        codec_new(call->arena, txn_offset_commit_response_topic_schema(), request->topics_count);
+    response->topics = codec_new_paced(call->arena, txn_offset_commit_response_topic_schema(),
+                                       request->topics_count, call->pace);
     response->topics_count = request->topics_count;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        refuse_topic(call->arena, &request->topics[i], &response->topics[i]);
+        refuse_topic(call, &request->topics[i], &response->topics[i]);
     }
     out->response = response;
 }

@@ -30,12 +30,20 @@ static void send_done(struct conn *conn)
     }
 }
 
-static void encode(const struct request *request, const void *response, struct buf *out)
+static void encode(const struct request *request,
+                   const void *response,
+                   struct buf *out,
+                   struct pace *pace)
 {
     size_t start =
         frame_begin_response(out, request->api, request->call.api_version, request->correlation_id);
-    codec_encode(request->api->response(), request->call.api_version, response, out);
+    codec_encode_paced(request->api->response(), request->call.api_version, response, out, pace);
     frame_end_response(out, start);
+}
+
+void conn_reply_encode(struct request *request, const void *response, struct pace *pace)
+{
+    encode(request, response, &request->encoded, pace);
 }
 
 /* Charges the connection for a reply until the socket has taken it. */
@@ -49,7 +57,13 @@ static void add_unsent(struct conn *conn, size_t bytes)
 static void keep_reply(struct request *request, const void *response)
 {
     request->reply = outbox_pool_take(&request->conns->outbufs);
-    encode(request, response, &request->reply->bytes);
+    if (request->encoded.len == 0) {
+        encode(request, response, &request->reply->bytes, NULL);
+    } else {
+        buf_close(&request->reply->bytes);
+        request->reply->bytes = request->encoded;
+        request->encoded = BUF_EMPTY;
+    }
     add_unsent(request->conn, request->reply->bytes.len);
 }
 
@@ -75,6 +89,23 @@ static void crowd_out(struct conn *conn, size_t bytes)
     }
 }
 
+/* Appends the reply to the outbox, and returns its length. */
+static size_t put_reply(struct conn *conn, struct request *request, const void *response)
+{
+    size_t bytes = request->encoded.len;
+    if (bytes > 0) {
+        keep_reply(request, response);
+        outbox_add(&conn->outbox, &conn->conns->outbufs, request->reply);
+        request->reply = NULL;
+        return bytes;
+    }
+    struct buf *out = outbox_buf(&conn->outbox, &conn->conns->outbufs);
+    size_t before = out->len;
+    encode(request, response, out, NULL);
+    add_unsent(conn, out->len - before);
+    return out->len - before;
+}
+
 void conn_reply(struct request *request, const void *response)
 {
     struct conn *conn = request->conn;
@@ -88,13 +119,9 @@ void conn_reply(struct request *request, const void *response)
         request->state = REQUEST_DONE;
         return;
     }
-    struct buf *out = outbox_buf(&conn->outbox, &conn->conns->outbufs);
-    size_t before = out->len;
-    encode(request, response, out);
-    size_t bytes = out->len - before;
-    add_unsent(conn, bytes);
-    crowd_out(conn, bytes);
+    size_t bytes = put_reply(conn, request, response);
     conn_requests_give_back(conn->conns, conn, conn_requests_take_first(conn));
+    crowd_out(conn, bytes);
     send_done(conn);
     after_reply(conn);
 }

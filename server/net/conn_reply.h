@@ -9,6 +9,8 @@
 
 #include "server/net/conn_state.h"
 
+/* Encodes a reply that may be large. The next two functions then send these bytes. */
+void conn_reply_encode(struct request *request, const void *response, struct pace *pace);
 /* Sends a reply. [response] is the struct <api>_response of request->api, encoded in version
  * call.api_version. Afterwards neither the request nor its arena may be used. */
 void conn_reply(struct request *request, const void *response);

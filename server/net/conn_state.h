@@ -78,8 +78,8 @@ struct conns_rates {
 /* What the connections need from the rest of the daemon. */
 struct conns_events {
     /* Begins a request. The receiver ends it by exactly one call of conn_reply(),
-     * conn_reply_later() or conn_reply_refuse() (conn_reply.h). Only conn_reply() may come after
-     * this function has returned. */
+     * conn_reply_later() or conn_reply_refuse() (conn_reply.h). It may do so after this function
+     * has returned. If the connection is gone by then, it calls conn_reply(). */
     void (*request)(void *ctx, struct request *request);
     /* The connection of a running request is gone. The receiver must still answer the request. */
     void (*gone)(void *ctx, struct request *request);
@@ -158,6 +158,7 @@ struct conn {
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */
+    bool is_decoding;  /* conn_pipeline_hold() */
     bool is_ready;     /* in conns->ready */
     bool is_dirty;     /* in conns->dirty */
     bool is_waiting;   /* in conns->waiting */

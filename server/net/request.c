@@ -64,13 +64,14 @@ void request_empty(struct request_pool *pool, struct request *request)
 {
     disposal_arena(pool->loop, &request->arena);
     disposal_buf(pool->loop, &request->frame);
+    disposal_buf(pool->loop, &request->encoded);
 }
 
 void request_give(struct request_pool *pool, struct request *request)
 {
     ensure(request->reply == NULL && request->charged == 0 && pool->in_use > 0);
     pool->in_use--;
-    if (request_bytes(request) >= DISPOSAL_BYTES) {
+    if (request_bytes(request) >= DISPOSAL_BYTES || request->encoded.cap > 0) {
         request_empty(pool, request);
     }
     if (pool->count >= REQUEST_POOL) {

@@ -20,6 +20,7 @@
 #include "server/core/call/call.h"
 #include "server/core/store/deadline.h"
 
+struct chore;
 struct conn;
 struct conns;
 struct outbuf;
@@ -29,7 +30,9 @@ enum request_state { REQUEST_READ, REQUEST_RUNNING, REQUEST_HELD, REQUEST_DONE }
 struct request {
     struct call call; /* must be the first field: request_of_call() */
     struct arena arena;
-    struct buf frame; /* with the length prefix */
+    struct buf frame;    /* with the length prefix */
+    struct buf encoded;  /* the reply, if conn_reply_encode() has made it */
+    struct chore *chore; /* the receiver works on the request in slices; NULL: it does not */
     struct conns *conns;
     struct conn *conn;    /* NULL: the connection is gone */
     struct request *next; /* of the connection, in the order of arrival, or of the pool */
@@ -61,7 +64,7 @@ void request_pool_init(struct request_pool *pool, uv_loop_t *loop, deadline_fn *
 void request_pool_close(struct request_pool *pool);
 
 struct request *request_take(struct request_pool *pool);
-/* Frees the frame and the arena. */
+/* Frees the memory that request_bytes() counts. */
 void request_empty(struct request_pool *pool, struct request *request);
 /* The request must be in no list and have no reply. */
 void request_give(struct request_pool *pool, struct request *request);
@@ -74,7 +77,7 @@ static inline struct request *request_of_call(struct call *call)
 /* The memory that the request holds besides the struct. */
 static inline size_t request_bytes(const struct request *request)
 {
-    return request->frame.cap + request->arena.held;
+    return request->frame.cap + request->encoded.cap + request->arena.held;
 }
 
 /* The API key in the frame, or -1 if the frame is too short. */

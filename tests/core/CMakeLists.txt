@@ -63,6 +63,10 @@ add_executable(check_limits check_limits.c)
 target_link_libraries(check_limits PRIVATE core_rig core)
 add_test(NAME core.limits COMMAND check_limits)
 
+add_executable(check_reads check_reads.c)
+target_link_libraries(check_reads PRIVATE core_rig core)
+add_test(NAME core.reads COMMAND check_reads)
+
 add_executable(check_heartbeats classic/check_heartbeats.c)
 target_link_libraries(check_heartbeats PRIVATE core_rig core core_allocations)
 add_test(NAME core.classic.heartbeats COMMAND check_heartbeats)

@@ -149,13 +149,13 @@ class Connection:
         self.socket.close()
 
     def _read(self, count):
-        data = b""
+        data = bytearray()
         while len(data) < count:
             part = self.socket.recv(count - len(data))
             if not part:
                 raise WireError("connection closed by the node")
             data += part
-        return data
+        return bytes(data)
 
     def frame(self, api_key, version, body, is_flexible=False):
         """The bytes of one request (header v1 or v2). From now on its reply is expected."""

@@ -137,6 +137,25 @@ static const void *through_codec(struct fixture *f,
     return out;
 }
 
+/* Moves all facts to other memory whenever a handler pauses. The sanitizer then finds a pointer
+ * that the handler has kept. Long work pauses more and more rarely. */
+struct mover {
+    struct pace pace;
+    struct state *state;
+};
+
+static void move_facts(struct pace *pace)
+{
+    struct state *state = ((struct mover *)pace)->state;
+    struct buf snapshot = BUF_EMPTY;
+    void *frozen = state_freeze(state);
+    state_encode(frozen, &snapshot);
+    state_release(state, frozen);
+    ensure(state_restore(state, buf_span(&snapshot)) == 0);
+    pace->pause_at = pace->steps < 100 && snapshot.len < 4096 ? 0 : 8 * pace->steps;
+    buf_close(&snapshot);
+}
+
 const void *fixture_ask(struct fixture *f,
                         enum api_key api_key,
                         int16_t version,
@@ -155,7 +174,10 @@ const void *fixture_ask(struct fixture *f,
     if (f->entropy != NULL) {
         memcpy(call.entropy, f->entropy, sizeof call.entropy);
     }
+    struct mover mover = {{.pause = move_facts}, f->state};
+    call.pace = &mover.pace;
     local_handle(&f->ctx, &call, &f->reply);
+    move_facts(&mover.pace);
     return f->reply.response == NULL
                ? NULL
                : through_codec(f, api->response(), version, f->reply.response);

@@ -98,16 +98,16 @@ Test(arena, limit_holds_at_n_and_not_at_n_plus_1)
 {
     struct arena arena;
     arena_init(&arena, 160);
-    cr_assert_not_null(arena_try_alloc(&arena, 96));
-    cr_assert_null(arena_try_alloc(&arena, 65));
-    cr_assert_not_null(arena_try_alloc(&arena, 64));
-    cr_assert_null(arena_try_alloc(&arena, 0), "even nothing takes 16 bytes");
-    cr_assert_null(arena_try_alloc(&arena, SIZE_MAX));
+    cr_assert_not_null(arena_try_alloc(&arena, 96, NULL));
+    cr_assert_null(arena_try_alloc(&arena, 65, NULL));
+    cr_assert_not_null(arena_try_alloc(&arena, 64, NULL));
+    cr_assert_null(arena_try_alloc(&arena, 0, NULL), "even nothing takes 16 bytes");
+    cr_assert_null(arena_try_alloc(&arena, SIZE_MAX, NULL));
     cr_assert_not_null(arena_alloc(&arena, 1000), "what is ours to choose ignores the limit");
-    cr_assert_null(arena_try_alloc(&arena, 1));
+    cr_assert_null(arena_try_alloc(&arena, 1, NULL));
     arena_reset(&arena, SIZE_MAX);
-    cr_assert_null(arena_try_alloc(&arena, 161));
-    cr_assert_not_null(arena_try_alloc(&arena, 160));
+    cr_assert_null(arena_try_alloc(&arena, 161, NULL));
+    cr_assert_not_null(arena_try_alloc(&arena, 160, NULL));
     arena_close(&arena);
 }
 

@@ -484,13 +484,13 @@ static enum codec_error decode_counted(size_t words, size_t numbers, struct aren
 
 Test(codec, elements_limit_at_n_and_n_plus_1)
 {
-    cr_assert_eq(decode_counted(RPC_ELEMENTS_MAX, 0, &arena), CODEC_OK);
+    cr_assert_eq(decode_counted(RPC_STRUCTS_MAX, 0, &arena), CODEC_OK);
     arena_reset(&arena, SIZE_MAX);
-    cr_assert_eq(decode_counted(RPC_ELEMENTS_MAX + 1, 0, &arena), CODEC_LIMIT);
+    cr_assert_eq(decode_counted(RPC_STRUCTS_MAX + 1, 0, &arena), CODEC_LIMIT);
     arena_reset(&arena, SIZE_MAX);
-    cr_assert_eq(decode_counted(RPC_ELEMENTS_MAX - 5, 5, &arena), CODEC_OK);
+    cr_assert_eq(decode_counted(5, RPC_ELEMENTS_MAX - 5, &arena), CODEC_OK);
     arena_reset(&arena, SIZE_MAX);
-    cr_assert_eq(decode_counted(RPC_ELEMENTS_MAX - 5, 6, &arena), CODEC_LIMIT);
+    cr_assert_eq(decode_counted(6, RPC_ELEMENTS_MAX - 5, &arena), CODEC_LIMIT);
 }
 
 /* A message with [parts] structs. */

@@ -186,6 +186,8 @@ static void drain(struct world *w, int node)
             case EFFECT_PROPOSE:
                 handle_propose(w, node, effect);
                 break;
+            case EFFECT_MAKE:
+                abort(); /* these calls are not sliced */
             case EFFECT_COMPUTE:
                 push_job(w, node, effect->job);
                 break;

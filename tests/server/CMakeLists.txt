@@ -17,6 +17,7 @@ add_executable(test_shell
     test_limits.c
     test_pattern.c
     test_pattern_limits.c
+    test_slicer.c
     test_turn.c)
 target_link_libraries(test_shell PRIVATE shell PkgConfig::CRITERION)
 target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close)

@@ -208,7 +208,7 @@ Test(conns, memory_is_reused)
         cr_assert_eq(stage.conns.outbufs.first, buffer);
         cr_assert_eq(stage.conns.outbufs.count, 1);
         cr_assert_eq(inbox_bytes(&stage_only_conn()->inbox), 0);
-        cr_assert_null(stage_only_conn()->outbox.filling);
+        cr_assert_null(stage_only_conn()->outbox.first);
     }
     stage_end();
 }

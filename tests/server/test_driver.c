@@ -50,7 +50,7 @@ Test(driver, proposes_nothing_to_a_closed_log)
     config_init(&config);
     struct coordinator_limits limits = config_limits(&config);
     cr_assert_eq(uv_loop_init(&loop), 0);
-    driver_init(&driver, &loop, &limits, 1, NULL);
+    driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
     driver.log = (struct raftlog *)(void *)&memory;
     coordinator_winning(driver.coordinator, TERM, driver_now_ms(&driver));
     coordinator_elected(driver.coordinator, TERM, driver_now_ms(&driver));

@@ -122,7 +122,7 @@ static void items_done(struct coordinator *c,
         }
     }
     if (call != NULL) {
-        reply_send(c, call, audit->response);
+        reply_items(c, call, audit->response);
     }
     audit_free(audit);
 }

@@ -17,6 +17,12 @@ struct call_kind;
 struct coordinator;
 struct seat;
 
+struct call;
+
+/* Makes the response to a call, and changes nothing but counters. It may pause (call->pace), so the
+ * response has copies of what it takes from the facts. */
+typedef const void *call_maker(struct coordinator *c, struct call *call);
+
 struct call {
     int16_t api_key;
     int16_t api_version;
@@ -29,19 +35,26 @@ struct call {
     /* For the server: takes the reply. NULL: the reply goes to the connection. */
     void (*answered)(struct call *call, const void *response);
 
+    bool is_sliced; /* the server takes EFFECT_MAKE; otherwise each response is made at once */
+    bool is_large;  /* so is the request, and even a response of errors takes long to make */
+
     /* For the coordinator. call_begin() sets them. */
     const struct call_kind *kind; /* its row of the table of calls */
     struct call *next;
     struct call **link; /* what points to this call in its list; NULL: it is in no list */
     int64_t arrived_ms;
-    int64_t deadline_ms; /* R11 (deadlines) */
-    uint64_t sequence;   /* order of arrival */
-    uint64_t fresh;      /* the number of the first proposal that was made after the call came */
-    struct seat *seat;   /* the member that waits with it; NULL: none */
-    int64_t promised;    /* room in the state (call/room.h) */
-    int32_t done;        /* enum heartbeat_step: the steps that were taken for it already */
-    int32_t attempts;    /* how often records were proposed for it */
-    int32_t epoch;       /* the group epoch that its join made */
+    int64_t deadline_ms;  /* R11 (deadlines) */
+    uint64_t sequence;    /* order of arrival */
+    uint64_t fresh;       /* the number of the first proposal that was made after the call came */
+    struct seat *seat;    /* the member that waits with it; NULL: none */
+    int64_t promised;     /* room in the state (call/room.h) */
+    int32_t done;         /* enum heartbeat_step: the steps that were taken for it already */
+    int32_t attempts;     /* how often records were proposed for it */
+    int32_t epoch;        /* the group epoch that its join made */
+    call_maker *make;     /* since EFFECT_MAKE */
+    const void *response; /* what [make] answers, if that is ready */
+    int16_t error;        /* what [make] answers, if it refuses the call */
+    struct pace *pace;    /* while the response is made; NULL: the work does not pause */
 };
 
 /* ---- For the coordinator ---- */

@@ -46,3 +46,14 @@ void confirm_then(struct coordinator *c, struct call *call, call_handler *next)
     struct buf nothing = BUF_EMPTY;
     proposal_make(c, call, &nothing, confirmed)->next_step = next;
 }
+
+static void begin_read(struct coordinator *c, struct call *call)
+{
+    reply_make(c, call, call->make);
+}
+
+void confirm_read(struct coordinator *c, struct call *call, call_maker *make)
+{
+    call->make = make;
+    confirm_then(c, call, begin_read);
+}

@@ -27,4 +27,7 @@ bool confirm_is_due(const struct coordinator *c);
  * reads facts that are at least as new as the call: a linearizable read. */
 void confirm_then(struct coordinator *c, struct call *call, call_handler *next);
 
+/* The same for a read that may take long: reply_make() answers it. */
+void confirm_read(struct coordinator *c, struct call *call, call_maker *make);
+
 #endif

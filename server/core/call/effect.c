@@ -38,6 +38,11 @@ void effects_reply(struct effects *effects, struct call *call, const void *respo
     effect->response = response;
 }
 
+void effects_make(struct effects *effects, struct call *call)
+{
+    push(effects, EFFECT_MAKE)->call = call;
+}
+
 void effects_propose(struct effects *effects, uint64_t number, struct span records)
 {
     struct effect *effect = push(effects, EFFECT_PROPOSE);

@@ -14,6 +14,7 @@
 
 enum effect_kind {
     EFFECT_REPLY,   /* Send [response] to the client. The coordinator is done with the call. */
+    EFFECT_MAKE,    /* Call coordinator_make() for [call], and then coordinator_made(). */
     EFFECT_PROPOSE, /* Propose [records]. If the log refuses them, call coordinator_refused(). */
     EFFECT_COMPUTE, /* Run [job], also in another thread, and then call coordinator_computed(). */
     EFFECT_LOG      /* Write [line] to the log. */
@@ -24,7 +25,7 @@ enum effect_level { EFFECT_DEBUG, EFFECT_INFO, EFFECT_WARN, EFFECT_ERROR };
 struct effect {
     enum effect_kind kind;
     struct effect *next;
-    /* EFFECT_REPLY */
+    /* EFFECT_REPLY, EFFECT_MAKE */
     struct call *call;
     const void *response; /* struct <api>_response in the call's arena */
     /* EFFECT_PROPOSE */
@@ -47,6 +48,7 @@ void effects_init(struct effects *effects);
 void effects_close(struct effects *effects);
 
 void effects_reply(struct effects *effects, struct call *call, const void *response);
+void effects_make(struct effects *effects, struct call *call);
 /* Copies [records]. */
 void effects_propose(struct effects *effects, uint64_t number, struct span records);
 struct job;

@@ -34,6 +34,7 @@ struct coordinator {
     int64_t wall_ms; /* as of the last tick; -1: it cannot be trusted */
 
     struct state *state; /* Handlers only read it. coordinator_apply() alone changes it. */
+    uint64_t restores;   /* how often a snapshot has replaced it */
     struct effects effects;
     struct deadlines deadlines;
     struct coordinator_counters counters;

@@ -20,7 +20,7 @@ void *reply_new(struct call *call, const struct kafka_schema *schema)
 
 void *reply_elements(struct call *call, const struct kafka_schema *schema, int32_t count)
 {
-    return codec_new(call->arena, schema, count);
+    return codec_new_paced(call->arena, schema, count, call->pace);
 }
 
 void reply_is_full(struct coordinator *c, const struct call *call, const char *api)
@@ -69,16 +69,53 @@ void reply_send(struct coordinator *c, struct call *call, const void *response)
     effects_reply(&c->effects, call, response);
 }
 
+void reply_make(struct coordinator *c, struct call *call, call_maker *make)
+{
+    if (call->is_sliced) {
+        call->make = make;
+        effects_make(&c->effects, call);
+    } else {
+        reply_send(c, call, make(c, call));
+    }
+}
+
+static const void *take_response(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    return call->response;
+}
+
+void reply_items(struct coordinator *c, struct call *call, const void *response)
+{
+    if (call->is_large) {
+        call->response = response;
+        reply_make(c, call, take_response);
+    } else {
+        reply_send(c, call, response);
+    }
+}
+
 void reply_ok(struct coordinator *c, struct call *call)
 {
     reply_send(c, call, call->kind->error(call, KAFKA_NONE));
+}
+
+static const void *make_error(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    return call->kind->error(call, call->error);
 }
 
 void reply_error(struct coordinator *c, struct call *call, int16_t error)
 {
     ensure(call != c->unconfirmed ||
            !reply_sends_away(error)); /* refuse() waits for a proof first */
-    reply_send(c, call, call->kind->error(call, error));
+    if (call->is_large) {
+        call->error = error;
+        reply_make(c, call, make_error);
+    } else {
+        reply_send(c, call, call->kind->error(call, error));
+    }
 }
 
 /* ---- Which error ---- */

@@ -10,11 +10,17 @@ struct coordinator;
 /* Makes a response with the defaults of its table. */
 void *reply_new(struct call *call, const struct kafka_schema *schema);
 
-/* Makes [count] elements of an array in a response, with their defaults. */
+/* Makes [count] elements of an array in a response, with their defaults. In a call_maker this may
+ * pause. */
 void *reply_elements(struct call *call, const struct kafka_schema *schema, int32_t count);
 
 /* Answers the call. */
 void reply_send(struct coordinator *c, struct call *call, const void *response);
+/* Answers with what [make] returns. The server runs it when the loop has time, in slices. */
+void reply_make(struct coordinator *c, struct call *call, call_maker *make);
+/* Answers with a response that repeats the items of the request, and does not point into the facts.
+ * So the server can encode a large one in slices. */
+void reply_items(struct coordinator *c, struct call *call, const void *response);
 /* Answers that the call has succeeded, for APIs whose response has nothing else to say. */
 void reply_ok(struct coordinator *c, struct call *call);
 /* Answers the whole call with an error, in the shape of its API and version. Handlers call refuse()

@@ -200,6 +200,6 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct call *ca
     if (dismiss_all(c, slot, call, response)) {
         leavers_add(live, call, response);
     } else {
-        reply_send(c, call, response);
+        reply_items(c, call, response);
     }
 }

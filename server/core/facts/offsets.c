@@ -38,6 +38,12 @@ const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *a
     return *at < offsets->count ? &offsets->rows[(*at)++] : NULL;
 }
 
+const struct offset_row *offsets_previous(const struct offsets *offsets, uint32_t *at)
+{
+    *at = *at < offsets->count ? *at : offsets->count;
+    return *at > 0 ? &offsets->rows[--*at] : NULL;
+}
+
 /* No two rows are equal here, because each key has one row. */
 static int compare_rows(const void *a, const void *b)
 {

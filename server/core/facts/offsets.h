@@ -40,6 +40,9 @@ const struct offset_row *offsets_find(const struct offsets *offsets,
 /* Iterates over the rows in an order that may differ between nodes, so nothing may be decided by
  * it. [*at] begins at 0; NULL: the end. */
 const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *at);
+/* Iterates the other way; [*at] begins at the count. Rows may come and go between two calls. A row
+ * that stays is then found at least once, because rows only move to the front. */
+const struct offset_row *offsets_previous(const struct offsets *offsets, uint32_t *at);
 
 struct arena;
 /* Pointers to all rows by (topic, partition), in [arena]. */

@@ -10,6 +10,7 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/weight.h"
+#include "server/core/limits.h"
 #include "server/core/store/hash.h"
 
 struct state *state_new(void)
@@ -124,6 +125,9 @@ static uint64_t hash_of_uuid(const struct uuid *uuid)
 
 struct group_slot *state_group(const struct state *state, struct span name)
 {
+    if (name.len > LIMIT_GROUP_ID_BYTES) {
+        return NULL;
+    }
     return table_find(&state->groups_by_name, hash_of_span(name), slot_has_name, &name);
 }
 
@@ -134,6 +138,9 @@ struct group_slot *state_group_by_id(const struct state *state, uint64_t id)
 
 const struct topic *state_topic(const struct state *state, struct span name)
 {
+    if (name.len > LIMIT_TOPIC_NAME_BYTES) {
+        return NULL; /* without reading it: a request may have 100 MB of such names */
+    }
     return table_find(&state->topics_by_name, hash_of_span(name), topic_has_name, &name);
 }
 

@@ -9,19 +9,13 @@
 #include "server/core/calls.h"
 #include "server/core/facts/run_set.h"
 #include "server/core/groups/group_state.h"
+#include "server/core/groups/reading.h"
 
 /* Kafka's numbers for the protocol of a member. */
 enum { MEMBER_CLASSIC = 0, MEMBER_CONSUMER = 1 };
 
 /* Roughly what each takes in the reply, without its texts. */
 enum { GROUP_BYTES = 64, MEMBER_BYTES = 64, TOPIC_BYTES = 32, PARTITION_BYTES = 4 };
-
-/* A reply that is being made. */
-struct description {
-    struct coordinator *c;
-    struct call *call;
-    int64_t bytes; /* roughly what it takes so far */
-};
 
 static int32_t count_topics(const struct run_set *set)
 {
@@ -32,16 +26,16 @@ static int32_t count_topics(const struct run_set *set)
     return topics;
 }
 
-static void fill_assignment(struct description *description,
+static void fill_assignment(struct reading *reading,
                             const struct run_set *set,
                             struct consumer_group_describe_response_assignment *out)
 {
-    struct arena *arena = description->call->arena;
+    struct arena *arena = reading->call->arena;
     int32_t most = count_topics(set);
-    out->topic_partitions =
-        reply_elements(description->call, consumer_group_describe_response_topic_schema(), most);
+    out->topic_partitions = codec_new_paced(arena, consumer_group_describe_response_topic_schema(),
+                                            most, reading->pace);
     for (int32_t i = 0; i < set->count;) {
-        const struct topic *topic = state_topic_by_id(description->c->state, set->runs[i].topic);
+        const struct topic *topic = state_topic_by_id(reading->state, set->runs[i].topic);
         int32_t end = i;
         int32_t count = 0;
         while (end < set->count && set->runs[end].topic == set->runs[i].topic) {
@@ -51,26 +45,26 @@ static void fill_assignment(struct description *description,
             struct consumer_group_describe_response_topic *to =
                 &out->topic_partitions[out->topic_partitions_count++];
             to->topic_id = topic->uuid;
-            to->topic_name = topic->name;
+            to->topic_name = reading_copy(reading, topic->name);
             to->partitions = arena_alloc(arena, (size_t)count * sizeof *to->partitions);
             for (int32_t r = i; r < end; r++) {
                 for (int32_t k = 0; k < set->runs[r].count; k++) {
                     to->partitions[to->partitions_count++] = set->runs[r].first + k;
                 }
             }
-            description->bytes +=
-                TOPIC_BYTES + (int64_t)topic->name.len + (int64_t)count * PARTITION_BYTES;
+            reading_step(reading, TOPIC_BYTES + (size_t)count * PARTITION_BYTES);
         }
         i = end;
     }
 }
 
-static void fill_member(struct description *description,
+static void fill_member(struct reading *reading,
                         const struct group *group,
-                        const struct member *member,
+                        int32_t at,
                         struct consumer_group_describe_response_member *out)
 {
-    struct arena *arena = description->call->arena;
+    const struct member *member = group->members[at];
+    struct arena *arena = reading->call->arena;
     const struct consumer_member *consumer = member->consumer;
     struct held_runs owned = consumer_owned(member);
     struct held_runs revoking = consumer_revoking(member);
@@ -82,23 +76,25 @@ static void fill_member(struct description *description,
     for (int32_t i = 0; i < target.count; i++) {
         run_set_push(&gets, arena, target.at[i]);
     }
-    out->member_id = member->member_id;
-    out->instance_id = member->instance_id;
-    out->rack_id = consumer->rack_id;
+    out->member_id = reading_copy(reading, member->member_id);
+    out->instance_id = reading_copy(reading, member->instance_id);
+    out->rack_id = reading_copy(reading, consumer->rack_id);
     out->member_epoch = consumer->is_away ? -2 : consumer->epoch;
-    out->client_id = member->client_id;
-    out->client_host = member->client_host;
-    out->subscribed_topic_names = consumer->topics;
+    out->client_id = reading_copy(reading, member->client_id);
+    out->client_host = reading_copy(reading, member->client_host);
+    out->subscribed_topic_names =
+        arena_alloc_raw(arena, (size_t)consumer->topics_count * sizeof *consumer->topics);
     out->subscribed_topic_names_count = consumer->topics_count;
-    out->subscribed_topic_regex = consumer->regex;
+    out->subscribed_topic_regex = reading_copy(reading, consumer->regex);
     out->member_type = consumer->is_classic ? MEMBER_CLASSIC : MEMBER_CONSUMER;
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        description->bytes += (int64_t)consumer->topics[i].len;
+    const struct group_slot *slot;
+    for (int32_t i = 0;
+         i < out->subscribed_topic_names_count && (slot = reading_step(reading, 1)) != NULL; i++) {
+        out->subscribed_topic_names[i] =
+            reading_copy(reading, slot->facts->members[at]->consumer->topics[i]);
     }
-    description->bytes += MEMBER_BYTES + (int64_t)member->member_id.len +
-                          (int64_t)member->client_id.len + (int64_t)consumer->regex.len;
-    fill_assignment(description, &has, &out->assignment);
-    fill_assignment(description, &gets, &out->target_assignment);
+    fill_assignment(reading, &has, &out->assignment);
+    fill_assignment(reading, &gets, &out->target_assignment);
 }
 
 static void set_error(struct consumer_group_describe_response_group *out, struct refusal refusal)
@@ -107,31 +103,41 @@ static void set_error(struct consumer_group_describe_response_group *out, struct
     out->error_message = refusal.text;
 }
 
-static void fill_group(struct description *description,
+static void fill_group(struct reading *reading,
                        const struct group_slot *slot,
                        struct consumer_group_describe_response_group *out)
 {
-    struct call *call = description->call;
     const struct group *group = slot->facts;
+    int32_t count = group->members_count;
     out->group_state = group_state_name(slot);
     out->group_epoch = group->generation;
     out->assignment_epoch = group->consumer->assignment_epoch;
-    out->assignor_name =
-        span_is_null(group->consumer->assignor) ? SPAN_EMPTY : group->consumer->assignor;
-    out->members = reply_elements(call, consumer_group_describe_response_member_schema(),
-                                  group->members_count);
-    for (int32_t i = 0; i < group->members_count && description->bytes <= LIMIT_REPLY_BYTES; i++) {
-        fill_member(description, group, group->members[i], &out->members[out->members_count++]);
+    out->assignor_name = reading_copy(
+        reading, span_is_null(group->consumer->assignor) ? SPAN_EMPTY : group->consumer->assignor);
+    out->members =
+        codec_new_paced(reading->call->arena, consumer_group_describe_response_member_schema(),
+                        count, reading->pace);
+    for (int32_t i = 0; i < count && reading->bytes <= LIMIT_REPLY_BYTES &&
+                        (slot = reading_step(reading, MEMBER_BYTES)) != NULL;
+         i++) {
+        fill_member(reading, slot->facts, i, &out->members[out->members_count++]);
     }
 }
 
-static void fill_asked(struct description *description,
-                       struct consumer_group_describe_response_group *out)
+static void clear(struct consumer_group_describe_response_group *out)
 {
-    struct call *call = description->call;
+    struct span name = out->group_id;
+    codec_set_defaults(consumer_group_describe_response_group_schema(), out);
+    out->group_id = name;
+}
+
+static void fill_asked(struct reading *reading, const struct group_slot *slot, void *group)
+{
+    struct consumer_group_describe_response_group *out = group;
+    struct call *call = reading->call;
     const struct consumer_group_describe_request *request = call->request;
-    const struct group_slot *slot = state_group(description->c->state, out->group_id);
-    description->bytes += GROUP_BYTES + (int64_t)out->group_id.len;
+    clear(out);
+    reading->bytes += GROUP_BYTES + (int64_t)out->group_id.len;
     if (slot == NULL) {
         set_error(out, reply_refusal(call, KAFKA_GROUP_ID_NOT_FOUND, "Group %.*s not found.",
                                      REPLY_SPAN(out->group_id)));
@@ -140,40 +146,39 @@ static void fill_asked(struct description *description,
                   reply_refusal(call, KAFKA_GROUP_ID_NOT_FOUND,
                                 "Group %.*s is not a consumer group.", REPLY_SPAN(out->group_id)));
     } else {
-        fill_group(description, slot, out);
+        fill_group(reading, slot, out);
     }
     if (request->include_authorized_operations) {
         out->authorized_operations = GROUP_STATE_OPERATIONS;
     }
 }
 
-static void describe(struct coordinator *c, struct call *call)
+static const void *describe(struct coordinator *c, struct call *call)
 {
     struct consumer_group_describe_response *response =
         consumer_group_describe_error(call, KAFKA_NONE);
-    struct description description = {.c = c, .call = call};
+    int64_t bytes = 0;
     for (int32_t i = 0; i < response->groups_count; i++) {
         struct consumer_group_describe_response_group *out = &response->groups[i];
-        struct span name = out->group_id;
-        bool has_room = description.bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
+        pace_steps(call->pace, 1);
+        bool has_room = bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
         if (has_room) {
-            fill_asked(&description, out);
+            reading_run(c, call, out->group_id, &bytes, fill_asked, out);
         }
-        if (!has_room || description.bytes > LIMIT_REPLY_BYTES) {
-            codec_set_defaults(consumer_group_describe_response_group_schema(), out);
-            out->group_id = name;
+        if (!has_room || bytes > LIMIT_REPLY_BYTES) {
+            clear(out);
             set_error(out, group_state_no_room());
         }
     }
-    if (description.bytes > LIMIT_REPLY_BYTES || response->groups_count > LIMIT_DESCRIBED_GROUPS) {
+    if (bytes > LIMIT_REPLY_BYTES || response->groups_count > LIMIT_DESCRIBED_GROUPS) {
         reply_is_full(c, call, "ConsumerGroupDescribe");
     }
-    reply_send(c, call, response);
+    return response;
 }
 
 void consumer_group_describe_handle(struct coordinator *c, struct call *call)
 {
-    confirm_then(c, call, describe);
+    confirm_read(c, call, describe);
 }
 
 void *consumer_group_describe_error(struct call *call, int16_t error)
@@ -187,6 +192,7 @@ void *consumer_group_describe_error(struct call *call, int16_t error)
     for (int32_t i = 0; i < request->group_ids_count; i++) {
         response->groups[i].group_id = request->group_ids[i];
         response->groups[i].error_code = error;
+        pace_steps(call->pace, 1);
     }
     return response;
 }

@@ -5,6 +5,7 @@
  * group, which is "Dead" without an error before that.
  *
  * The members are those of the facts: a new member appears when its first generation begins. */
+#include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
@@ -12,57 +13,47 @@
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/groups/group_state.h"
+#include "server/core/groups/reading.h"
 #include "server/core/live/live.h"
 
 /* Roughly what each takes in the reply, without its texts. */
 enum { GROUP_BYTES = 64, MEMBER_BYTES = 64 };
 
-/* Metadata and assignment belong to a generation, so only a Stable group shows them. The reply
- * points into the facts. They do not change before the driver has carried out the effects. */
-static void fill_member(const struct group *group,
+/* Metadata and assignment belong to a generation, so only a Stable group shows them. */
+static void fill_member(struct reading *reading,
+                        const struct group *group,
                         const struct member *member,
                         bool is_stable,
                         struct describe_groups_response_member *out)
 {
-    out->member_id = member->member_id;
-    out->group_instance_id = member->instance_id;
-    out->client_id = member->client_id;
-    out->client_host = member->client_host;
+    out->member_id = reading_copy(reading, member->member_id);
+    out->group_instance_id = reading_copy(reading, member->instance_id);
+    out->client_id = reading_copy(reading, member->client_id);
+    out->client_host = reading_copy(reading, member->client_host);
     if (is_stable) {
-        out->member_metadata = group_member_metadata(group, member);
-        out->member_assignment = member->assignment;
+        out->member_metadata = reading_copy(reading, group_member_metadata(group, member));
+        out->member_assignment = reading_copy(reading, member->assignment);
     }
 }
 
-static void fill_group(struct call *call,
+static void fill_group(struct reading *reading,
                        const struct group_slot *slot,
                        struct describe_groups_response_group *out)
 {
     const struct group *group = slot->facts;
     bool is_stable = live_phase(slot) == GROUP_STABLE;
     out->group_state = group_state_name(slot);
-    out->protocol_type = group->protocol_type;
+    out->protocol_type = reading_copy(reading, group->protocol_type);
     if (is_stable) {
-        out->protocol_data = group->protocol_name;
+        out->protocol_data = reading_copy(reading, group->protocol_name);
     }
     out->members_count = group->members_count;
-    out->members =
-        reply_elements(call, describe_groups_response_member_schema(), group->members_count);
-    for (int32_t i = 0; i < group->members_count; i++) {
-        fill_member(group, group->members[i], is_stable, &out->members[i]);
+    out->members = codec_new_paced(reading->call->arena, describe_groups_response_member_schema(),
+                                   out->members_count, reading->pace);
+    for (int32_t i = 0;
+         i < out->members_count && (slot = reading_step(reading, MEMBER_BYTES)) != NULL; i++) {
+        fill_member(reading, slot->facts, slot->facts->members[i], is_stable, &out->members[i]);
     }
-}
-
-/* Roughly what the group takes in the reply. */
-static int64_t bytes_of(const struct describe_groups_response_group *out)
-{
-    int64_t bytes = GROUP_BYTES;
-    for (int32_t i = 0; i < out->members_count; i++) {
-        const struct describe_groups_response_member *member = &out->members[i];
-        bytes += MEMBER_BYTES + (int64_t)member->member_id.len + (int64_t)member->client_id.len +
-                 (int64_t)member->member_metadata.len + (int64_t)member->member_assignment.len;
-    }
-    return bytes;
 }
 
 static void set_error(struct describe_groups_response_group *out, struct refusal refusal)
@@ -85,14 +76,17 @@ static struct refusal explain_dead(struct call *call,
                          REPLY_SPAN(group_id));
 }
 
-static void fill_asked(struct coordinator *c,
-                       struct call *call,
-                       struct describe_groups_response_group *out)
+static void fill_asked(struct reading *reading, const struct group_slot *slot, void *group)
 {
+    struct describe_groups_response_group *out = group;
+    struct call *call = reading->call;
     const struct describe_groups_request *request = call->request;
-    const struct group_slot *slot = state_group(c->state, out->group_id);
+    struct span name = out->group_id;
+    codec_set_defaults(describe_groups_response_group_schema(), out);
+    out->group_id = name;
+    reading->bytes += GROUP_BYTES;
     if (slot != NULL && slot->facts->consumer == NULL) {
-        fill_group(call, slot, out);
+        fill_group(reading, slot, out);
     } else {
         out->group_state = SPAN_LITERAL("Dead");
         if (call->api_version >= 6) {
@@ -104,7 +98,7 @@ static void fill_asked(struct coordinator *c,
     }
 }
 
-static void describe(struct coordinator *c, struct call *call)
+static const void *describe(struct coordinator *c, struct call *call)
 {
     struct describe_groups_response *response = describe_groups_error(call, KAFKA_NONE);
     int64_t bytes = 0;
@@ -114,20 +108,20 @@ static void describe(struct coordinator *c, struct call *call)
         if (bytes > LIMIT_REPLY_BYTES || i >= LIMIT_DESCRIBED_GROUPS) {
             set_error(out, group_state_no_room());
             is_full = true;
+            pace_steps(call->pace, 1);
         } else {
-            fill_asked(c, call, out);
-            bytes += bytes_of(out);
+            reading_run(c, call, out->group_id, &bytes, fill_asked, out);
         }
     }
     if (is_full) {
         reply_is_full(c, call, "DescribeGroups");
     }
-    reply_send(c, call, response);
+    return response;
 }
 
 void describe_groups_handle(struct coordinator *c, struct call *call)
 {
-    confirm_then(c, call, describe);
+    confirm_read(c, call, describe);
 }
 
 void *describe_groups_error(struct call *call, int16_t error)
@@ -140,6 +134,7 @@ void *describe_groups_error(struct call *call, int16_t error)
     for (int32_t i = 0; i < request->groups_count; i++) {
         response->groups[i].group_id = request->groups[i];
         response->groups[i].error_code = error;
+        pace_steps(call->pace, 1);
     }
     return response;
 }

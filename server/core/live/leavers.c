@@ -46,7 +46,7 @@ void leavers_answer(struct coordinator *c, struct leaver **leavers, int16_t erro
     for (struct leaver *next; leaver != NULL; leaver = next) {
         next = leaver->next; /* it is in the call's arena */
         if (error == KAFKA_NONE) {
-            reply_send(c, leaver->call, leaver->response);
+            reply_items(c, leaver->call, leaver->response);
         } else {
             reply_error(c, leaver->call, error);
         }

@@ -134,7 +134,7 @@ static void commit_done(struct coordinator *c,
         commit_check_log_fenced(c, call, verdict->error);
     }
     c->counters.commits += accepted;
-    reply_send(c, call, commit->response);
+    reply_items(c, call, commit->response);
 }
 
 /* ---- The request ---- */
@@ -152,7 +152,7 @@ static void refuse_commit(struct coordinator *c,
         commit_check_log_fenced(c, call, error);
     }
     refuse_rest(response, error);
-    reply_send(c, call, response);
+    reply_items(c, call, response);
 }
 
 void offset_commit_handle(struct coordinator *c, struct call *call)
@@ -167,7 +167,7 @@ void offset_commit_handle(struct coordinator *c, struct call *call)
     commit->topics =
         arena_alloc(call->arena, sizeof *commit->topics * (size_t)request->topics_count);
     if (check_partitions(c, call, commit) == 0) {
-        reply_send(c, call, commit->response);
+        reply_items(c, call, commit->response);
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);

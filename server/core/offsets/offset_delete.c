@@ -74,7 +74,7 @@ static void delete_done(struct coordinator *c,
         }
     }
     if (proposal->call != NULL) {
-        reply_send(
+        reply_items(
             c, proposal->call,
             error == KAFKA_NONE ? audit->response : offset_delete_error(proposal->call, error));
     }

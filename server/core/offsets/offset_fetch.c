@@ -3,12 +3,14 @@
  * Version notes: v1 has errors in each partition, v2-7 one for the whole call, and from v8 on one
  * for each group; v2 null topics mean all; v5 leader epochs; v7 RequireStable, which changes
  * nothing because there are no transactions; v9 member id and epoch; v10 topics by id. */
+#include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
+#include "server/core/store/sort.h"
 
 /* Roughly what each takes in the reply, without its texts. */
 enum { PARTITION_BYTES = 32, TOPIC_BYTES = 32, GROUP_BYTES = 32 };
@@ -18,7 +20,14 @@ enum { PARTITION_BYTES = 32, TOPIC_BYTES = 32, GROUP_BYTES = 32 };
 struct fetch {
     struct coordinator *c;
     struct call *call;
-    int64_t bytes; /* roughly what it takes so far */
+    int64_t bytes;     /* roughly what it takes so far */
+    uint64_t group;    /* the one that is being read; 0: it does not exist */
+    struct pace *pace; /* for that group: LIMIT_FETCHED_AT_ONCE */
+};
+
+struct key {
+    uint64_t topic;
+    int32_t partition;
 };
 
 static bool is_too_large(const struct fetch *fetch)
@@ -26,23 +35,37 @@ static bool is_too_large(const struct fetch *fetch)
     return fetch->bytes > LIMIT_REPLY_BYTES;
 }
 
-static void fill_partition(struct fetch *fetch,
-                           struct offset_fetch_response_partition *partition,
-                           const struct group *group,
-                           const struct topic *topic,
-                           int32_t index)
+/* The facts are looked up again after each step, since it may have paused. */
+static const struct offsets *offsets_of(const struct fetch *fetch)
 {
-    const struct offset_row *row =
-        group == NULL || topic == NULL ? NULL : offsets_find(&group->offsets, topic->id, index);
-    partition->partition_index = index;
-    partition->committed_offset = row == NULL ? -1 : row->offset;
-    partition->committed_leader_epoch = row == NULL ? -1 : row->leader_epoch;
-    partition->metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
-    fetch->bytes += PARTITION_BYTES + (int64_t)partition->metadata.len;
+    static const struct offsets none;
+    const struct group_slot *slot = state_group_by_id(fetch->c->state, fetch->group);
+    return slot == NULL ? &none : &slot->facts->offsets;
+}
+
+static void *new_elements(struct fetch *fetch, const struct kafka_schema *schema, int32_t count)
+{
+    return codec_new_paced(fetch->call->arena, schema, count, fetch->pace);
+}
+
+/* Returns whether the group has an offset for the partition. */
+static bool fill_partition(struct fetch *fetch,
+                           struct offset_fetch_response_partition *partition,
+                           struct key key)
+{
+    const struct offset_row *row = offsets_find(offsets_of(fetch), key.topic, key.partition);
+    struct span metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
+    bool is_there = row != NULL;
+    partition->partition_index = key.partition;
+    partition->committed_offset = is_there ? row->offset : -1;
+    partition->committed_leader_epoch = is_there ? row->leader_epoch : -1;
+    partition->metadata = metadata.len == 0 ? SPAN_EMPTY : arena_copy(fetch->call->arena, metadata);
+    fetch->bytes += PARTITION_BYTES + (int64_t)metadata.len;
+    pace_step(fetch->pace, metadata.len);
+    return is_there;
 }
 
 static void fill_asked(struct fetch *fetch,
-                       const struct group *group,
                        const struct offset_fetch_request_topic *asked,
                        struct offset_fetch_response_topic *topic)
 {
@@ -50,62 +73,100 @@ static void fill_asked(struct fetch *fetch,
     const struct state *state = fetch->c->state;
     const struct topic *known =
         by_id ? state_topic_by_uuid(state, &asked->topic_id) : state_topic(state, asked->name);
+    uint64_t id = known == NULL ? 0 : known->id;
     fetch->bytes += TOPIC_BYTES + (int64_t)asked->name.len;
     topic->name = asked->name;
     topic->topic_id = asked->topic_id;
     topic->partitions_count = asked->partition_indexes_count;
-    topic->partitions = reply_elements(fetch->call, offset_fetch_response_partition_schema(),
-                                       asked->partition_indexes_count);
+    topic->partitions = new_elements(fetch, offset_fetch_response_partition_schema(),
+                                     asked->partition_indexes_count);
     for (int32_t k = 0; k < asked->partition_indexes_count && !is_too_large(fetch); k++) {
-        fill_partition(fetch, &topic->partitions[k], group, known, asked->partition_indexes[k]);
-        if (by_id && known == NULL) {
+        fill_partition(fetch, &topic->partitions[k], (struct key){id, asked->partition_indexes[k]});
+        if (by_id && id == 0) {
             topic->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_ID;
         }
     }
 }
 
-/* Counts the rows from [at] on that have the same topic. */
-static uint32_t same_topic(const struct offset_row **rows, uint32_t count, uint32_t at)
+/* ---- All offsets of a group ---- */
+
+static bool is_before(const void *left, const void *right, struct pace *pace)
 {
-    uint32_t n = 1;
-    while (at + n < count && rows[at + n]->topic == rows[at]->topic) {
+    const struct key *a = left;
+    const struct key *b = right;
+    pace_steps(pace, 1);
+    return a->topic != b->topic ? a->topic < b->topic : a->partition < b->partition;
+}
+
+/* Lists the keys of the group's offsets in order. Some may be there twice. */
+static const struct key *list_keys(struct fetch *fetch, int32_t *count)
+{
+    uint32_t at = offsets_of(fetch)->count;
+    struct key *keys = arena_alloc_paced(fetch->call->arena, at * sizeof *keys, fetch->pace);
+    for (const struct offset_row *row; (row = offsets_previous(offsets_of(fetch), &at)) != NULL;) {
+        keys[(*count)++] = (struct key){row->topic, row->partition};
+        pace_steps(fetch->pace, 1);
+    }
+    return sort_items(keys, (size_t)*count, sizeof *keys, is_before, fetch->call->arena,
+                      fetch->pace);
+}
+
+/* Counts the keys from [at] on that have the same topic. */
+static int32_t same_topic(struct fetch *fetch, const struct key *keys, int32_t count, int32_t at)
+{
+    int32_t n = 1;
+    while (at + n < count && keys[at + n].topic == keys[at].topic) {
         n++;
     }
+    pace_step(fetch->pace, (size_t)n * sizeof *keys);
     return n;
 }
 
-/* Answers with all offsets of the group, except for those of deleted topics. */
-static struct offset_fetch_response_topic *fill_all(struct fetch *fetch,
-                                                    const struct group *group,
-                                                    int32_t *topics_count)
+/* Returns false if the topic was deleted. */
+static bool fill_listed(struct fetch *fetch,
+                        const struct key *keys,
+                        int32_t count,
+                        struct offset_fetch_response_topic *topic)
 {
-    uint32_t count = group->offsets.count;
-    const struct offset_row **rows = offsets_sorted(&group->offsets, fetch->call->arena);
+    const struct topic *known = state_topic_by_id(fetch->c->state, keys[0].topic);
+    if (known == NULL) {
+        return false;
+    }
+    fetch->bytes += TOPIC_BYTES + (int64_t)known->name.len;
+    topic->name = arena_copy(fetch->call->arena, known->name);
+    topic->topic_id = known->uuid;
+    topic->partitions = new_elements(fetch, offset_fetch_response_partition_schema(), count);
+    for (int32_t k = 0; k < count && !is_too_large(fetch); k++) {
+        if (k == 0 || keys[k].partition != keys[k - 1].partition) {
+            topic->partitions_count +=
+                fill_partition(fetch, &topic->partitions[topic->partitions_count], keys[k]);
+        }
+    }
+    return true;
+}
+
+static struct offset_fetch_response_topic *fill_all(struct fetch *fetch, int32_t *topics_count)
+{
+    int32_t count = 0;
+    const struct key *keys = list_keys(fetch, &count);
     int32_t most = 0;
-    for (uint32_t at = 0; at < count; at += same_topic(rows, count, at)) {
+    for (int32_t at = 0; at < count; at += same_topic(fetch, keys, count, at)) {
         most++;
     }
     struct offset_fetch_response_topic *topics =
-        reply_elements(fetch->call, offset_fetch_response_topic_schema(), most);
-    for (uint32_t at = 0; at < count && !is_too_large(fetch);) {
-        uint32_t n = same_topic(rows, count, at);
-        const struct topic *known = state_topic_by_id(fetch->c->state, rows[at]->topic);
-        if (known != NULL) {
-            struct offset_fetch_response_topic *topic = &topics[(*topics_count)++];
-            fetch->bytes += TOPIC_BYTES + (int64_t)known->name.len;
-            topic->name = known->name;
-            topic->topic_id = known->uuid;
-            topic->partitions_count = (int32_t)n;
-            topic->partitions =
-                reply_elements(fetch->call, offset_fetch_response_partition_schema(), (int32_t)n);
-            for (uint32_t k = 0; k < n; k++) {
-                fill_partition(fetch, &topic->partitions[k], group, known, rows[at + k]->partition);
-            }
+        new_elements(fetch, offset_fetch_response_topic_schema(), most);
+    for (int32_t at = 0, n; at < count && !is_too_large(fetch); at += n) {
+        n = same_topic(fetch, keys, count, at);
+        if (fill_listed(fetch, keys + at, n, &topics[*topics_count])) {
+            ++*topics_count;
+        } else {
+            fetch->bytes += (int64_t)n * PARTITION_BYTES; /* they took memory and time, too */
         }
-        at += n;
     }
     return topics;
 }
+
+/* ---- Groups ---- */
 
 /* [asked_count] -1: the client asks for all topics. */
 static struct offset_fetch_response_topic *fill_group(
@@ -116,15 +177,20 @@ static struct offset_fetch_response_topic *fill_group(
     int32_t *topics_count)
 {
     const struct group_slot *slot = state_group(fetch->c->state, name);
-    const struct group *group = slot == NULL ? NULL : slot->facts;
+    fetch->group = slot == NULL ? 0 : slot->facts->id;
+    int64_t offsets = asked_count < 0 ? offsets_of(fetch)->count : 0;
+    for (int32_t i = 0; i < asked_count; i++) {
+        offsets += asked[i].partition_indexes_count > 0 ? asked[i].partition_indexes_count : 1;
+    }
+    fetch->pace = offsets > LIMIT_FETCHED_AT_ONCE ? fetch->call->pace : NULL;
     *topics_count = 0;
     if (asked_count < 0) {
-        return group == NULL ? NULL : fill_all(fetch, group, topics_count);
+        return fill_all(fetch, topics_count);
     }
     struct offset_fetch_response_topic *topics =
-        reply_elements(fetch->call, offset_fetch_response_topic_schema(), asked_count);
+        new_elements(fetch, offset_fetch_response_topic_schema(), asked_count);
     for (int32_t i = 0; i < asked_count && !is_too_large(fetch); i++) {
-        fill_asked(fetch, group, &asked[i], &topics[i]);
+        fill_asked(fetch, &asked[i], &topics[i]);
     }
     *topics_count = asked_count;
     return topics;
@@ -160,22 +226,24 @@ static void fill_groups(struct fetch *fetch,
     for (int32_t i = 0; i < request->groups_count && !is_too_large(fetch); i++) {
         const struct offset_fetch_request_group *asked = &request->groups[i];
         struct offset_fetch_response_group *group = &response->groups[i];
+        int64_t before = fetch->bytes;
         fetch->bytes += GROUP_BYTES + (int64_t)asked->group_id.len;
         group->group_id = asked->group_id;
         group->error_code = check_member(fetch, asked);
-        if (group->error_code != KAFKA_NONE) {
-            continue;
+        if (group->error_code == KAFKA_NONE) {
+            group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,
+                                       &group->topics_count);
         }
-        group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,
-                                   &group->topics_count);
+        pace_steps(fetch->call->pace, (fetch->bytes - before) / PARTITION_BYTES);
     }
 }
 
-static void answer(struct coordinator *c, struct call *call)
+static const void *answer(struct coordinator *c, struct call *call)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = reply_new(call, offset_fetch_response_schema());
     struct fetch fetch = {.c = c, .call = call};
+    uint64_t restores = c->restores;
     c->counters.fetches++;
     if (call->api_version >= 8) {
         fill_groups(&fetch, request, response);
@@ -183,17 +251,19 @@ static void answer(struct coordinator *c, struct call *call)
         response->topics = fill_group(&fetch, request->group_id, request->topics,
                                       request->topics_count, &response->topics_count);
     }
+    if (c->restores != restores) { /* the rows have another order now, so some may be missing */
+        return offset_fetch_error(call, KAFKA_NOT_COORDINATOR);
+    }
     if (is_too_large(&fetch)) {
         reply_is_full(c, call, "OffsetFetch");
-        reply_error(c, call, KAFKA_INVALID_REQUEST);
-    } else {
-        reply_send(c, call, response);
+        return offset_fetch_error(call, KAFKA_INVALID_REQUEST);
     }
+    return response;
 }
 
 void offset_fetch_handle(struct coordinator *c, struct call *call)
 {
-    confirm_then(c, call, answer);
+    confirm_read(c, call, answer);
 }
 
 /* In v1 only partitions have an error. */
@@ -216,6 +286,7 @@ static void fetch_partition_errors(struct call *call,
             topic->partitions[k].partition_index = asked->partition_indexes[k];
             topic->partitions[k].committed_offset = -1;
             topic->partitions[k].error_code = error;
+            pace_steps(call->pace, 1);
         }
     }
 }

@@ -36,7 +36,7 @@ static const void *decode(const struct kafka_schema *schema,
                           struct arena *arena)
 {
     void *body = arena_alloc(arena, schema->size);
-    enum codec_error error = codec_decode(schema, version, reader, arena, body);
+    enum codec_error error = codec_decode_own(schema, version, reader, arena, body);
     return error == CODEC_OK ? body : NULL;
 }
 

@@ -191,7 +191,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         r->last_id = 0;
     }
     void *body = arena_alloc(&r->state->arena, schema->size);
-    if (codec_decode(schema, (int)version, reader, &r->state->arena, body) != CODEC_OK ||
+    if (codec_decode_own(schema, (int)version, reader, &r->state->arena, body) != CODEC_OK ||
         !restorers[row](r, body)) {
         return false;
     }

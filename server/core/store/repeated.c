@@ -1,31 +1,33 @@
 #include "server/core/store/repeated.h"
 
-#include <stdlib.h>
+#include "server/core/store/sort.h"
 
-static int compare_keys(const void *left, const void *right)
+static int compare(const struct repeated_key *a, const struct repeated_key *b, struct pace *pace)
 {
-    const struct repeated_key *a = left;
-    const struct repeated_key *b = right;
-    int order = span_compare(a->text, b->text);
-    if (order != 0) {
-        return order;
-    }
-    if (a->number != b->number) {
-        return a->number < b->number ? -1 : 1;
-    }
-    return a->at < b->at ? -1 : a->at > b->at;
+    bool is_shared = a->text.data == b->text.data && a->text.len == b->text.len;
+    pace_step(pace, is_shared ? 0 : a->text.len);
+    int order = is_shared ? 0 : span_compare(a->text, b->text);
+    return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
 }
 
-const uint8_t *repeated_mark(struct arena *arena, struct repeated_key *keys, int32_t count)
+static bool is_before(const void *a, const void *b, struct pace *pace)
+{
+    return compare(a, b, pace) < 0;
+}
+
+const uint8_t *repeated_mark(struct arena *arena,
+                             struct repeated_key *keys,
+                             int32_t count,
+                             struct pace *pace)
 {
     uint8_t *marks = arena_alloc(arena, (size_t)count);
     if (count < 2) {
         return marks;
     }
-    qsort(keys, (size_t)count, sizeof *keys, compare_keys);
+    keys = sort_items(keys, (size_t)count, sizeof *keys, is_before, arena, pace);
     for (int32_t i = 1; i < count; i++) {
         const struct repeated_key *before = &keys[i - 1];
-        if (span_compare(before->text, keys[i].text) == 0 && before->number == keys[i].number) {
+        if (compare(before, &keys[i], pace) == 0) {
             marks[keys[i].at] = REPEATED_LATER;
             if (marks[before->at] == REPEATED_NOT) {
                 marks[before->at] = REPEATED_FIRST;
@@ -41,5 +43,5 @@ const uint8_t *repeated_names(struct arena *arena, const struct span *names, int
     for (int32_t i = 0; i < count; i++) {
         keys[i] = (struct repeated_key){.text = names[i], .at = i};
     }
-    return repeated_mark(arena, keys, count);
+    return repeated_mark(arena, keys, count, NULL);
 }

@@ -20,9 +20,12 @@ enum repeated_mark {
     REPEATED_LATER, /* one of the others */
 };
 
-/* Returns a mark for each place, in [arena], and sorts [keys]. The time is n log n, whatever a
+/* Returns a mark for each place, in [arena], and overwrites [keys]. The time is n log n, whatever a
  * client sends. */
-const uint8_t *repeated_mark(struct arena *arena, struct repeated_key *keys, int32_t count);
+const uint8_t *repeated_mark(struct arena *arena,
+                             struct repeated_key *keys,
+                             int32_t count,
+                             struct pace *pace);
 
 /* The same for items that only have a name. */
 const uint8_t *repeated_names(struct arena *arena, const struct span *names, int32_t count);

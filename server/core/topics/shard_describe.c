@@ -66,7 +66,7 @@ void *shard_describe_error(struct call *call, int16_t error)
 
 static void fill_holders(struct coordinator *c,
                          struct call *call,
-                         const struct topic *topic,
+                         uint64_t topic_id,
                          struct shard_holders_response *response)
 {
     const struct shard_holders_request *request = call->request;
@@ -74,7 +74,10 @@ static void fill_holders(struct coordinator *c,
     most = most < LIMIT_DESCRIBED_HOLDERS ? most : LIMIT_DESCRIBED_HOLDERS;
     response->groups = reply_elements(call, shard_holders_response_group_schema(), most);
     uint64_t at = 0;
-    for (const struct group_slot *slot; (slot = state_next_group(c->state, &at)) != NULL;) {
+    const struct topic *topic;
+    for (const struct group_slot *slot; (topic = state_topic_by_id(c->state, topic_id)) != NULL &&
+                                        (slot = state_next_group(c->state, &at)) != NULL;
+         pace_steps(call->pace, 1 + slot->facts->members_count)) {
         const struct group *group = slot->facts;
         if (!lineage_is_held_by(group, topic, request->partition)) {
             continue;
@@ -83,14 +86,14 @@ static void fill_holders(struct coordinator *c,
             const struct offset_row *row =
                 offsets_find(&group->offsets, topic->id, request->partition);
             struct shard_holders_response_group *out = &response->groups[response->groups_count++];
-            out->group_id = group->name;
+            out->group_id = arena_copy(call->arena, group->name);
             out->committed_offset = row == NULL ? -1 : row->offset;
         }
         response->groups_total++;
     }
 }
 
-static void answer_holders(struct coordinator *c, struct call *call)
+static const void *answer_holders(struct coordinator *c, struct call *call)
 {
     const struct shard_holders_request *request = call->request;
     const struct topic *topic = NULL;
@@ -99,20 +102,19 @@ static void answer_holders(struct coordinator *c, struct call *call)
         refusal = shard_calls_check(call, topic, request->partition);
     }
     if (refusal.error != KAFKA_NONE) {
-        shard_calls_refuse(c, call, refusal);
-        return;
+        return shard_calls_error(call, refusal);
     }
     struct shard_holders_response *response = reply_new(call, shard_holders_response_schema());
     const struct shard *shard = lineage_shard(topic, request->partition);
     response->state = (int8_t)shard->state;
     response->end_offset = shard->end;
-    fill_holders(c, call, topic, response);
-    reply_send(c, call, response);
+    fill_holders(c, call, topic->id, response);
+    return response;
 }
 
 void shard_holders_handle(struct coordinator *c, struct call *call)
 {
-    confirm_then(c, call, answer_holders);
+    confirm_read(c, call, answer_holders);
 }
 
 void *shard_holders_error(struct call *call, int16_t error)

@@ -80,6 +80,8 @@ static void drain(struct life *life, struct machine *machine)
             case EFFECT_PROPOSE:
                 propose(life, machine, effect);
                 break;
+            case EFFECT_MAKE:
+                abort(); /* these calls are not sliced */
             case EFFECT_COMPUTE:
                 pool_compute(life, machine, effect->job);
                 break;

@@ -293,6 +293,15 @@ static void called(struct life *life, struct machine *machine, const struct call
     message_start(life, message, machine);
 }
 
+static void lose(struct life *life, struct message *message)
+{
+    message->state = MESSAGE_WAITS; /* for ever */
+    message_unlink(message);
+    oracle_lost(life, message);
+    wire_forget(life, message);
+    message_unref(message);
+}
+
 static void replied(struct life *life, struct machine *machine, const struct effect *effect)
 {
     struct message *message = message_of(life, effect->call);
@@ -302,6 +311,11 @@ static void replied(struct life *life, struct machine *machine, const struct eff
     if (message->state != MESSAGE_STARTED || message->machine != machine->at) {
         life_fail(life, "API %d (%d) was answered twice", effect->call->api_key,
                   message->correlation_id);
+    }
+    if (effect->response == NULL) {
+        ensure(effect->call->gone);
+        lose(life, message);
+        return;
     }
     message->state = MESSAGE_ANSWERED;
     message_unlink(message);
@@ -429,6 +443,7 @@ static void effect(void *ctx,
         case EFFECT_PROPOSE:
             oracle_proposed(life, machine, effect->records);
             break;
+        case EFFECT_MAKE:
         case EFFECT_COMPUTE:
             break;
         case EFFECT_LOG:
@@ -445,11 +460,7 @@ void tap_ended(struct life *life, int at)
     for (struct message *message = life->started, *next; message != NULL; message = next) {
         next = message->next_all;
         if (message->machine == at) {
-            message->state = MESSAGE_WAITS; /* for ever */
-            message_unlink(message);
-            oracle_lost(life, message);
-            wire_forget(life, message);
-            message_unref(message);
+            lose(life, message);
         }
     }
     machine->core = NULL;

@@ -1,31 +1,12 @@
-/* Switches with setjmp() and longjmp() between stacks, which needs no system call. Only the
- * first entry goes through makecontext(). glibc's fortified longjmp() would take the switch for
- * an error. */
-#undef _FORTIFY_SOURCE
 #include "tests/sim/world/fiber.h"
 
-#include <setjmp.h>
 #include <stddef.h>
 #include <sys/mman.h>
-#include <ucontext.h>
 
 #include "rpc/ensure.h"
+#include "rpc/sanitizer.h"
+#include "server/system/coroutine.h"
 #include "tests/sim/world/heap.h"
-
-#if defined(__SANITIZE_ADDRESS__)
-#define HAS_ASAN 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define HAS_ASAN 1
-#endif
-#endif
-#ifndef HAS_ASAN
-#define HAS_ASAN 0
-#endif
-#if HAS_ASAN
-#include <sanitizer/asan_interface.h>
-#include <sanitizer/common_interface_defs.h>
-#endif
 
 enum { STACK_BYTES = HAS_ASAN ? 1024 * 1024 : 256 * 1024, GUARD_BYTES = 4096 };
 
@@ -35,36 +16,19 @@ struct stack {
 };
 
 struct fiber {
-    void (*fn)(void *arg);
-    void *arg;
+    struct coroutine coroutine;
     void *owner;
     struct stack *stack;
-    bool is_begun;
-    bool is_over;
-    jmp_buf here; /* where it left */
-#if HAS_ASAN
-    void *fake_stack;
-#endif
 };
 
 static struct fiber *running;
 static struct stack *kept;
-static jmp_buf outside;
-static ucontext_t start;
-#if HAS_ASAN
-static void *outside_fake_stack;
-static const void *outside_base;
-static size_t outside_size;
-#endif
 
 static struct stack *take_stack(void)
 {
     struct stack *stack = kept;
     if (stack != NULL) {
         kept = stack->next;
-#if HAS_ASAN
-        ASAN_UNPOISON_MEMORY_REGION(stack->base, STACK_BYTES);
-#endif
         return stack;
     }
     stack = heap_world_calloc(sizeof *stack);
@@ -79,10 +43,9 @@ static struct stack *take_stack(void)
 struct fiber *fiber_new(void (*fn)(void *arg), void *arg, void *owner)
 {
     struct fiber *fiber = heap_world_calloc(sizeof *fiber);
-    fiber->fn = fn;
-    fiber->arg = arg;
     fiber->owner = owner;
     fiber->stack = take_stack();
+    coroutine_init(&fiber->coroutine, fn, arg, fiber->stack->base, STACK_BYTES);
     return fiber;
 }
 
@@ -114,69 +77,17 @@ void *fiber_owner(const struct fiber *fiber)
     return fiber->owner;
 }
 
-static void leave(struct fiber *fiber)
-{
-#if HAS_ASAN
-    __sanitizer_start_switch_fiber(fiber->is_over ? NULL : &fiber->fake_stack, outside_base,
-                                   outside_size);
-#else
-    (void)fiber;
-#endif
-    _longjmp(outside, 1);
-}
-
-/* The first frame of a fiber. */
-static void begin(void)
-{
-    struct fiber *fiber = running;
-#if HAS_ASAN
-    __sanitizer_finish_switch_fiber(NULL, &outside_base, &outside_size);
-#endif
-    fiber->fn(fiber->arg);
-    fiber->is_over = true;
-    leave(fiber);
-}
-
-static void go(struct fiber *fiber)
-{
-#if HAS_ASAN
-    __sanitizer_start_switch_fiber(&outside_fake_stack, fiber->stack->base, STACK_BYTES);
-#endif
-    if (fiber->is_begun) {
-        _longjmp(fiber->here, 1);
-    }
-    fiber->is_begun = true;
-    ensure(getcontext(&start) == 0);
-    start.uc_stack.ss_sp = fiber->stack->base;
-    start.uc_stack.ss_size = STACK_BYTES;
-    start.uc_link = NULL;
-    makecontext(&start, begin, 0);
-    setcontext(&start);
-}
-
 bool fiber_enter(struct fiber *fiber)
 {
-    ensure(running == NULL && !fiber->is_over);
+    ensure(running == NULL);
     running = fiber;
-    if (_setjmp(outside) == 0) {
-        go(fiber);
-    }
-#if HAS_ASAN
-    __sanitizer_finish_switch_fiber(outside_fake_stack, NULL, NULL);
-#endif
-    bool is_over = running->is_over;
+    bool goes_on = coroutine_resume(&fiber->coroutine);
     running = NULL;
-    return !is_over;
+    return goes_on;
 }
 
 void fiber_leave(void)
 {
-    struct fiber *fiber = running;
-    ensure(fiber != NULL);
-    if (_setjmp(fiber->here) == 0) {
-        leave(fiber);
-    }
-#if HAS_ASAN
-    __sanitizer_finish_switch_fiber(fiber->fake_stack, &outside_base, &outside_size);
-#endif
+    ensure(running != NULL);
+    coroutine_pause(&running->coroutine);
 }

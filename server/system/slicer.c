@@ -1,0 +1,147 @@
+#include "server/system/slicer.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "server/system/coroutine.h"
+
+enum lane { LANE_NEW, LANE_SHORT, LANE_LONG };
+
+/* Chores recurse only as deep as the tables of messages are nested. A log line takes the most. */
+enum { STACK_BYTES = 96 << 10 };
+
+struct chore {
+    struct pace pace; /* must be the first field: pause_chore() */
+    TAILQ_ENTRY(chore) link;
+    enum lane lane;
+    bool is_cancelled;
+    const struct chore_kind *kind;
+    void *data;
+    void *stack; /* NULL: the chore has not begun */
+    struct coroutine coroutine;
+};
+
+/* ---- One chore ---- */
+
+static void pause_chore(struct pace *pace)
+{
+    coroutine_pause(&((struct chore *)(void *)pace)->coroutine);
+}
+
+static void work(void *arg)
+{
+    struct chore *chore = arg;
+    chore->kind->work(chore->data, &chore->pace);
+}
+
+/* Returns whether there is more to do. */
+static bool run_slice(struct slicer *slicer, struct chore *chore)
+{
+    if (chore->stack == NULL) {
+        chore->stack = slicer->spare_stack != NULL ? slicer->spare_stack : malloc(STACK_BYTES);
+        ensure(chore->stack != NULL);
+        slicer->spare_stack = NULL;
+        coroutine_init(&chore->coroutine, work, chore, chore->stack, STACK_BYTES);
+    }
+    chore->pace.pause_at = chore->pace.steps + SLICER_SLICE_STEPS;
+    return coroutine_resume(&chore->coroutine);
+}
+
+static void move(struct slicer *slicer, struct chore *chore, enum lane lane)
+{
+    TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
+    chore->lane = lane;
+    TAILQ_INSERT_TAIL(&slicer->lanes[lane], chore, link);
+}
+
+static void end(struct slicer *slicer, struct chore *chore)
+{
+    TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
+    slicer->count--;
+    if (slicer->spare_stack == NULL) {
+        slicer->spare_stack = chore->stack;
+    } else {
+        free(chore->stack);
+    }
+    chore->kind->done(chore->data, chore->coroutine.is_over);
+    free(chore);
+}
+
+static void advance(struct slicer *slicer, struct chore *chore)
+{
+    if (chore->is_cancelled || !run_slice(slicer, chore)) {
+        end(slicer, chore);
+        return;
+    }
+    slicer->pauses++;
+    enum lane lane = chore->pace.steps < SLICER_SHORT_STEPS ? LANE_SHORT : LANE_LONG;
+    if (lane != chore->lane) {
+        move(slicer, chore, lane);
+        chore->kind->waits(chore->data);
+    }
+}
+
+/* ---- All chores ---- */
+
+/* There must be one. */
+static struct chore *next_chore(struct slicer *slicer)
+{
+    do {
+        slicer->lane = (slicer->lane + 1) % SLICER_LANES;
+    } while (TAILQ_EMPTY(&slicer->lanes[slicer->lane]));
+    return TAILQ_FIRST(&slicer->lanes[slicer->lane]);
+}
+
+void slicer_init(struct slicer *slicer, uv_loop_t *loop, int64_t (*monotonic_us)(void))
+{
+    *slicer = (struct slicer){.monotonic_us = monotonic_us};
+    for (int i = 0; i < SLICER_LANES; i++) {
+        TAILQ_INIT(&slicer->lanes[i]);
+    }
+    ensure(uv_idle_init(loop, &slicer->idle) == 0);
+}
+
+void slicer_close(struct slicer *slicer)
+{
+    while (slicer->count > 0) {
+        end(slicer, next_chore(slicer));
+    }
+    free(slicer->spare_stack);
+    uv_close((uv_handle_t *)&slicer->idle, NULL);
+}
+
+static void stay_awake(uv_idle_t *idle)
+{
+    (void)idle;
+}
+
+struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, void *data)
+{
+    struct chore *chore = malloc(sizeof *chore);
+    ensure(chore != NULL);
+    *chore = (struct chore){.pace = {.pause = pause_chore}, .kind = kind, .data = data};
+    TAILQ_INSERT_TAIL(&slicer->lanes[LANE_NEW], chore, link);
+    if (slicer->count++ == 0) {
+        ensure(uv_idle_start(&slicer->idle, stay_awake) == 0);
+    }
+    return chore;
+}
+
+void slicer_cancel(struct slicer *slicer, struct chore *chore)
+{
+    chore->is_cancelled = true;
+    move(slicer, chore, LANE_NEW); /* so that its memory is soon free */
+}
+
+void slicer_turn(struct slicer *slicer)
+{
+    if (slicer->count == 0) {
+        /* This is one turn after the last chore, so the log has seen what that has proposed. */
+        uv_idle_stop(&slicer->idle);
+        return;
+    }
+    int64_t end_us = slicer->monotonic_us() + SLICER_TURN_US;
+    do {
+        advance(slicer, next_chore(slicer));
+    } while (slicer->count > 0 && slicer->monotonic_us() < end_us);
+}

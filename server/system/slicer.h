@@ -1,0 +1,55 @@
+/* Does work of unknown length on the loop, in slices, so that no turn takes long.
+ *
+ * A piece of such work is a chore. It is a plain function that counts its steps (rpc/pace.h), and
+ * runs as a coroutine that pauses after each slice. Chores wait in three lanes, by the steps that
+ * they have taken: new, short and long. The lanes take turns, and in each lane only the first chore
+ * runs. So a chore never waits for much longer ones, and only one at a time fills much memory. */
+#ifndef SERVER_SLICER_H
+#define SERVER_SLICER_H
+
+#include <sys/queue.h>
+#include <uv.h>
+
+#include "rpc/pace.h"
+
+enum {
+    SLICER_SLICE_STEPS = 2048,      /* after its first slice a chore is not new any more */
+    SLICER_SHORT_STEPS = 128 << 10, /* after so many it is long */
+    SLICER_TURN_US = 500,           /* after this time a turn begins no further slice */
+    SLICER_LANES = 3
+};
+
+struct chore_kind {
+    /* Does the work, on a small stack. */
+    void (*work)(void *data, struct pace *pace);
+    /* The chore has moved to the end of the next lane, and keeps its memory while it waits. */
+    void (*waits)(void *data);
+    /* The chore is over. [is_whole]: work() has returned; otherwise the chore was cancelled. */
+    void (*done)(void *data, bool is_whole);
+};
+
+struct chore;
+
+struct slicer {
+    TAILQ_HEAD(, chore) lanes[SLICER_LANES];
+    int lane; /* the one whose chore ran last */
+    size_t count;
+    int64_t (*monotonic_us)(void);
+    uv_idle_t idle;    /* keeps the loop from waiting for events while there are chores */
+    void *spare_stack; /* of a chore that is over; NULL: none */
+    uint64_t pauses;   /* of all chores so far */
+};
+
+void slicer_init(struct slicer *slicer, uv_loop_t *loop, int64_t (*monotonic_us)(void));
+/* Ends all chores as cancelled. */
+void slicer_close(struct slicer *slicer);
+
+/* These two call nobody back, so they may be called at any time. The chore is valid until done() is
+ * called. */
+struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, void *data);
+void slicer_cancel(struct slicer *slicer, struct chore *chore);
+
+/* Runs some slices. Call this once in each turn of the loop. */
+void slicer_turn(struct slicer *slicer);
+
+#endif

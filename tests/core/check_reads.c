@@ -1,0 +1,223 @@
+/* Reads that pause, while the facts change or move to other memory. */
+#include <stdio.h>
+
+#include "rpc/api.h"
+#include "rpc/codec.h"
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/facts/state.h"
+#include "tests/core/rig.h"
+
+enum { MEMBERS = 4, PARTITIONS = LIMIT_FETCHED_AT_ONCE + 1 };
+
+static struct rig rig;
+static struct arena arena;
+static struct state *state;
+static struct span topic, classic, consumer;
+static int pauses;
+
+static void on_reply(struct call *call, const void *response)
+{
+    ensure(call->make != NULL && response != NULL);
+}
+
+static void apply(enum record_type type, const void *record)
+{
+    struct buf records = BUF_EMPTY;
+    struct verdict verdict;
+    record_append(&records, type, record);
+    state_apply(state, ++rig.index, 1, rig.now_ms, buf_span(&records), &verdict, 1);
+    ensure(verdict.error == KAFKA_NONE);
+    buf_close(&records);
+}
+
+static const struct group *group(struct span name)
+{
+    return state_group(state, name)->facts;
+}
+
+static void commit(int32_t count, int64_t offset)
+{
+    static struct record_offset offsets[PARTITIONS];
+    for (int32_t i = 0; i < count; i++) {
+        offsets[i] =
+            (struct record_offset){.partition = (uint64_t)i, .offset = offset, .metadata = topic};
+    }
+    struct record_topic_offsets row = {
+        .topic = state_topic(state, topic)->id, .offsets = offsets, .offsets_count = count};
+    apply(RECORD_OFFSETS,
+          &(struct record_offsets){
+              .group = group(classic)->id, .retention_ms = -1, .topics = &row, .topics_count = 1});
+}
+
+static void add_members(void)
+{
+    struct record_member members[MEMBERS];
+    struct record_member_protocol protocol = {topic, topic};
+    apply(RECORD_CONSUMER_BEGUN,
+          &(struct record_consumer_begun){.group = group(consumer)->id, .epoch = 1});
+    for (int i = 0; i < MEMBERS; i++) {
+        struct span id = span_of(&"abcd"[i], 1);
+        members[i] = (struct record_member){.member_id = id,
+                                            .instance_id = id,
+                                            .client_id = id,
+                                            .client_host = id,
+                                            .protocols = &protocol,
+                                            .protocols_count = 1};
+        apply(RECORD_CONSUMER_MEMBER, &(struct record_consumer_member){.group = group(consumer)->id,
+                                                                       .epoch = i + 2,
+                                                                       .member_id = id,
+                                                                       .instance_id = id,
+                                                                       .rack_id = id,
+                                                                       .client_id = id,
+                                                                       .client_host = id,
+                                                                       .topics = &topic,
+                                                                       .topics_count = 1});
+    }
+    apply(RECORD_GENERATION, &(struct record_generation){.group = group(classic)->id,
+                                                         .generation = 1,
+                                                         .protocol_type = topic,
+                                                         .protocol_name = topic,
+                                                         .members = members,
+                                                         .members_count = MEMBERS});
+    apply(RECORD_ASSIGNMENT,
+          &(struct record_assignment){.group = group(classic)->id, .generation = 1});
+}
+
+/* ---- What happens during a pause ---- */
+
+static void move_facts(struct pace *pace)
+{
+    struct buf snapshot = BUF_EMPTY;
+    void *frozen = coordinator_freeze(rig.core);
+    coordinator_encode(frozen, &snapshot);
+    coordinator_release(rig.core, frozen);
+    ensure(state_restore(state, buf_span(&snapshot)) == 0);
+    buf_close(&snapshot);
+    pace->pause_at = pace->steps + pace->steps / 64 * 16;
+}
+
+static void commit_again(struct pace *pace)
+{
+    commit(LIMIT_FETCHED_AT_ONCE, ++pauses);
+    pace->pause_at = pace->steps + PARTITIONS / 2;
+}
+
+static void delete_an_offset(struct pace *pace)
+{
+    uint64_t partition = (uint64_t)pauses++;
+    apply(RECORD_OFFSETS_DELETED,
+          &(struct record_offsets_deleted){.group = group(classic)->id,
+                                           .topic = state_topic(state, topic)->id,
+                                           .partitions = &partition,
+                                           .partitions_count = 1});
+    pace->pause_at = pace->steps + 100;
+}
+
+static void remove_a_member(struct pace *pace)
+{
+    uint64_t id = group(classic)->members[0]->id;
+    (void)pace;
+    if (++pauses == 8) { /* the first member has been read */
+        apply(RECORD_MEMBERS_REMOVED,
+              &(struct record_members_removed){
+                  .group = group(classic)->id, .members = &id, .members_count = 1});
+    }
+}
+
+static void install_snapshot(struct pace *pace)
+{
+    coordinator_deposed(rig.core, rig.now_ms);
+    coordinator_restore(rig.core, SPAN_EMPTY);
+    pace->pause_at = INT64_MAX;
+}
+
+/* ---- Reads ---- */
+
+/* Encodes the response after the facts have moved, so the sanitizer finds pointers into them. */
+static const void *ask(int16_t key,
+                       int16_t version,
+                       const void *request,
+                       void (*pause)(struct pace *pace))
+{
+    struct call call = {.api_key = key,
+                        .api_version = version,
+                        .request = request,
+                        .arena = &arena,
+                        .is_sliced = true};
+    struct pace pace = {.pause = pause};
+    struct buf bytes = BUF_EMPTY;
+    pauses = 0;
+    rig_request(&rig, &call);
+    rig_commit(&rig);
+    const void *response = coordinator_make(rig.core, &call, &pace);
+    move_facts(&pace);
+    codec_encode(api_find(key)->response(), version, response, &bytes);
+    buf_close(&bytes);
+    coordinator_made(rig.core, &call, response);
+    ensure(effects_next(coordinator_effects(rig.core))->response == response);
+    return response;
+}
+
+static const struct offset_fetch_response *fetch_all(void (*pause)(struct pace *pace))
+{
+    struct offset_fetch_request request = {.group_id = classic, .topics_count = -1};
+    return ask(API_OffsetFetch, 5, &request, pause);
+}
+
+static void check_offsets(void)
+{
+    commit(LIMIT_FETCHED_AT_ONCE, 0);
+    ensure(fetch_all(commit_again)->topics->partitions_count == LIMIT_FETCHED_AT_ONCE &&
+           pauses == 0);
+    commit(PARTITIONS, 0);
+    ensure(fetch_all(commit_again)->topics->partitions_count == PARTITIONS && pauses > 0);
+    ensure(fetch_all(move_facts)->topics->partitions_count == PARTITIONS);
+    /* Each offset that stays is there once, although rows change their places. */
+    const struct offset_fetch_response_topic *found = fetch_all(delete_an_offset)->topics;
+    for (int32_t i = 1; i <= PARTITIONS - pauses; i++) {
+        ensure(found->partitions[found->partitions_count - i].partition_index == PARTITIONS - i);
+    }
+    commit(PARTITIONS, 0);
+}
+
+static void check_groups(void)
+{
+    const struct list_groups_response *list =
+        ask(API_ListGroups, 5, &(struct list_groups_request){0}, move_facts);
+    ensure(list->groups_count == 2);
+    struct consumer_group_describe_request of_consumer = {.group_ids = &consumer,
+                                                          .group_ids_count = 1};
+    const struct consumer_group_describe_response *shown =
+        ask(API_ConsumerGroupDescribe, 1, &of_consumer, move_facts);
+    ensure(span_equal(shown->groups->members[MEMBERS - 1].subscribed_topic_names[0], topic));
+    struct describe_groups_request request = {.groups = &classic, .groups_count = 1};
+    const struct describe_groups_response *described =
+        ask(API_DescribeGroups, 5, &request, move_facts);
+    ensure(span_equal(described->groups->members[MEMBERS - 1].member_metadata, topic));
+    described = ask(API_DescribeGroups, 5, &request, remove_a_member);
+    ensure(described->groups->members_count == MEMBERS - 1);
+    ensure(span_equal(described->groups->members[0].member_id, SPAN_LITERAL("b")));
+}
+
+int main(void)
+{
+    topic = SPAN_LITERAL("jobs");
+    classic = SPAN_LITERAL("classic");
+    consumer = SPAN_LITERAL("consumer");
+    arena_init(&arena, SIZE_MAX);
+    rig_init(&rig, on_reply);
+    state = (struct state *)(uintptr_t)coordinator_state(rig.core);
+    apply(RECORD_TOPIC_CREATED,
+          &(struct record_topic_created){.name = topic, .uuid = {{1}}, .partitions = PARTITIONS});
+    apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = classic});
+    apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = consumer});
+    check_offsets();
+    add_members();
+    check_groups();
+    ensure(fetch_all(install_snapshot)->error_code == KAFKA_NOT_COORDINATOR);
+    rig_close(&rig);
+    arena_close(&arena);
+    puts("ok");
+    return 0;
+}
