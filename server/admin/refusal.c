@@ -25,6 +25,28 @@ static void redirect(struct exchange *exchange, const struct node *leader)
                  "Node %llu leads; follow the Location header.", (unsigned long long)leader->id);
 }
 
+/* Nodes on different machines have the same address if each listens on its own loopback. */
+static bool has_our_address(const struct config *config, const struct node *node)
+{
+    return node->admin_port == config->admin_redirect.port &&
+           span_equal(node->admin_host, span_from_cstr(config->admin_redirect.host));
+}
+
+static void refuse_to_loop(struct exchange *exchange, const struct node *leader)
+{
+    const struct config *config = exchange->server->config;
+    const char *machine = "";
+    for (size_t i = 0; i < config->peers_count; i++) {
+        machine = config->peers[i].id == leader->id ? config->peers[i].at.host : machine;
+    }
+    answer_error(
+        exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,
+        "Node %llu leads, but from here its admin address %s:%d leads back to this node. Ask on "
+        "its machine (%s), or give each node an admin.listen that operators reach, such as :%d.",
+        (unsigned long long)leader->id, config->admin_redirect.host, leader->admin_port, machine,
+        leader->admin_port);
+}
+
 bool refusal_by_follower(struct exchange *exchange)
 {
     const struct driver *driver = &exchange->server->driver;
@@ -34,7 +56,9 @@ bool refusal_by_follower(struct exchange *exchange)
     const struct node *leader = driver->leader_id == driver->node_id
                                     ? NULL
                                     : state_node(driver_state(driver), driver->leader_id);
-    if (leader != NULL && !span_is_null(leader->admin_host)) {
+    if (leader != NULL && has_our_address(exchange->server->config, leader)) {
+        refuse_to_loop(exchange, leader);
+    } else if (leader != NULL && !span_is_null(leader->admin_host)) {
         redirect(exchange, leader);
     } else if (leader != NULL) {
         answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,

@@ -10,8 +10,8 @@
 struct exchange;
 
 /* If another node leads, answers 307 with the address of that node's admin port. If no leader is
- * known, or the leader has no admin port, answers 503. Returns false if this node leads or is about
- * to; then the exchange goes on. */
+ * known, or the leader has no admin port that can be reached from here, answers 503. Returns false
+ * if this node leads or is about to; then the exchange goes on. */
 bool refusal_by_follower(struct exchange *exchange);
 
 /* Answers with an error that the coordinator has given. If this node has lost leadership or its

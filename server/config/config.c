@@ -220,6 +220,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},
         .consumer_assignors_count = c->assignors_count,
+        .refuses_rewinds = c->refuses_rewinds,
         .consumer_migration = c->migration,
         .election_timeout_ms = (int32_t)c->election_timeout_ms,
     };

@@ -51,6 +51,7 @@ struct config {
     const char *assignors[LIMIT_ASSIGNORS]; /* string constants, in the order of the key */
     int32_t assignors_count;
     int32_t migration; /* enum limits_migration */
+    bool refuses_rewinds;
     enum log_level level;
     uint8_t secret[CONFIG_SECRET_BYTES_MAX];
     size_t secret_len;

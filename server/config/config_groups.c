@@ -1,4 +1,4 @@
-/* The keys that begin with "group.". */
+/* The keys that begin with "group." or "offsets.". */
 #include <string.h>
 
 #include "server/config/config_parts.h"
@@ -123,6 +123,15 @@ static void check_migration(struct config *config, struct buf *errors)
                  config->consumer_migration_policy);
 }
 
+static void check_rewinds(struct config *config, struct buf *errors)
+{
+    config->refuses_rewinds = strcmp(config->offsets_rewind_policy, "refuse") == 0;
+    if (!config->refuses_rewinds && strcmp(config->offsets_rewind_policy, "allow") != 0) {
+        config_error(errors, "offsets.rewind.policy: \"%.40s\": must be allow or refuse",
+                     config->offsets_rewind_policy);
+    }
+}
+
 void config_groups_check(struct config *config, struct buf *errors)
 {
     check_times(config, errors);
@@ -132,4 +141,5 @@ void config_groups_check(struct config *config, struct buf *errors)
     }
     check_assignors(config, errors);
     check_migration(config, errors);
+    check_rewinds(config, errors);
 }

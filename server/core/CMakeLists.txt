@@ -126,6 +126,8 @@ add_library(core STATIC
     offsets/offset_commit.c
     offsets/offset_delete.c
     offsets/offset_fetch.c
+    offsets/past.c
+    offsets/rewind.c
     records/record.c
     snapshot/consumer_restore.c
     snapshot/consumer_rows.c

@@ -14,6 +14,8 @@
 #include "server/core/mixed/kinds.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
+#include "server/core/offsets/past.h"
+#include "server/core/offsets/rewind.h"
 #include "server/core/takeover.h"
 #include "server/core/topics/retirement.h"
 
@@ -36,10 +38,18 @@ static void shards_changed(void *ctx, struct group_slot *slot)
     }
 }
 
+static void offset_replaced(void *ctx, const struct overwrite *overwrite)
+{
+    struct coordinator *c = ctx;
+    past_note(c->past, overwrite);
+    rewind_note(c, overwrite);
+}
+
 struct coordinator *coordinator_new(const struct coordinator_limits *limits, uint64_t node_id)
 {
     static const struct state_events events = {.group_deleted = group_deleted,
-                                               .shards_changed = shards_changed};
+                                               .shards_changed = shards_changed,
+                                               .offset_replaced = offset_replaced};
     struct coordinator *c = calloc(1, sizeof *c);
     ensure(c != NULL);
     c->limits = *limits;
@@ -55,6 +65,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     call_list_init(&c->unsettled);
     call_list_init(&c->orphans);
     c->live.dirty_last = &c->live.dirty;
+    c->past = past_new();
     expiry_init(c);
     retirement_init(c);
     nodes_init(c);
@@ -67,6 +78,7 @@ void coordinator_free(struct coordinator *c)
         return;
     }
     coordinator_deposed(c, c->now_ms); /* its answers are effects that nobody carries out */
+    past_free(c->past);
     expiry_close(c);
     retirement_close(c);
     nodes_close(c);
@@ -241,6 +253,11 @@ size_t coordinator_parked_calls(const struct coordinator *c)
 const struct state *coordinator_state(const struct coordinator *c)
 {
     return c->state;
+}
+
+const struct past *coordinator_past(const struct coordinator *c)
+{
+    return c->past;
 }
 
 const struct coordinator_limits *coordinator_limits(const struct coordinator *c)

@@ -120,6 +120,7 @@ bool coordinator_is_leading(const struct coordinator *c);
 uint64_t coordinator_leader_id(const struct coordinator *c);
 size_t coordinator_parked_calls(const struct coordinator *c);
 const struct state *coordinator_state(const struct coordinator *c);
+const struct past *coordinator_past(const struct coordinator *c); /* offsets/past.h */
 const struct coordinator_limits *coordinator_limits(const struct coordinator *c);
 const struct coordinator_counters *coordinator_counters(const struct coordinator *c);
 

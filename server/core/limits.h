@@ -3,6 +3,7 @@
 #ifndef SERVER_CORE_LIMITS_H
 #define SERVER_CORE_LIMITS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -32,6 +33,7 @@ enum {
     LIMIT_WAITING_CALLS = 10000,   /* calls that wait for a decision about their group:
                                     * COORDINATOR_NOT_AVAILABLE */
     LIMIT_UNSETTLED_CALLS = 20000, /* calls that wait for a new leader: NOT_COORDINATOR */
+    LIMIT_PAST_OFFSETS = 1 << 17,  /* none: the oldest are forgotten (offsets/past.h) */
     LIMIT_NODES = 64,              /* none: the log says which node is ignored */
 
     /* Each reserve beyond coordinator.max.state.bytes is that limit divided by this (call/room.h).
@@ -90,6 +92,10 @@ enum {
     LIMIT_ASSIGNORS = 2 /* all that Roster has */
 };
 
+/* ListOffsets gives this number to a tool that asks how high an offset may be (local/latest.h). It
+ * is nobody's position, so a tool that commits it gets OFFSET_OUT_OF_RANGE. */
+#define OFFSET_UNBOUNDED (INT64_MAX - 1)
+
 /* The values are bits. */
 enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION_DOWNGRADE = 2 };
 
@@ -103,6 +109,7 @@ struct coordinator_limits {
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
+    bool refuses_rewinds;              /* offsets.rewind.policy: POLICY_VIOLATION */
     int32_t election_timeout_ms;       /* how long a call waits for a new leader */
 
     /* Classic groups. */

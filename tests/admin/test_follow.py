@@ -74,6 +74,16 @@ class Follow(ask.AdminTest):
         self.assertEqual(ask.get(cluster, other, "/v1/topics").headers["Location"],
                          f"http://[fd00::{leader}]:{9000 + leader}/v1/topics")
 
+    def test_no_redirection_leads_in_a_circle(self):
+        """By default each machine's admin port has the same address."""
+        cluster = self.start(3, {"admin.advertised": "127.0.0.1:9094"})
+        base.settled(cluster)
+        leader = cluster.leader()
+        answer = ask.get(cluster, leader % 3 + 1, "/v1/topics")
+        self.assertEqual(answer.status, 503, answer)
+        self.assertRegex(answer.json["message"],
+                         rf"Node {leader} leads.*\(127.0.0.1\).*admin.listen")
+
     def test_a_leader_without_a_port(self):
         cluster = self.make(3)
         for i in (2, 3):

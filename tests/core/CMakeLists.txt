@@ -41,6 +41,7 @@ core_test(apply
     test_staging.c)
 core_test(snapshot test_snapshot.c)
 core_test(call test_call_list.c test_effect.c)
+core_test(offsets test_past.c)
 core_test(live test_member_id.c)
 core_test(consumer test_job.c test_reconcile.c)
 core_test(assignor

@@ -166,12 +166,22 @@ Test(config_check, listeners)
     cr_assert_not(endpoint_is_any(&config.advertised[0].at));
 }
 
+Test(config_check, the_policy_for_rewinds)
+{
+    assert_refused("offsets.rewind.policy=no\n", "must be allow or refuse");
+}
+
 Test(config_check, the_admin_port)
 {
     config_stage_load("advertised.listeners=PLAINTEXT://k.example.com:19092\n");
     config_check(&config, &errors);
     assert_silent();
     cr_assert(config.has_admin);
+    cr_assert_str_eq(config.admin.host, "127.0.0.1", "by default no other machine reaches it");
+    cr_assert_str_eq(config.admin_redirect.host, "127.0.0.1");
+    cr_assert_eq(config.admin.port, 9094);
+    config_stage_load("admin.listen=:9094\n");
+    config_check(&config, &errors);
     cr_assert_str_eq(config.admin.host, "");
     cr_assert_eq(config.admin.port, 9094);
     cr_assert_str_eq(config.admin_redirect.host, "k.example.com", "as clients are told");

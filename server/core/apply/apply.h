@@ -15,6 +15,7 @@ struct apply {
     bool was_there;        /* that group existed before this proposal */
     uint64_t group_raised; /* the group whose epoch this proposal raised */
     uint64_t member_put;   /* the member that the number 0 stands for in consumer_current */
+    uint64_t forward_only; /* the group whose offsets this proposal must not lower */
     uint8_t version;       /* of the record at hand */
     struct span bytes;     /* its body */
     struct verdict verdict;
@@ -29,7 +30,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_shards_handed_out, apply_group_start, apply_shards_passed, apply_consumer_begun,
     apply_consumer_member, apply_consumer_removed, apply_consumer_target,
     apply_consumer_target_staged, apply_consumer_current, apply_consumer_patterns,
-    apply_consumer_ended;
+    apply_consumer_ended, apply_forward_only;
 
 /* ---- What a record names (apply.c). NULL: it is gone, and the verdict says so. ---- */
 

@@ -49,8 +49,7 @@ static int16_t judge(const struct state *state,
     return group->has_assignment ? KAFKA_NONE : KAFKA_REBALANCE_IN_PROGRESS;
 }
 
-/* Raises the latest offset that ListOffsets answers, so that no committed offset is above it.
- * Returns the topic's newest version. */
+/* Raises the highest offset that any group has committed. Returns the topic's newest version. */
 static const struct topic *raise_high(struct state *state,
                                       const struct topic *topic,
                                       int32_t partition,
@@ -82,7 +81,7 @@ static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
 static void put_row(struct state *state,
                     struct group *group,
                     uint64_t topic,
-                    int64_t retention_ms,
+                    const struct record_offsets *record,
                     const struct record_offset *from)
 {
     int64_t epoch = from->leader_epoch;
@@ -91,17 +90,30 @@ static void put_row(struct state *state,
         .leader_epoch = epoch < 0 || epoch > INT32_MAX ? -1 : (int32_t)epoch,
         .offset = from->offset,
         .commit_ms = commit_ms,
-        .expire_ms = expiry_of(commit_ms, retention_ms),
+        .expire_ms = expiry_of(commit_ms, record->retention_ms),
         .version = state->totals.index,
         .metadata = from->metadata,
     };
-    state_put_offset(state, group, topic, (int32_t)from->partition, &value);
+    struct offset_row old = state_put_offset(state, group, topic, (int32_t)from->partition, &value);
+    if (old.topic != 0 && state->events.offset_replaced != NULL) {
+        struct overwrite overwrite = {
+            .group = group,
+            .member = record->member,
+            .topic = topic,
+            .partition = old.partition,
+            .old_offset = old.offset,
+            .new_offset = from->offset,
+            .old_ms = old.commit_ms,
+            .new_ms = commit_ms,
+        };
+        state->events.offset_replaced(state->events_ctx, &overwrite);
+    }
 }
 
 static void put_topic(struct state *state,
                       struct group_slot *slot,
                       const struct record_topic_offsets *offsets,
-                      int64_t retention_ms)
+                      const struct record_offsets *record)
 {
     const struct topic *topic = state_topic_by_id(state, offsets->topic);
     if (topic == NULL) {
@@ -122,9 +134,38 @@ static void put_topic(struct state *state,
             apply_shard_read(state, slot, topic->id, partition, before, from->offset);
             topic = state_topic_by_id(state, offsets->topic); /* that may have replaced it */
         }
-        put_row(state, group, topic->id, retention_ms, from);
+        put_row(state, group, topic->id, record, from);
         topic = raise_high(state, topic, partition, from->offset);
     }
+}
+
+static const struct offset_row *find_row(const struct group_slot *slot,
+                                         uint64_t topic,
+                                         uint64_t partition)
+{
+    return partition > INT32_MAX ? NULL
+                                 : offsets_find(&slot->facts->offsets, topic, (int32_t)partition);
+}
+
+static bool goes_back(const struct group_slot *slot, const struct record_offsets *record)
+{
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct record_topic_offsets *topic = &record->topics[i];
+        for (int32_t k = 0; k < topic->offsets_count; k++) {
+            const struct offset_row *row =
+                find_row(slot, topic->topic, topic->offsets[k].partition);
+            if (row != NULL && topic->offsets[k].offset < row->offset) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void apply_forward_only(struct apply *apply, const void *body)
+{
+    const struct record_forward_only *record = body;
+    apply->forward_only = record->group;
 }
 
 void apply_offsets(struct apply *apply, const void *body)
@@ -139,8 +180,12 @@ void apply_offsets(struct apply *apply, const void *body)
     if (apply->verdict.error != KAFKA_NONE) {
         return;
     }
+    if (apply->forward_only == slot->facts->id && goes_back(slot, record)) {
+        apply->verdict.error = KAFKA_POLICY_VIOLATION;
+        return;
+    }
     for (int32_t i = 0; i < record->topics_count; i++) {
-        put_topic(state, slot, &record->topics[i], record->retention_ms);
+        put_topic(state, slot, &record->topics[i], record);
     }
 }
 
@@ -152,14 +197,6 @@ static void remove_row(struct state *state, struct group_slot *slot, const struc
     const struct offset_row *row = offsets_find(&group->offsets, topic, partition);
     apply_shard_read(state, slot, topic, partition, row, -1);
     state_remove_offset(state, group, row);
-}
-
-static const struct offset_row *find_row(const struct group_slot *slot,
-                                         uint64_t topic,
-                                         uint64_t partition)
-{
-    return partition > INT32_MAX ? NULL
-                                 : offsets_find(&slot->facts->offsets, topic, (int32_t)partition);
 }
 
 void apply_offsets_deleted(struct apply *apply, const void *body)

@@ -24,6 +24,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_TOPIC_DELETED] = apply_topic_deleted,
     [RECORD_NODE] = apply_node,
     [RECORD_FEATURE_LEVEL] = apply_feature_level,
+    [RECORD_FORWARD_ONLY] = apply_forward_only,
     [RECORD_SHARDS_SEALED] = apply_shards_sealed,
     [RECORD_ENDS_REPORTED] = apply_ends_reported,
     [RECORD_SHARDS_RETIRED] = apply_shards_retired,

@@ -10,6 +10,8 @@
     X(heartbeats, "heartbeats accepted")                                              \
     X(commits, "offset commits accepted, by partition")                               \
     X(commits_fenced, "offset commits refused for their generation or member")        \
+    X(offsets_rewound, "offsets that a commit has lowered")                           \
+    X(rewinds_refused, "commits refused: offsets.rewind.policy")                      \
     X(fetches, "offset fetches answered")                                             \
     X(joins, "JoinGroup requests")                                                    \
     X(generations, "generations begun")                                               \

@@ -74,6 +74,9 @@ struct coordinator {
 
     /* What these files remember. */
     struct sweep *sweep;           /* offsets/expiry.c */
+    struct past *past;             /* offsets/past.c */
+    uint64_t rewound_index;        /* offsets/rewind.c: the entry and the group of its last line */
+    uint64_t rewound_group;
     struct retirement *retirement; /* topics/retirement.c */
     struct roster *announced;      /* nodes.c */
 };

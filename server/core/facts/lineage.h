@@ -48,8 +48,7 @@ const char *lineage_state_name(enum shard_state state);
 /* Any topic may be asked. Without lineage all partitions are active. */
 const struct shard *lineage_shard(const struct topic *topic, int32_t partition);
 
-/* What ListOffsets answers as the latest offset: the end if it is known, but never less than a
- * committed offset. */
+/* The reported end or the highest offset that any group has committed, whichever is higher. */
 int64_t lineage_latest(const struct topic *topic, int32_t partition);
 
 /* Whether the group has nothing left to read in the shard. That is so if the shard is retired or

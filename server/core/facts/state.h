@@ -69,11 +69,22 @@ struct verdict {
     uint64_t id; /* the id of the group, member or topic that it has created */
 };
 
+/* A commit that has replaced a group's offset of a partition. */
+struct overwrite {
+    const struct group *group;
+    uint64_t member; /* who commits; 0: no member */
+    uint64_t topic;
+    int32_t partition;
+    int64_t old_offset, new_offset;
+    int64_t old_ms, new_ms; /* the times of the two commits */
+};
+
 struct state_events {
     /* A group will be deleted. Its slot is freed when this returns. */
     void (*group_deleted)(void *ctx, struct group_slot *slot);
     /* The group may be given other shards than before (lineage.h). */
     void (*shards_changed)(void *ctx, struct group_slot *slot);
+    void (*offset_replaced)(void *ctx, const struct overwrite *overwrite);
 };
 /* group_deleted is also called for slots with a live group when all facts are replaced or freed. */
 void state_set_events(struct state *state, const struct state_events *events, void *ctx);

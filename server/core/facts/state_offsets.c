@@ -10,20 +10,23 @@ void state_count_offset(struct state *state, uint64_t group, const struct offset
     state->totals.stored_weight += sign * weight_of_row(row);
 }
 
-void state_put_offset(struct state *state,
-                      struct group *group,
-                      uint64_t topic,
-                      int32_t partition,
-                      const struct offset_value *value)
+struct offset_row state_put_offset(struct state *state,
+                                   struct group *group,
+                                   uint64_t topic,
+                                   int32_t partition,
+                                   const struct offset_value *value)
 {
     uint32_t before = group->offsets.count;
     struct offset_row *row = offsets_put(&group->offsets, topic, partition);
+    struct offset_row old = {0};
     if (group->offsets.count == before) {
+        old = *row;
         state_count_offset(state, group->id, row, -1);
         offset_row_drop(&state->editions, row);
     }
     offset_row_set(&state->editions, row, value);
     state_count_offset(state, group->id, row, 1);
+    return old;
 }
 
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row)

@@ -22,7 +22,7 @@ struct topic {
     uint64_t version;
     int32_t partitions_count;
     /* The highest offset that any group ever committed, per partition; 0: none above 0. ListOffsets
-     * answers it as the latest offset, so that no committed offset is above that. */
+     * tells it to the clients that drop a committed offset above the latest one. */
     int64_t *high_offsets; /* 0: none above it */
     /* lineage.h; NULL: no partition was ever split, merged or sealed, or had its end reported. */
     struct lineage *lineage;

@@ -69,6 +69,10 @@ static int64_t put_topic(struct coordinator *c,
             c->counters.limit_offset_metadata++;
             continue;
         }
+        if (from->committed_offset == OFFSET_UNBOUNDED && commit->member == 0) {
+            answer->partitions[i].error_code = KAFKA_OFFSET_OUT_OF_RANGE;
+            continue;
+        }
         const struct offset_row *row =
             group == NULL ? NULL : offsets_find(&group->offsets, out->topic, from->partition_index);
         if (!has_room(c, call, commit, row, from->committed_metadata)) {
@@ -123,6 +127,9 @@ int16_t commit_records_put(struct coordinator *c,
     if (group == NULL) {
         struct record_group_created created = {.name = request->group_id};
         record_append(records, RECORD_GROUP_CREATED, &created);
+    }
+    if (c->limits.refuses_rewinds && commit->member != 0) {
+        record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
     record_append(records, RECORD_OFFSETS, &record);
     if (records->len > LIMIT_PROPOSAL_BYTES) {

@@ -122,7 +122,7 @@ static void commit_done(struct coordinator *c,
         call_decide(c, call); /* The group was deleted first. The commit may create it again. */
         return;
     }
-    ensure(count == (creates ? 2 : 1));
+    ensure(count >= (creates ? 2 : 1));
     const struct verdict *verdict = &verdicts[count - 1];
     c->counters.groups_created += creates && verdicts[0].id != 0;
     refuse_rest(commit->response, verdict->error);
@@ -130,6 +130,9 @@ static void commit_done(struct coordinator *c,
     uint64_t accepted = count_accepted(commit->response);
     if (accepted > 0) {
         touch_member(c, verdict->group, commit->member);
+    } else if (verdict->error == KAFKA_POLICY_VIOLATION) {
+        c->counters.rewinds_refused++;
+        commit_check_log(c, call, "offsets.rewind.policy");
     } else {
         commit_check_log_fenced(c, call, verdict->error);
     }
