@@ -82,27 +82,21 @@ class Member:
 # ---- The group's table, as Kafka's users know it
 
 def table(bootstrap, generation):
-    from kafka import KafkaAdminClient, KafkaConsumer, TopicPartition
+    from kafka import KafkaAdminClient, TopicPartition
 
     admin = KafkaAdminClient(bootstrap_servers=bootstrap.split(","))
     (group,) = admin.describe_consumer_groups([GROUP])
     offsets = admin.list_consumer_group_offsets(GROUP)
     admin.close()
-    ends_of = KafkaConsumer(bootstrap_servers=bootstrap.split(","))
-    ends = ends_of.end_offsets([TopicPartition(TOPIC, p) for p in range(PARTITIONS)])
-    ends_of.close()
     rows = []
     for m in group.members:
         for topic, partitions in m.member_assignment.assignment:
             for p in partitions:
                 tp = TopicPartition(topic, p)
-                committed = offsets[tp].offset if tp in offsets else None
-                lag = "-" if committed is None else max(0, ends[tp] - committed)
-                rows.append((topic, p, "-" if committed is None else committed, ends[tp], lag,
-                             m.member_id, m.client_host, m.client_id))
+                committed = offsets[tp].offset if tp in offsets else "-"
+                rows.append((topic, p, committed, m.member_id, m.client_host, m.client_id))
     rows.sort(key=lambda row: (row[0], row[1]))
-    head = ("TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST",
-            "CLIENT-ID")
+    head = ("TOPIC", "PARTITION", "CURRENT-OFFSET", "CONSUMER-ID", "HOST", "CLIENT-ID")
     widths = [max(len(str(row[i])) for row in [head, *rows]) for i in range(len(head))]
     print(f"GROUP {GROUP}  STATE {group.state}  GENERATION {generation}")
     for row in [head, *rows]:

@@ -6,6 +6,7 @@ add_library(local STATIC
     local/fetch.c
     local/find_coordinator.c
     local/init_producer_id.c
+    local/latest.c
     local/list_offsets.c
     local/local.c
     local/local_parts.c

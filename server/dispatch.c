@@ -91,6 +91,7 @@ static void answer_locally(struct errand *errand, struct pace *pace)
         .leader_id = driver_leader_id(dispatch->driver),
         .has_caught_up = driver_has_caught_up(dispatch->driver),
         .listener = request->conn->listener,
+        .memo = &request->conn->memo,
         .self = dispatch->self,
         .hears = hears,
         .hears_ctx = dispatch,

@@ -71,6 +71,17 @@ static int16_t check_peer(const struct local_context *ctx,
     return is_other ? KAFKA_REBOOTSTRAP_REQUIRED : KAFKA_NONE;
 }
 
+static enum client_library library_named(struct span name)
+{
+    if (span_equal(name, SPAN_LITERAL("apache-kafka-java"))) {
+        return LIBRARY_JAVA;
+    }
+    if (span_equal(name, SPAN_LITERAL("sarama"))) {
+        return LIBRARY_SARAMA;
+    }
+    return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
+}
+
 void api_versions_handle(const struct local_context *ctx,
                          const struct call *call,
                          struct local_reply *out)
@@ -87,6 +98,7 @@ void api_versions_handle(const struct local_context *ctx,
         response->error_code = error;
         out->response = response;
     } else {
+        ctx->memo->library = library_named(request->client_software_name);
         out->response = answer_all(call);
     }
 }

@@ -5,21 +5,19 @@
  *   v1   one offset and its timestamp; v2 isolation level, which changes nothing here
  *   v4   leader epochs, which are checked and answered
  *   v7   timestamp -3, v8 -4, v9 -5, v11 -6. UNSUPPORTED_VERSION for a negative one that the
- * version does not have v10  a timeout, which is not needed here
+ *        version does not have
+ *   v10  a timeout, which is not needed here
  *
- * There are no records, so the earliest offset is 0. The latest one is the end of the shard if that
- * is known. It is never below the highest offset that any group has committed, because some clients
- * refuse a committed offset that is not between the earliest and the latest. Only the leader knows
- * all commits, so every other node answers NOT_LEADER_OR_FOLLOWER. */
+ * There are no records, so the earliest offset is 0, and no offset has a time. latest.h explains
+ * the latest one. Only the leader knows all commits and ends, so every other node answers
+ * NOT_LEADER_OR_FOLLOWER. */
 #include "rpc/codec.h"
 #include "rpc/errors.h"
-#include "server/core/facts/lineage.h"
 #include "server/core/store/repeated.h"
+#include "server/local/latest.h"
 #include "server/local/local_parts.h"
 
 enum special_timestamp {
-    LATEST = -1,
-    EARLIEST = -2,
     MAX_TIMESTAMP = -3,
     EARLIEST_LOCAL = -4,
     LATEST_TIERED = -5,
@@ -30,8 +28,8 @@ enum special_timestamp {
 static int16_t first_version_of(int64_t timestamp)
 {
     switch (timestamp) {
-        case LATEST:
-        case EARLIEST:
+        case TIMESTAMP_LATEST:
+        case TIMESTAMP_EARLIEST:
             return 0;
         case MAX_TIMESTAMP:
             return 7;
@@ -47,12 +45,15 @@ static int16_t first_version_of(int64_t timestamp)
 }
 
 /* Returns the offset for the timestamp, or -1 if no offset matches. */
-static int64_t offset_at(const struct topic *topic, int32_t partition, int64_t timestamp)
+static int64_t offset_at(const struct topic *topic,
+                         int32_t partition,
+                         int64_t timestamp,
+                         enum latest_purpose purpose)
 {
     switch (timestamp) {
-        case LATEST:
-            return lineage_latest(topic, partition);
-        case EARLIEST:
+        case TIMESTAMP_LATEST:
+            return latest_offset(topic, partition, purpose);
+        case TIMESTAMP_EARLIEST:
         case EARLIEST_LOCAL:
             return 0;
         default:
@@ -79,13 +80,19 @@ static void list_old_style(struct arena *arena,
 static void look_up(const struct call *call,
                     const struct topic *topic,
                     const struct list_offsets_request_partition *asked,
+                    enum latest_purpose purpose,
                     struct list_offsets_response_partition *out)
 {
     if (asked->timestamp < 0 && first_version_of(asked->timestamp) > call->api_version) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
         return;
     }
-    out->offset = offset_at(topic, asked->partition_index, asked->timestamp);
+    if (asked->timestamp >= 0) {
+        /* If no offset were found, tools would take that for "all records are older". */
+        out->error_code = KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+        return;
+    }
+    out->offset = offset_at(topic, asked->partition_index, asked->timestamp, purpose);
     out->leader_epoch = out->offset < 0 ? -1 : LOCAL_LEADER_EPOCH;
     if (call->api_version == 0) {
         list_old_style(call->arena, out->offset, asked->max_num_offsets, out);
@@ -96,6 +103,7 @@ static void answer_partition(const struct local_context *ctx,
                              const struct call *call,
                              const struct topic *topic,
                              const struct list_offsets_request_partition *asked,
+                             enum latest_purpose purpose,
                              struct list_offsets_response_partition *out)
 {
     bool is_leader = ctx->leader_id == ctx->node_id;
@@ -107,7 +115,7 @@ static void answer_partition(const struct local_context *ctx,
         out->error_code = local_check_epoch(asked->current_leader_epoch);
     }
     if (out->error_code == KAFKA_NONE) {
-        look_up(call, topic, asked, out);
+        look_up(call, topic, asked, purpose, out);
     }
 }
 
@@ -141,6 +149,7 @@ void list_offsets_handle(const struct local_context *ctx,
     response->topics = codec_new_paced(call->arena, list_offsets_response_topic_schema(),
                                        request->topics_count, call->pace);
     response->topics_count = request->topics_count;
+    enum latest_purpose purpose = latest_purpose(ctx->memo, call);
     const uint8_t *mark = mark_repeated(call->arena, call->pace, request);
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct list_offsets_request_topic *asked = &request->topics[i];
@@ -158,7 +167,8 @@ void list_offsets_handle(const struct local_context *ctx,
             if (*mark != REPEATED_NOT) {
                 answer->partitions[p].error_code = KAFKA_INVALID_REQUEST;
             } else {
-                answer_partition(ctx, call, topic, &asked->partitions[p], &answer->partitions[p]);
+                answer_partition(ctx, call, topic, &asked->partitions[p], purpose,
+                                 &answer->partitions[p]);
             }
         }
     }

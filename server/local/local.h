@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/client_memo.h"
 #include "rpc/span.h"
 #include "server/core/call/call.h"
 #include "server/core/facts/state.h"
@@ -20,6 +21,7 @@ struct local_context {
     uint64_t leader_id;   /* 0: no known leader. It is node_id only while this node serves. */
     bool has_caught_up;   /* false: what [state] lacks may exist */
     struct span listener; /* name of the client's listener */
+    struct client_memo *memo; /* of the client's connection */
     /* This node's card; clients are told its addresses until the registry has them. NULL:
      * unknown. */
     const struct node *self;

@@ -20,6 +20,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "rpc/client_memo.h"
 #include "rpc/span.h"
 #include "server/core/store/deadline.h"
 #include "server/net/addresses.h"
@@ -150,6 +151,7 @@ struct conn {
 
     int64_t active_ms; /* when the last byte passed in either direction */
     struct span listener;
+    struct client_memo memo;
     struct address address;
     char client_host[ADDRESS_TEXT_BYTES];
     uint8_t client_host_len;

@@ -79,16 +79,19 @@ class Scene:
         await member.start()
         return member
 
-    async def split(self, topic, partition, end):
-        """Splits a shard through the admin port: it adds two partitions, which are handed out when
-        the group has read the shard to its end."""
+    async def change_shard(self, change, topic, partition, end):
+        """Makes a change of docs/SHARDS.md through the admin port."""
         def send():
             port = self.cluster.admin_ports[self.cluster.wait_leader()]
             body = json.dumps({"shards": [{"partition": partition, "end": end}]}).encode()
             urllib.request.urlopen(urllib.request.Request(
-                f"http://127.0.0.1:{port}/v1/topics/{topic}/shards/split", body,
+                f"http://127.0.0.1:{port}/v1/topics/{topic}/shards/{change}", body,
                 {"Content-Type": "application/json"}), timeout=10).close()
         await asyncio.to_thread(send)
+
+    async def split(self, topic, partition, end):
+        """Adds two partitions, which are handed out when the group has read the whole shard."""
+        await self.change_shard("split", topic, partition, end)
         self.topics[topic] += 2
         self.consumed.append(f"{topic}:{partition}")
 

@@ -20,10 +20,10 @@ PARTITIONS = 3
 
 
 class Tools:
-    def __init__(self, member, cluster, directory):
+    def __init__(self, member, cluster, directory, name="tools"):
         self.bootstrap, self.complaints = cluster.bootstrap(), []
         self.protocol = member.protocol
-        self.group, self.topic = f"{member.name}-tools", f"{member.name}-tools-jobs"
+        self.group, self.topic = f"{member.name}-{name}", f"{member.name}-{name}-jobs"
         self.log = open(directory / f"kafka-{self.group}.log", "w")
 
     async def run(self, tool, *words, expect=(), refuse=()):
@@ -97,8 +97,8 @@ async def with_member(tools):
     await tools.groups("--list", expect=[group])
     await tools.groups("--list", "--state", expect=[f"{group} Stable"])
     await tools.groups("--describe", "--group", group, expect=[
-        rf"{group} {topic} 0 5 \d+ \d+ {member}", rf"{group} {topic} 1 7 \d+ \d+ {member}",
-        rf"{group} {topic} 2 - \d+ - {member}"])
+        rf"{group} {topic} 0 5 -1 -\d+ {member}", rf"{group} {topic} 1 7 -1 -\d+ {member}",
+        rf"{group} {topic} 2 - -1 - {member}"])
     is_new = tools.protocol == "consumer"
     share = rf"[1-9]\d* {topic}:0,1,2 [1-9]\d* {topic}:0,1,2" if is_new else rf"- {topic}:0,1,2 - -"
     await tools.groups("--describe", "--group", group, "--members", "--verbose", expect=[
@@ -116,7 +116,7 @@ async def without_member(tools):
     group, topic = tools.group, tools.topic
     await tools.groups("--describe", "--group", group, expect=[
         rf".*Consumer group '{group}' has no active members\.",
-        rf"{group} {topic} 0 5 \d+ \d+ - - -", rf"{group} {topic} 1 7 \d+ \d+ - - -"])
+        rf"{group} {topic} 0 5 -1 -\d+ - - -", rf"{group} {topic} 1 7 -1 -\d+ - - -"])
     await tools.groups("--reset-offsets", "--group", group, "--topic", f"{topic}:0",
                        "--to-offset", "3", "--execute", expect=[rf"{group} {topic} 0 3"])
     await tools.groups("--reset-offsets", "--group", group, "--topic", f"{topic}:1",

@@ -35,6 +35,7 @@ void fixture_init(struct fixture *f)
         .consumer_heartbeat_interval_ms = 5000,
     };
     arena_init(&f->arena, SIZE_MAX);
+    f->client_id = "client";
     f->ctx = (struct local_context){
         .state = f->state,
         .limits = &limits,
@@ -43,6 +44,7 @@ void fixture_init(struct fixture *f)
         .leader_id = 1,
         .has_caught_up = true,
         .listener = SPAN_LITERAL("PLAINTEXT"),
+        .memo = &f->memo,
         .hint = keep_hint,
         .hint_ctx = f,
     };
@@ -167,7 +169,7 @@ const void *fixture_ask(struct fixture *f,
         .api_key = (int16_t)api_key,
         .api_version = version,
         .request = through_codec(f, api->request(), version, request),
-        .client_id = SPAN_LITERAL("client"),
+        .client_id = span_from_cstr(f->client_id),
         .client_host = SPAN_LITERAL("/127.0.0.1"),
         .arena = &f->arena,
     };

@@ -20,6 +20,8 @@ struct fixture {
     struct arena arena;
     struct local_context ctx; /* node 1 of "cluster", which leads and has the listener PLAINTEXT */
     struct local_reply reply; /* the reply to the last request, before it was encoded */
+    struct client_memo memo;
+    const char *client_id; /* of each call */
     uint64_t index;
     int hints;           /* lines that were logged */
     char hint_event[64]; /* of the last one */

@@ -44,7 +44,7 @@ static const struct list_offsets_response_partition *list_at(int16_t version,
                                                         .max_num_offsets = 1});
 }
 
-Test(list_offsets, latest_is_the_reported_end_but_never_below_a_commit)
+Test(list_offsets, a_client_that_may_check_its_offset_gets_no_end_below_a_commit)
 {
     fixture_end(&f, "jobs", 1, 39);
     cr_assert_eq(list_at(8, 1, -1)->offset, 40);
@@ -55,7 +55,7 @@ Test(list_offsets, latest_is_the_reported_end_but_never_below_a_commit)
     cr_assert_eq(list_at(8, 1, -1)->offset, 40);
 }
 
-Test(list_offsets, latest_is_the_highest_commit_ever_and_earliest_0)
+Test(list_offsets, its_range_has_every_commit_in_every_version)
 {
     for (int16_t version = 1; version <= 11; version++) {
         const struct list_offsets_response_partition *latest = list_at(version, 1, -1);
@@ -69,10 +69,54 @@ Test(list_offsets, latest_is_the_highest_commit_ever_and_earliest_0)
     }
 }
 
+static void introduce(const char *library)
+{
+    fixture_ask(&f, API_ApiVersions, 3,
+                &(struct api_versions_request){.client_software_name = span_from_cstr(library),
+                                               .client_software_version = SPAN_LITERAL("1")});
+}
+
+Test(list_offsets, a_consumer_does_not_begin_at_the_commit_of_another_group)
+{
+    struct list_offsets_request_partition with_epoch = {.partition_index = 1, .timestamp = -1};
+    cr_assert_eq(list(8, "jobs", with_epoch)->offset, 0);
+    f.client_id = "kafka-python-2.0.2";
+    cr_assert_eq(list_at(1, 1, -1)->offset, 0);
+    introduce("sarama");
+    cr_assert_eq(list_at(4, 1, -1)->offset, 40);
+    introduce("librdkafka");
+    cr_assert_eq(list_at(2, 1, -1)->offset, 0);
+    introduce("apache-kafka-java");
+    list_at(8, 1, -2);
+    cr_assert_eq(list(8, "jobs", with_epoch)->offset, 0);
+    fixture_end(&f, "jobs", 1, 30);
+    cr_assert_eq(list(8, "jobs", with_epoch)->offset, 30);
+}
+
+Test(list_offsets, a_tool_gets_the_reported_end_or_none)
+{
+    introduce("apache-kafka-java");
+    cr_assert_eq(list_at(8, 1, -1)->offset, -1);
+    cr_assert_eq(list_at(8, 1, -1)->error_code, 0);
+    fixture_end(&f, "jobs", 1, 30);
+    cr_assert_eq(list_at(8, 1, -1)->offset, 30);
+}
+
+Test(list_offsets, a_tool_that_asks_for_the_range_gets_no_bound)
+{
+    introduce("apache-kafka-java");
+    fixture_end(&f, "jobs", 1, 30);
+    cr_assert_eq(list_at(8, 1, -2)->offset, 0);
+    cr_assert_eq(list_at(8, 1, -1)->offset, OFFSET_UNBOUNDED);
+    cr_assert_eq(list_at(8, 1, -1)->offset, 30, "only the next request completes the range");
+    list_at(8, 0, -2);
+    cr_assert_eq(list_at(8, 1, -1)->offset, 30, "that was another partition");
+}
+
 Test(list_offsets, no_record_has_a_time)
 {
     const struct list_offsets_response_partition *answer = list_at(5, 1, 1700000000000);
-    cr_assert_eq(answer->error_code, 0);
+    cr_assert_eq(answer->error_code, KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT);
     cr_assert_eq(answer->offset, -1);
     cr_assert_eq(answer->timestamp, -1);
     cr_assert_eq(answer->leader_epoch, -1);

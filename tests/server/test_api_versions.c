@@ -16,7 +16,9 @@ static const struct api_versions_response *ask(int16_t version, const char *name
         .api_key = API_ApiVersions, .api_version = version, .request = &request, .arena = &arena};
     arena_reset(&arena, 0);
     struct local_reply reply;
-    local_handle(&(struct local_context){.cluster_id = "c", .node_id = 1}, &call, &reply);
+    local_handle(
+        &(struct local_context){.cluster_id = "c", .node_id = 1, .memo = &(struct client_memo){0}},
+        &call, &reply);
     return reply.response;
 }
 

@@ -34,7 +34,7 @@ class Client:
             "client_id": args["client"],
             "session_timeout_ms": int(args["session_ms"]),
             "heartbeat_interval_ms": int(args["heartbeat_ms"]),
-            "enable_auto_commit": False,
+            "enable_auto_commit": args.get("auto_commit") == "true",
         }
         if "instance" in args:
             config["group_instance_id"] = args["instance"]

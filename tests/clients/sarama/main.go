@@ -170,6 +170,7 @@ func configuration(args map[string]string) *sarama.Config {
 	config.Version = sarama.MaxVersion
 	config.Consumer.Return.Errors = true
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	config.Consumer.Group.ResetInvalidOffsets = false // an offset above the latest one is an error
 	config.Consumer.Offsets.AutoCommit.Enable = false
 	config.Consumer.Group.Session.Timeout = program.Milliseconds(args["session_ms"])
 	config.Consumer.Group.Heartbeat.Interval = program.Milliseconds(args["heartbeat_ms"])

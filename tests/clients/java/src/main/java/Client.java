@@ -51,7 +51,7 @@ public class Client implements ConsumerRebalanceListener {
             config.put("session.timeout.ms", args.get("session_ms"));
             config.put("heartbeat.interval.ms", args.get("heartbeat_ms"));
         }
-        config.put("enable.auto.commit", "false");
+        config.put("enable.auto.commit", args.getOrDefault("auto_commit", "false"));
         config.put("key.deserializer", ByteArrayDeserializer.class.getName());
         config.put("value.deserializer", ByteArrayDeserializer.class.getName());
         if (args.containsKey("instance")) {

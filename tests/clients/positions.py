@@ -1,0 +1,86 @@
+"""Kafka's tool and consumers with default settings store the offset that was asked for, or nothing
+(docs/OFFSETS.md). Another group is far ahead all the time, which must not matter.
+"""
+
+import asyncio
+
+import groups
+from member import until
+from scenes import Scene, Unsettled
+from tools import TIMEOUT_S, Tools
+
+AHEAD, END = 5000, 300
+
+
+class Positions:
+    """A group and a topic with two partitions. Only the second has a reported end."""
+
+    def __init__(self, name, client, cluster, directory):
+        self.scene = Scene(name, client, cluster, directory)
+        self.tools = Tools(client, cluster, directory, name)
+
+    def ask(self, call):
+        with groups.Coordinator(self.scene.cluster) as coordinator:
+            return coordinator.ask(call)
+
+    async def prepare(self):
+        topic = await self.scene.topic("jobs", 2)
+        await self.scene.change_shard("end", topic, 1, END)
+        await asyncio.to_thread(self.ask, lambda client: client.commit(
+            f"{topic}-ahead", {(topic, 0): AHEAD, (topic, 1): AHEAD}))
+
+    def stored(self):
+        _, offsets = self.ask(lambda client: client.fetch(self.tools.group))
+        return [offsets.get((self.tools.topic, partition)) for partition in (0, 1)]
+
+    async def expect(self, after, wanted):
+        found = await asyncio.to_thread(self.stored)
+        if found != wanted:
+            self.tools.complaints.append(("positions", f"{after}: {found}, not {wanted}"))
+
+    async def reset(self, words, wanted, error=None):
+        await self.tools.groups("--reset-offsets", "--group", self.tools.group, "--execute", *words,
+                                expect=[f".*{error}.*"] if error else [])
+        await self.expect(" ".join(words), wanted)
+
+
+async def check_resets(java, cluster, directory):
+    """Returns complaints like check.check()."""
+    group = Positions("resets", java, cluster, directory)
+    topic, export = group.tools.topic, directory / "export.csv"
+    export.write_text(f"{topic},0,4000\n{topic},1,9000\n")
+    await group.prepare()
+    await group.reset(["--topic", topic, "--to-offset", "7000"], [7000, 7000])
+    await group.reset(["--from-file", str(export)], [4000, 9000])
+    await group.reset(["--topic", topic, "--to-datetime", "2020-01-01T00:00:00.000"], [4000, 9000],
+                      "UnsupportedForMessageFormat")
+    await group.reset(["--all-topics", "--to-latest"], [4000, 9000], "Invalid negative offset")
+    await group.reset(["--topic", f"{topic}:1", "--to-latest"], [4000, END])
+    await group.reset(["--all-topics", "--shift-by", "2000"], [6000, END + 2000])
+    return group.tools.complaints
+
+
+async def check_defaults(client, cluster, directory):
+    """A new group begins at 0 or at the reported end. When the library commits that position over
+    the worker's, the leader says so."""
+    group = Positions("defaults", client, cluster, directory)
+    line = f"offset_went_back group={group.tools.group} "
+    try:
+        await group.prepare()
+        member = await group.scene.start("a", auto_commit="true")
+        await group.scene.settle("one member joined")
+        for _ in range(TIMEOUT_S):
+            if None not in await asyncio.to_thread(group.stored):
+                break
+            await asyncio.sleep(1)
+        await group.expect("the first auto-commit", [0, END])
+        await member.ask("commit", offsets={f"{group.tools.topic}:0": 1700})
+        await member.leave()
+        if not await until(lambda: any(line in cluster.log(i).read_text() for i in cluster.ids),
+                           TIMEOUT_S):
+            group.tools.complaints.append(("positions", f"no node has logged {line}"))
+    except Unsettled as error:
+        group.tools.complaints.append(("positions", f"{error}: not settled"))
+    finally:
+        group.scene.close()
+    return group.tools.complaints
