@@ -14,7 +14,9 @@ add_library(admin STATIC
     group_delete.c
     group_offsets.c
     group_owners.c
+    group_seek.c
     group_start.c
+    group_topics.c
     groups.c
     incoming.c
     listen.c

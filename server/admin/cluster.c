@@ -1,4 +1,5 @@
-/* GET /v1/cluster: the nodes, the leader, and totals. */
+/* GET /v1/cluster: the nodes, the leader, and totals. GET /node shows the same as the asked
+ * node sees it, which needs no majority and may be out of date. */
 #include <stdio.h>
 
 #include "server/admin/answer.h"
@@ -65,14 +66,17 @@ void cluster_show(struct exchange *exchange, const void *response)
     json_t *json = shape_object();
     json_t *nodes = shape_array();
     char hash[20];
-    uint64_t at = 0;
+    uint64_t leader = server->driver.leader_id;
     (void)response;
-    for (const struct node *node; (node = state_next_node(state, &at)) != NULL;) {
-        shape_add(nodes, show_node(&server->driver, node));
+    for (size_t i = 0; i < server->config->peers_count; i++) {
+        const struct node unregistered = {.id = server->config->peers[i].id};
+        const struct node *node = state_node(state, unregistered.id);
+        shape_add(nodes, show_node(&server->driver, node != NULL ? node : &unregistered));
     }
     snprintf(hash, sizeof hash, "%016llx", (unsigned long long)totals->hash);
     shape_set(json, "cluster_id", json_string(server->config->cluster_id));
-    shape_set(json, "leader", shape_number(server->driver.leader_id));
+    shape_set(json, "node", shape_number(server->driver.node_id));
+    shape_set(json, "leader", leader == 0 ? json_null() : shape_number(leader));
     shape_set(json, "term", shape_number(totals->term));
     shape_set(json, "index", shape_number(totals->index));
     shape_set(json, "state_hash", json_string(hash));

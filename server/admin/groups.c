@@ -8,6 +8,7 @@
 #include "rpc/errors.h"
 #include "server/admin/answer.h"
 #include "server/admin/exchange.h"
+#include "server/admin/group_topics.h"
 #include "server/admin/limits.h"
 #include "server/admin/percent.h"
 #include "server/admin/shape.h"
@@ -71,6 +72,24 @@ static bool passes(const struct query *query, const struct group_slot *slot)
             equal_ignoring_case(query->state, group_state_name(slot)));
 }
 
+/* The filter `topic`. Adds to [*looked] what it had to look at. */
+static bool works_on_topic(struct exchange *exchange, const struct group *group, int64_t *looked)
+{
+    if (span_is_null(exchange->query.topic)) {
+        return true;
+    }
+    const struct topic *wanted = state_topic(exchange_state(exchange), exchange->query.topic);
+    const struct topic *found = NULL;
+    if (wanted == NULL) {
+        return false;
+    }
+    struct group_topics topics = {
+        .state = exchange_state(exchange), .from = wanted->id, .at = &found, .cap = 1};
+    group_topics_find(&topics, group, &exchange->arena);
+    *looked += (int64_t)group->offsets.count + group->members_count;
+    return found == wanted || group_subscribes(group, wanted);
+}
+
 void groups_show(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
@@ -80,13 +99,13 @@ void groups_show(struct exchange *exchange, const void *response)
     const struct group_slot *slot = NULL;
     uint64_t at = query->after[0];
     (void)response;
-    for (int32_t looked = 0; looked < ADMIN_SCAN_ITEMS; looked++) {
+    for (int64_t looked = 0; looked < ADMIN_SCAN_ITEMS; looked++) {
         uint64_t before = at;
         slot = state_next_group(state, &at);
         if (slot == NULL) {
             break;
         }
-        if (passes(query, slot)) {
+        if (passes(query, slot) && works_on_topic(exchange, slot->facts, &looked)) {
             if ((int32_t)json_array_size(list) == query->limit) {
                 at = before; /* this group begins the next page */
                 break;

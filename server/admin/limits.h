@@ -3,7 +3,7 @@
 #define SERVER_ADMIN_LIMITS_H
 
 enum {
-    /* Items on a page. A higher `limit` is answered with status 400. */
+    /* Items on a page, and offsets that one request sets. More are answered with status 400. */
     ADMIN_PAGE_ITEMS = 500,
     /* Items that are examined for one page. So a page can be short if a filter rejects many. */
     ADMIN_SCAN_ITEMS = 20000,

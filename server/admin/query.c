@@ -65,6 +65,13 @@ static const char *set(struct query *query, struct span name, struct span value)
         }
     } else if (span_equal(name, SPAN_LITERAL("prefix"))) {
         query->prefix = value;
+    } else if (span_equal(name, SPAN_LITERAL("topic"))) {
+        query->topic = value;
+    } else if (span_equal(name, SPAN_LITERAL("at"))) {
+        if (!parse_number(value, &number) || number > INT64_MAX) {
+            return "must be a time in milliseconds since 1970";
+        }
+        query->at_ms = (int64_t)number;
     } else if (span_equal(name, SPAN_LITERAL("state"))) {
         query->state = value;
         return is_among(value, STATES) ? NULL : "must be one of " STATES;
@@ -92,7 +99,7 @@ bool query_parse(struct query *query,
                  const char **wrong,
                  struct span *name)
 {
-    *query = (struct query){.limit = ADMIN_PAGE_ITEMS};
+    *query = (struct query){.limit = ADMIN_PAGE_ITEMS, .at_ms = -1};
     while (text.len > 0) {
         struct span item = cut(&text, '&');
         *name = cut(&item, '=');

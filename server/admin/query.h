@@ -16,6 +16,8 @@ struct query {
     struct span prefix; /* null if not given, like the others */
     struct span state;
     struct span type;
+    struct span topic;
+    int64_t at_ms; /* since 1970; -1: not given */
 };
 
 /* [text]: what follows the '?'. Returns false if a parameter is wrong; [*name] is then its name,

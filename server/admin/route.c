@@ -40,7 +40,8 @@ static bool matches(const struct route *route, struct span path, struct span par
     while (pattern.len > 0 && path.len > 0) {
         struct span want = next_segment(&pattern);
         struct span have = next_segment(&path);
-        if (want.data[0] == '{' && have.len > 0) {
+        bool may_be_empty = span_equal(want, SPAN_LITERAL("{group}")); /* "" is a group's name */
+        if (want.data[0] == '{' && (have.len > 0 || may_be_empty)) {
             parts[count++] = have;
         } else if (!span_equal(want, have)) {
             return false;

@@ -86,6 +86,11 @@ json_t *shape_number(uint64_t number)
     return json_integer((json_int_t)number);
 }
 
+json_t *shape_known(int64_t number)
+{
+    return number < 0 ? json_null() : json_integer(number);
+}
+
 json_t *shape_time(int64_t wall_ms)
 {
     char text[40];

@@ -13,6 +13,8 @@
 json_t *shape_text(struct span text);
 /* [number] is below 2^63. */
 json_t *shape_number(uint64_t number);
+/* Gives null for a negative number, which stands for an unknown one. */
+json_t *shape_known(int64_t number);
 /* Gives "2026-12-01T04:30:00.123Z", or null for a negative time. */
 json_t *shape_time(int64_t wall_ms);
 /* Gives 22 characters, as Kafka writes ids. */

@@ -55,13 +55,11 @@ void shard_holders_show(struct exchange *exchange, const void *response)
         const struct shard_holders_response_group *of = &found->groups[i];
         json_t *group = shape_object();
         shape_set(group, "group", shape_text(of->group_id));
-        shape_set(group, "committed",
-                  of->committed_offset < 0 ? json_null() : json_integer(of->committed_offset));
+        shape_set(group, "committed", shape_known(of->committed_offset));
         shape_add(groups, group);
     }
     shape_set(json, "state", json_string(lineage_state_name((enum shard_state)found->state)));
-    shape_set(json, "known_end",
-              found->end_offset < 0 ? json_null() : json_integer(found->end_offset));
+    shape_set(json, "end", shape_known(found->end_offset));
     shape_set(json, "group_count", json_integer(found->groups_total));
     shape_set(json, "groups", groups);
     answer_json(exchange, 200, json);

@@ -19,8 +19,7 @@ static json_t *show_shard(const struct topic *topic, int32_t partition)
     }
     shape_set(json, "partition", json_integer(partition));
     shape_set(json, "state", json_string(lineage_state_name(shard->state)));
-    shape_set(json, "known_end", shard->end < 0 ? json_null() : json_integer(shard->end));
-    shape_set(json, "end", json_integer(lineage_latest(topic, partition)));
+    shape_set(json, "end", shape_known(shard->end));
     shape_set(json, "parents", parents);
     shape_set(json, "children", children);
     return json;

@@ -8,7 +8,7 @@ static json_t *show_partition(const struct topic *topic, int32_t partition)
 {
     json_t *json = shape_object();
     shape_set(json, "partition", json_integer(partition));
-    shape_set(json, "end", json_integer(lineage_latest(topic, partition)));
+    shape_set(json, "end", shape_known(lineage_shard(topic, partition)->end));
     return json;
 }
 

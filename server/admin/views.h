@@ -16,6 +16,7 @@ view cluster_show;
 view groups_show;
 view group_show;
 view group_offsets_show;
+view group_seek_show;
 view group_owners_show;
 view group_start_show;
 view group_delete_show;
@@ -30,6 +31,7 @@ view shard_change_show;
 typedef void begin(struct exchange *exchange);
 
 begin group_delete_begin;
+begin group_seek_begin;
 begin group_start_begin;
 begin topic_create_begin;
 begin topic_delete_begin;

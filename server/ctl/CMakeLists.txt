@@ -5,13 +5,19 @@ add_executable(rosterctl
     cluster.c
     group_delete.c
     group_describe.c
+    group_export.c
+    group_import.c
     group_rows.c
+    group_seek.c
     group_start.c
     groups.c
+    kafka_port.c
     list.c
     main.c
     output.c
+    plan.c
     shards.c
+    suggestion.c
     table.c
     topic_create.c
     topic_delete.c

@@ -9,6 +9,7 @@
 #include "rpc/buf.h"
 #include "rpc/build.h"
 #include "rpc/ensure.h"
+#include "server/ctl/kafka_port.h"
 #include "server/system/clock.h"
 
 enum {
@@ -26,6 +27,7 @@ struct client {
     size_t nodes_count;
     size_t at; /* the node that answered last */
     int64_t timeout_ms;
+    int64_t glanced_ms; /* what client_glance() has used of the next request's time */
     struct buf answer;
     bool is_too_long;
     bool is_late;                    /* a node of this round has not answered in time */
@@ -171,7 +173,7 @@ static void explain(struct client *client, const char *node, long status)
     json_decref(json);
 }
 
-enum outcome { DONE, REFUSED, TRY_NEXT, LOST };
+enum outcome { DONE, REFUSED, TRY_NEXT, LOST, WRONG_PORT };
 
 /* There is no answer. If any byte of a change was sent, it may have happened. */
 static enum outcome miss(struct client *client,
@@ -182,6 +184,10 @@ static enum outcome miss(struct client *client,
     long sent = 0;
     curl_easy_getinfo(client->curl, CURLINFO_REQUEST_SIZE, &sent);
     bool is_lost = request->is_change && sent > 0;
+    bool was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
+    if (was_closed && !is_lost && kafka_port_answers(node, CONNECT_TIMEOUT_MS)) {
+        return WRONG_PORT;
+    }
     /* A node's own answer says more than the silence of another node. */
     if (is_lost || !client->has_answer) {
         complain_of(client, node, curl_easy_strerror(code));
@@ -253,9 +259,10 @@ static void pause_ms(long ms)
     nanosleep(&wait, NULL);
 }
 
-static enum outcome insist(struct client *client, const struct request *request)
+/* Asks each node [rounds] times at most. */
+static enum outcome insist(struct client *client, const struct request *request, size_t rounds)
 {
-    int64_t until_ms = clock_monotonic_ms() + client->timeout_ms;
+    int64_t until_ms = clock_monotonic_ms() + client->timeout_ms - client->glanced_ms;
     int64_t most_ms = ATTEMPT_MS;
     client->has_answer = false;
     client->is_late = false;
@@ -272,6 +279,9 @@ static enum outcome insist(struct client *client, const struct request *request)
             return outcome;
         }
         client->at = (client->at + 1) % client->nodes_count;
+        if (tried / client->nodes_count == rounds) {
+            return TRY_NEXT;
+        }
         if (tried % client->nodes_count == 0) {
             most_ms *= client->is_late ? 2 : 1; /* the node may just be slow or far away */
             client->is_late = false;
@@ -307,8 +317,10 @@ enum ctl_status client_ask(struct client *client,
                            json_t **answer)
 {
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    const struct request request = {method, path, text, strcmp(method, "GET") != 0};
-    enum outcome outcome = insist(client, &request);
+    bool is_change = strcmp(method, "GET") != 0 && !json_is_true(json_object_get(body, "dry_run"));
+    const struct request request = {method, path, text, is_change};
+    enum outcome outcome = insist(client, &request, SIZE_MAX);
+    client->glanced_ms = 0;
     free(text);
     *answer = NULL;
     switch (outcome) {
@@ -317,6 +329,12 @@ enum ctl_status client_ask(struct client *client,
         case REFUSED:
             ctl_complain("%s", client->complaint);
             return CTL_REFUSED;
+        case WRONG_PORT:
+            ctl_complain(
+                "%s is a port for Kafka clients and rosterctl work. This command needs the admin "
+                "port (admin.listen, by default %d).",
+                client->nodes[client->at] + strlen("http://"), CLIENT_PORT);
+            return CTL_USAGE;
         case LOST:
             ctl_complain("%s\nIt may have happened: look before you repeat it.", client->complaint);
             return CTL_UNKNOWN;
@@ -325,11 +343,23 @@ enum ctl_status client_ask(struct client *client,
                 ctl_complain("gave up after %lld s: %s", (long long)(client->timeout_ms / 1000),
                              client->complaint);
             } else {
-                ctl_complain("no node answered within %lld s; the last one tried: %s",
-                             (long long)(client->timeout_ms / 1000), client->complaint);
+                ctl_complain(
+                    "no node answered within %lld s; the last one tried: %s\nOther machines reach "
+                    "an admin port only if the node's admin.listen allows it.",
+                    (long long)(client->timeout_ms / 1000), client->complaint);
             }
             return CTL_UNREACHABLE;
     }
+}
+
+json_t *client_glance(struct client *client, const char *path)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    enum outcome outcome = insist(client, &(struct request){.method = "GET", .path = path}, 1);
+    client->glanced_ms += clock_monotonic_ms() - began_ms;
+    return outcome != DONE
+               ? NULL
+               : json_loadb((const char *)client->answer.data, client->answer.len, 0, NULL);
 }
 
 enum ctl_status client_pages(struct client *client,

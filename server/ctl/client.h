@@ -21,12 +21,16 @@ void client_free(struct client *client);
 
 /* Makes one request, with [body] if that is not NULL. With CTL_OK, [*answer] is the JSON that
  * came, or NULL if there was none; the caller frees it. Otherwise the reason has been printed to
- * stderr. */
+ * stderr. A POST whose body says "dry_run" is no change. */
 enum ctl_status client_ask(struct client *client,
                            const char *method,
                            const char *path,
                            const json_t *body,
                            json_t **answer);
+
+/* Asks each node only once, and prints nothing. Returns the first answer, or NULL. The time counts
+ * towards the --timeout of the next client_ask(). */
+json_t *client_glance(struct client *client, const char *path);
 
 /* Whether a change has been made. A later error does not undo it. */
 bool client_has_changed(const struct client *client);

@@ -13,6 +13,7 @@ static void endpoint(const json_t *of, char *text, size_t len)
 static void print(const json_t *cluster)
 {
     const json_t *totals = json_object_get(cluster, "totals");
+    const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
     struct table table;
     size_t i;
     const json_t *node;
@@ -29,13 +30,12 @@ static void print(const json_t *cluster)
         const json_t *admin = json_object_get(node, "admin");
         char text[320];
         table_cell(&table, ctl_text(node, "id"));
-        table_cell(&table,
-                   json_is_true(json_object_get(node, "is_leader")) ? "leader" : "follower");
+        table_cell(&table, json_is_true(json_object_get(node, "is_leader")) ? "leader" : others);
         table_cell(&table, ctl_text(node, "is_up"));
         table_cell(&table, ctl_text(node, "may_vote"));
         table_cell(&table, ctl_text(node, "index"));
         endpoint(listener, text, sizeof text);
-        table_cell(&table, text);
+        table_cell(&table, listener == NULL ? "-" : text);
         endpoint(admin, text, sizeof text);
         table_cell(&table, json_is_null(admin) ? "-" : text);
         table_cell(&table, ctl_text(node, "rack"));
@@ -44,14 +44,51 @@ static void print(const json_t *cluster)
     table_close(&table);
 }
 
+static bool lacks_majority(const json_t *view)
+{
+    const json_t *nodes = json_object_get(view, "nodes");
+    size_t up = 0;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        up += json_is_true(json_object_get(json_array_get(nodes, i), "is_up"));
+    }
+    return up > 0 && 2 * up <= json_array_size(nodes);
+}
+
+/* Gets the leader's view. If that fails, [*view] is that of any node, or NULL. An election is
+ * waited for only if enough nodes are up to hold one. */
+static enum ctl_status fetch(struct client *client, json_t **view)
+{
+    *view = client_glance(client, "/v1/cluster");
+    if (*view != NULL) {
+        return CTL_OK;
+    }
+    *view = client_glance(client, "/node");
+    if (lacks_majority(*view)) {
+        ctl_complain(
+            "node %s hears no majority: start the nodes that are not UP, or mend the network",
+            ctl_text(*view, "node"));
+        return CTL_UNREACHABLE;
+    }
+    json_decref(*view);
+    enum ctl_status status = client_ask(client, "GET", "/v1/cluster", NULL, view);
+    if (status == CTL_UNREACHABLE) {
+        *view = client_glance(client, "/node");
+    }
+    return status;
+}
+
 enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *cluster;
     (void)argc;
     (void)argv;
-    enum ctl_status status = client_ask(ctl->client, "GET", "/v1/cluster", NULL, &cluster);
-    if (status != CTL_OK) {
+    enum ctl_status status = fetch(ctl->client, &cluster);
+    if (cluster == NULL) {
         return status;
+    }
+    if (status != CTL_OK) {
+        ctl_complain("no leader has answered; this is what node %s sees, and may be out of date",
+                     ctl_text(cluster, "node"));
     }
     if (ctl->is_json) {
         ctl_print_json(cluster);
@@ -59,5 +96,5 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         print(cluster);
     }
     json_decref(cluster);
-    return CTL_OK;
+    return status;
 }

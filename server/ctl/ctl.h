@@ -14,7 +14,7 @@ struct client;
 enum ctl_status {
     CTL_OK = 0,
     CTL_REFUSED = 1,     /* the cluster refused the command */
-    CTL_USAGE = 2,       /* the command line is wrong; no node was asked */
+    CTL_USAGE = 2,       /* the command line is wrong; nothing was changed */
     CTL_UNREACHABLE = 3, /* no node answered, or there is no leader; nothing was changed */
     CTL_UNKNOWN = 4,     /* the answer to a change was lost; it may have happened */
 };
@@ -26,7 +26,10 @@ struct ctl {
     const char *prefix;
     const char *state;
     const char *type;
+    const char *topic;
     int64_t partitions;
+    bool executes;
+    bool is_forced;
 };
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);
@@ -34,6 +37,9 @@ ctl_command cluster_run;
 ctl_command groups_run;
 ctl_command group_describe_run;
 ctl_command group_delete_run;
+ctl_command group_seek_run;
+ctl_command group_export_run;
+ctl_command group_import_run;
 ctl_command group_start_run;
 ctl_command topics_run;
 ctl_command topic_create_run;

@@ -72,47 +72,6 @@ static enum ctl_status fetch(struct client *client, const char *name, json_t **g
     return status;
 }
 
-/* Adds the ends of partitions that have an owner but no committed offset. */
-static enum ctl_status find_ends(struct client *client, struct group_rows *rows, size_t from)
-{
-    json_t *topic;
-    const char *name = rows->rows[from].topic;
-    char *path = client_path("/v1/topics/", name, "");
-    enum ctl_status status = client_pages(client, path, "partitions", &topic);
-    free(path);
-    if (status != CTL_OK) {
-        return status;
-    }
-    const json_t *partitions = json_object_get(topic, "partitions");
-    for (size_t i = from;
-         i < rows->count && rows->rows[i].topic != NULL && strcmp(rows->rows[i].topic, name) == 0;
-         i++) {
-        const json_t *of = json_array_get(partitions, (size_t)rows->rows[i].partition);
-        if (rows->rows[i].end < 0 && of != NULL) {
-            rows->rows[i].end = json_integer_value(json_object_get(of, "end"));
-        }
-    }
-    json_decref(topic);
-    return CTL_OK;
-}
-
-static enum ctl_status find_missing_ends(struct client *client, struct group_rows *rows)
-{
-    const char *asked = "";
-    for (size_t i = 0; i < rows->count && rows->rows[i].topic != NULL; i++) {
-        if (rows->rows[i].end >= 0 || strcmp(rows->rows[i].topic, asked) == 0) {
-            continue;
-        }
-        asked = rows->rows[i].topic;
-        enum ctl_status status = find_ends(client, rows, i);
-        /* A client may own partitions of a topic that does not exist. They have no end. */
-        if (status != CTL_OK && status != CTL_REFUSED) {
-            return status;
-        }
-    }
-    return CTL_OK;
-}
-
 static void number_cell(struct table *table, int64_t number)
 {
     char text[32];
@@ -120,12 +79,20 @@ static void number_cell(struct table *table, int64_t number)
     table_cell(table, number < 0 ? "-" : text);
 }
 
-static void time_cell(struct table *table, const json_t *offset)
+/* Shows a number of milliseconds in the largest unit of which it has two. */
+static void time_cell(struct table *table, const json_t *ms)
 {
-    const json_t *lag = json_object_get(offset, "time_lag_ms");
+    static const struct {
+        char name;
+        double ms;
+    } units[] = {{'d', 86400e3}, {'h', 3600e3}, {'m', 60e3}, {'s', 1e3}};
     char text[32];
-    snprintf(text, sizeof text, "%.1fs", (double)json_integer_value(lag) / 1000);
-    table_cell(table, json_is_integer(lag) ? text : "-");
+    size_t i = 0;
+    while (units[i].name != 's' && json_number_value(ms) < 2 * units[i].ms) {
+        i++;
+    }
+    snprintf(text, sizeof text, "%.1f%c", json_number_value(ms) / units[i].ms, units[i].name);
+    table_cell(table, json_is_integer(ms) ? text : "-");
 }
 
 static void print_row(struct table *table, const char *group, const struct group_row *row)
@@ -134,13 +101,14 @@ static void print_row(struct table *table, const char *group, const struct group
     table_cell(table, row->topic == NULL ? "-" : row->topic);
     number_cell(table, row->topic == NULL ? -1 : row->partition);
     table_cell(table, ctl_text(row->offset, "committed"));
-    number_cell(table, row->end);
+    table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));
     table_cell(table, ctl_text(row->member, "member_id"));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
-    time_cell(table, row->offset);
+    time_cell(table, json_object_get(row->offset, "time_lag_ms"));
+    time_cell(table, json_object_get(row->offset, "commit_age_ms"));
 }
 
 static void print(const json_t *group, const struct group_rows *rows)
@@ -155,7 +123,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     }
     table_open(&table,
                "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST "
-               "CLIENT-ID OWNER-EPOCH TIME-LAG");
+               "CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE");
     for (size_t i = 0; i < rows->count; i++) {
         print_row(&table, name, &rows->rows[i]);
     }
@@ -177,10 +145,7 @@ enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
     } else {
         group_rows_init(&rows, json_object_get(group, "members"), json_object_get(group, "offsets"),
                         json_object_get(group, "owners"));
-        status = find_missing_ends(ctl->client, &rows);
-        if (status == CTL_OK) {
-            print(group, &rows);
-        }
+        print(group, &rows);
         group_rows_close(&rows);
     }
     json_decref(group);

@@ -13,7 +13,7 @@ static struct group_row *add(struct group_rows *rows)
         ensure(rows->rows != NULL);
     }
     struct group_row *row = &rows->rows[rows->count++];
-    *row = (struct group_row){.end = -1};
+    *row = (struct group_row){0};
     return row;
 }
 
@@ -52,7 +52,6 @@ static void add_offset(struct group_rows *rows, const json_t *offset)
     row->topic = json_string_value(json_object_get(offset, "topic"));
     row->partition = json_integer_value(json_object_get(offset, "partition"));
     row->offset = offset;
-    row->end = json_integer_value(json_object_get(offset, "end"));
 }
 
 static int compare_places(const struct group_row *a, const struct group_row *b)
@@ -92,7 +91,6 @@ static void merge(struct group_rows *rows)
         }
         if (is_same) {
             row->offset = last->offset;
-            row->end = last->end;
         }
         rows->rows[kept++] = *row;
     }

@@ -1,4 +1,4 @@
-/* The rows of `group describe`: one for each partition that the group owns or has committed, and
+/* The rows of `group describe`: one for each partition of the topics that the group works on, and
  * one for each member without partitions. */
 #ifndef SERVER_CTL_GROUP_ROWS_H
 #define SERVER_CTL_GROUP_ROWS_H
@@ -14,7 +14,6 @@ struct group_row {
     const json_t *member; /* the owner, or NULL */
     const json_t *offset; /* the committed offset, or NULL */
     const json_t *owner;  /* has the ownership epoch, or NULL */
-    json_int_t end;       /* the partition's end; -1: not known */
 };
 
 /* Sorted by topic and partition; members without partitions come last. */

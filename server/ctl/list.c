@@ -80,6 +80,7 @@ enum ctl_status list_run(struct ctl *ctl,
     asked = add_parameter(asked, "prefix", ctl->prefix);
     asked = add_parameter(asked, "state", ctl->state);
     asked = add_parameter(asked, "type", ctl->type);
+    asked = add_parameter(asked, "topic", ctl->topic);
     enum ctl_status status = client_pages(ctl->client, asked, items, &answer);
     free(asked);
     if (status != CTL_OK) {

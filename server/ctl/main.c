@@ -8,6 +8,7 @@
 #include "rpc/build.h"
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/suggestion.h"
 #include "server/ctl/work/guard.h"
 #include "server/ctl/work/work.h"
 
@@ -33,7 +34,10 @@ enum {
     OPTION_PREFIX = 256,
     OPTION_STATE,
     OPTION_TYPE,
+    OPTION_TOPIC,
     OPTION_PARTITIONS,
+    OPTION_EXECUTE,
+    OPTION_FORCE,
     OPTION_TIMEOUT,
     OPTION_VERSION
 };
@@ -46,6 +50,9 @@ static const struct option options[] = {
     {"state", required_argument, NULL, OPTION_STATE},
     {"type", required_argument, NULL, OPTION_TYPE},
     {"partitions", required_argument, NULL, OPTION_PARTITIONS},
+    {"topic", required_argument, NULL, OPTION_TOPIC},
+    {"execute", no_argument, NULL, OPTION_EXECUTE},
+    {"force", no_argument, NULL, OPTION_FORCE},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -73,7 +80,10 @@ static void print_help(void)
         "      --prefix TEXT              lists only groups or topics that begin with TEXT\n"
         "      --state STATE              lists only groups in this state\n"
         "      --type TYPE                lists only classic or only consumer groups\n"
+        "      --topic TOPIC              lists only groups that use this topic\n"
         "      --partitions N             partitions of a new topic (1)\n"
+        "      --execute                  makes seek and import change what they show\n"
+        "      --force                    deletes a topic with the offsets of its groups\n"
         "      --help, --version\n"
         "\n"
         "Exit status: 0 success; 1 the cluster refused the command; 2 wrong command line; 3 no\n"
@@ -134,6 +144,15 @@ static bool take_option(struct line *line, int option, int index)
             return true;
         case OPTION_TYPE:
             line->ctl.type = optarg;
+            return true;
+        case OPTION_TOPIC:
+            line->ctl.topic = optarg;
+            return true;
+        case OPTION_EXECUTE:
+            line->ctl.executes = true;
+            return true;
+        case OPTION_FORCE:
+            line->ctl.is_forced = true;
             return true;
         case OPTION_PARTITIONS:
             if (!parse_number(optarg, INT32_MAX, &line->ctl.partitions)) {
@@ -206,6 +225,7 @@ static const struct command *find_command(const struct line *line, int *argc, ch
     } else {
         ctl_complain("there is no command %s%s%s; rosterctl --help lists all commands", (*argv)[0],
                      *argc > 1 ? " " : "", *argc > 1 ? (*argv)[1] : "");
+        suggestion_print((*argv)[0], *argc > 1 ? (*argv)[1] : "");
     }
     return NULL;
 }

@@ -38,9 +38,7 @@ static void print(const json_t *topic)
     {
         table_cell(&table, ctl_text(shard, "partition"));
         table_cell(&table, ctl_text(shard, "state"));
-        /* A sealed partition has a fixed end, even if a later offset was committed. */
-        bool is_open = strcmp(ctl_text(shard, "state"), "active") == 0;
-        table_cell(&table, ctl_text(shard, is_open ? "end" : "known_end"));
+        table_cell(&table, ctl_text(shard, "end"));
         table_cell(&table, numbers(json_object_get(shard, "parents"), text));
         table_cell(&table, numbers(json_object_get(shard, "children"), text));
     }

@@ -13,8 +13,8 @@ static void print(const json_t *found)
     struct table table;
     size_t i;
     const json_t *group;
-    printf("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"),
-           ctl_text(found, "known_end"), ctl_text(found, "group_count"));
+    printf("STATE %s  END %s  GROUPS %s\n\n", ctl_text(found, "state"), ctl_text(found, "end"),
+           ctl_text(found, "group_count"));
     table_open(&table, "GROUP CURRENT-OFFSET");
     json_array_foreach(json_object_get(found, "groups"), i, group)
     {

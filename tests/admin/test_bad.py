@@ -49,7 +49,7 @@ class Bad(ask.AdminTest):
         return answer
 
     def test_paths(self):
-        for target in ("/", "//", "/v1", "/v1/", "/v1/groups/", "/v1/groups//offsets",
+        for target in ("/", "//", "/v1", "/v1/", "/v1/topics/", "/v1/topics//shards",
                        "/v2/cluster",
                        "/livez/", "/V1/cluster", "/v1/groups/a/b", "/v1/groups/a/offsets/", "/?",
                        "/%2e%2e/etc/passwd", "/../../etc/passwd"):

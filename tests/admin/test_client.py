@@ -126,6 +126,10 @@ class Nodes(ask.AdminTest):
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(done.stderr,
                          "gave up after 10 s: (This node knows of no leader|No majority)")
+        done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster")
+        self.assertEqual(done.returncode, UNREACHABLE, done)
+        self.assertIn("node 1 hears no majority", done.stderr)
+        self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")
 
 
 if __name__ == "__main__":

@@ -89,6 +89,15 @@ class Alone(unittest.TestCase):
             self.assertIn(phrase, done.stderr, words)
             self.assertEqual(done.stdout, "", words)
 
+    def test_suggestions(self):
+        for words, meant in (("topic list", "topics"), ("group list", "groups"),
+                             ("list groups", "groups"), ("status", "cluster"),
+                             ("group descibe g", "group describe GROUP"),
+                             ("topic rm t", "topic delete TOPIC")):
+            self.assertEqual(rosterctl(*words.split()).stderr.splitlines()[1:],
+                             ["You may mean:", f"  rosterctl {meant}"])
+        self.assertNotIn("You may mean", rosterctl("nothing").stderr)
+
     def test_nobody_there(self):
         began = time.monotonic()
         done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2", "cluster")
@@ -132,6 +141,23 @@ class Ctl(ask.AdminTest):
                                         f"127.0.0.1:{self.cluster.admin_ports[i]}", "-"])
         self.assertEqual(self.json("cluster")["leader"], self.leader)
 
+    def test_mistakes_of_a_new_user(self):
+        kafka = f"127.0.0.1:{self.cluster.ports[self.leader]}"
+        work = ("--group", "g", "--topic", "jobs", "--", "true")
+        for words in (("cluster",), ("topic", "create", "t")):
+            self.assertIn(f"{kafka} is a port for Kafka clients",
+                          self.ctl(*words, status=USAGE, bootstrap=kafka).stderr)
+        self.assertIn("work needs the port for Kafka clients",
+                      self.ctl("work", "-b", self.bootstrap, *work, status=USAGE).stderr)
+        log = self.cluster.node_dir(1) / "worker.log"
+        with open(log, "wb") as file:
+            worker = subprocess.Popen([ROSTERCTL, "work", "-b", kafka, *work], stderr=file)
+        try:
+            self.wait(lambda: "rosterctl topic create jobs" in log.read_text(), 30, "no hint")
+        finally:
+            worker.kill()
+            worker.wait()
+
     def test_topics_and_shards(self):
         self.assertEqual(self.ctl("topic", "create", "jobs", "--partitions", "2").stdout,
                          "topic jobs created with 2 partitions\n")
@@ -152,7 +178,7 @@ class Ctl(ask.AdminTest):
         self.assertEqual(table, [["PARTITION", "STATE", "LOG-END-OFFSET", "PARENTS", "CHILDREN"],
                                  ["0", "sealed", "10", "-", "2,3"], ["1", "sealed", "25", "-", "4"],
                                  ["2", "sealed", "5", "0", "4"], ["3", "sealed", "7", "0", "-"],
-                                 ["4", "active", "0", "1,2", "-"]])
+                                 ["4", "active", "-", "1,2", "-"]])
         self.assertEqual(self.json("topic", "split", "jobs", "4=1"),
                          {"topic": "jobs", "children": [5, 6]})
         with groups.connect(self.cluster, self.leader) as client:
@@ -165,8 +191,10 @@ class Ctl(ask.AdminTest):
                          r"\n0 +(sealed|retired) +1 ")
         self.ctl("topic", "split", "jobs", "0=10", status=REFUSED)
         self.ctl("topic", "split", "none", "0=10", status=REFUSED)
-        self.assertEqual(self.ctl("topic", "delete", "jobs").stdout, "topic jobs deleted\n")
-        self.assertEqual(self.json("topic", "delete", "other"), {"topic": "other", "deleted": True})
+        self.assertEqual(self.ctl("topic", "delete", "jobs", "--force").stdout,
+                         "topic jobs deleted\n")
+        self.assertEqual(self.json("topic", "delete", "other", "--force"),
+                         {"topic": "other", "deleted": True})
         self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REFUSED).stderr)
 
     def test_groups(self):
@@ -188,28 +216,29 @@ class Ctl(ask.AdminTest):
         self.assertIn("one of Empty, ",
                       self.ctl("groups", "--state", "bogus", status=REFUSED).stderr)
 
+        self.ctl("topic", "end", "jobs", "0=40", "1=40")
         done = self.ctl("group", "describe", "team")
         table = rows(done.stdout)
         self.assertEqual(" ".join(table[0]),
                          "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG "
-                                             "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG")
+                         "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE")
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
             owner = next(m for m in members if ("jobs", p) in m.owned)
-            offset = ["7", "50", "43"] if owner is members[0] else ["-", "50", "-"]
-            self.assertEqual(table[1 + p], ["team", "jobs", str(p), *offset, owner.id, "/127.0.0.1",
-                                            owner.name, "-", "-"])
+            offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
+            self.assertEqual(table[1 + p][:-1], ["team", "jobs", str(p), *offset, owner.id,
+                                                 "/127.0.0.1", owner.name, "-", "-"])
+            self.assertRegex(table[1 + p][-1], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
-        self.assertEqual(table[3:],
-                         [["team", "-", "-", "-", "-", "-", idle.id, "/127.0.0.1", idle.name,
-                                      "-", "-"]])
+        self.assertEqual(table[3:], [*(["team", "jobs", p, *"-" * 9] for p in "234"),
+                                     ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"---"]])
         found = self.json("group", "describe", "team")
-        self.assertEqual((len(found["members"]), len(found["offsets"])), (3, 1))
+        self.assertEqual((len(found["members"]), len(found["offsets"])), (3, 5))
 
         done = self.ctl("group", "describe", "b é/%")
         self.assertIn("has no active members", done.stderr)
-        self.assertRegex(done.stdout.splitlines()[1],
-                         r"^b é/%  jobs   4  +3  +9  +6  +-  +-  +-  +-  +-$")
+        self.assertRegex(done.stdout.splitlines()[5],
+                         r"^b é/%  jobs   4  +3(  +-){7}  +\S+s$")
         self.ctl("group", "describe", "none", status=REFUSED)
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
         self.assertEqual(self.ctl("group", "start", "new one", "latest").stdout,
@@ -231,8 +260,8 @@ class Ctl(ask.AdminTest):
         for p in range(4):
             owner = next(m for m in members if p in {q for _, q in m.owned})
             (number,) = [n for (_, q), n in owner.numbers.items() if q == p]
-            offsets = ["7", "7", "0"] if owner is busy else ["-", "0", "-"]
-            self.assertEqual(table[1 + p],
+            offsets = ["7" if owner is busy else "-", "-", "-"]
+            self.assertEqual(table[1 + p][:-1],
                              ["team", "jobs", str(p), *offsets, owner.id, "/127.0.0.1",
                                             owner.name, str(number), "-"])
         idle = next(m for m in members if not m.owned)

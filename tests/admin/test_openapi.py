@@ -127,8 +127,8 @@ class Conformance(ask.AdminTest):
             if "409" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path))
             if "404" in operation["responses"]:
-                self.ask(cluster, leader, method, path, self.body_for(method, path), group="none",
-                         topic="none")
+                self.ask(cluster, leader, method, path, self.body_for(method, path, "none"),
+                         group="none", topic="none")
             if "307" in operation["responses"]:
                 self.ask(cluster, follower, method, path, self.body_for(method, path))
         for i in cluster.ids:
@@ -177,6 +177,8 @@ class Conformance(ask.AdminTest):
             return {"at": "latest"}
         if method != "POST":
             return None
+        if path.endswith("/offsets"):
+            return {"offsets": [{"topic": topic, "partition": 0, "offset": 5}]}
         if path.endswith("/topics"):
             return {"topic": topic, "partitions": 2}
         if path.endswith("/merge"):
@@ -215,8 +217,13 @@ class Conformance(ask.AdminTest):
             self.assertEqual(found.status, 200, found)
         for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{partition}/holders"):
             self.assertEqual(self.ask(cluster, leader, "GET", path, topic="story").status, 200)
+        path = "/v1/groups/{group}/offsets"
+        self.ask(cluster, leader, "GET", path, query="?at=0")
+        self.ask(cluster, leader, "POST", path, {**self.body_for("POST", path), "dry_run": True},
+                 group="idle")
         for method, path, status, names in (
                 ("POST", "/v1/topics", 201, {}),
+                ("POST", "/v1/groups/{group}/offsets", 204, {"group": "gone"}),
                 ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
                 ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
                 ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"})):

@@ -177,14 +177,17 @@ class Reads(ask.AdminTest):
         self.assertEqual(found["group"], "g")
         rows = [(r["topic"], r["partition"], r["committed"], r["end"], r["lag"])
                 for r in found["offsets"]]
-        self.assertEqual(rows, [("jobs", 1, 40, 100, 60), ("jobs", 2, 5, 5, 0),
-                                ("other", 0, 7, 7, 0)])
-        for row in found["offsets"]:
+        self.assertEqual(rows, [("jobs", 0, None, None, None), ("jobs", 1, 40, None, None),
+                                ("jobs", 2, 5, None, None), ("other", 0, 7, None, None)])
+        for row in found["offsets"][1:]:
             self.assertRegex(row["committed_at"], r"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$")
             self.assertEqual((row["metadata"], row["time_lag_ms"]), ("", None))
-        for limit, pages in ((1, 3), (2, 2), (3, 1)):
-            self.assertEqual(ask.pages(self.cluster, self.leader, "/v1/groups/g/offsets", "offsets",
-                                       limit), (found["offsets"], pages))
+        for limit, pages in ((1, 4), (3, 2), (4, 1)):
+            items, count = ask.pages(self.cluster, self.leader, "/v1/groups/g/offsets", "offsets",
+                                     limit)
+            self.assertEqual([(r["topic"], r["partition"], r["committed"]) for r in items],
+                             [row[:3] for row in rows])
+            self.assertEqual(count, pages)
         for text, low, high in ((f"ts={now_ms - 5000}", 5000, 30000),
                                 (f"a=1,ts={now_ms + 60000}", 0, 0), ("xts=5", None, None),
                                 ("ts=", None, None), ("ts=5x", None, None)):
@@ -253,7 +256,7 @@ class Reads(ask.AdminTest):
         self.assertEqual(len(self.get("/v1/topics?prefix=t-4")["topics"]), 1)
         one = self.get("/v1/topics/t-1")
         self.assertEqual([(p["partition"], p["end"]) for p in one["partitions"]],
-                         [(0, 0), (1, 0), (2, 17), (3, 0)])
+                         [(p, None) for p in range(4)], "a commit is no end")
         self.assertEqual(ask.pages(self.cluster, self.leader, "/v1/topics/t-1", "partitions", 3),
                          (one["partitions"], 2))
 

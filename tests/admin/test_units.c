@@ -48,7 +48,7 @@ Test(admin_route, says_which_methods_a_path_has)
     cr_assert_not_null(route_find("GET", text("/v1/groups/a%2Fb/offsets"), parts, allowed));
     cr_assert(span_equal(parts[0], text("a%2Fb")));
     static const char *const none[] = {
-        "", "v1", "/v1/groups/", "/v1/groups//offsets", "/v1/groups/a/b", "/livez/", "//livez"};
+        "", "v1", "/v1/topics/", "/v1/topics//shards", "/v1/groups/a/b", "/livez/", "//livez"};
     for (size_t i = 0; i < sizeof none / sizeof none[0]; i++) {
         cr_assert_null(find("GET", none[i]), "%s", none[i]);
     }

@@ -30,7 +30,7 @@ class Writes(ask.AdminTest):
         self.assertIn(phrase, found["message"])
 
     def shards(self, topic):
-        return {s["partition"]: (s["state"], s["known_end"], s["parents"], s["children"])
+        return {s["partition"]: (s["state"], s["end"], s["parents"], s["children"])
                 for s in self.send("GET", f"/v1/topics/{topic}/shards", 200)["shards"]}
 
     def test_topics(self):
@@ -117,11 +117,12 @@ class Writes(ask.AdminTest):
         self.assertEqual((shown[3], shown[4]), (("active", None, [0], []),) * 2)
         self.assertEqual(shown[5], ("sealed", 0, [1, 2], []))
         holders = self.send("GET", shards + "/0/holders", 200)
-        self.assertEqual(holders, {"state": "sealed", "known_end": 10, "group_count": 1,
+        self.assertEqual(holders, {"state": "sealed", "end": 10, "group_count": 1,
                                    "groups": [{"group": "slow", "committed": 5}]})
         self.assertEqual(self.send("GET", shards + "/3/holders", 200)["group_count"], 0)
         # The lag follows from the end that was reported.
-        (row,) = self.send("GET", "/v1/groups/slow/offsets", 200)["offsets"]
+        (row,) = [row for row in self.send("GET", "/v1/groups/slow/offsets", 200)["offsets"]
+                  if row["committed"] is not None]
         self.assertEqual((row["committed"], row["end"], row["lag"]), (5, 10, 5))
         self.assertEqual(ask.pages(self.cluster, self.leader, shards, "shards", 4)[1], 2)
         for change, sent, status in (("split", [(0, 10)], 400), ("split", [(3, 1), (4, 1)], 400),

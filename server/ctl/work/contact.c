@@ -14,7 +14,7 @@
 static const char client_id[] = "rosterctl-work";
 static const char session_key[] = "group.consumer.session.timeout.ms";
 
-enum { RETRY_FIRST_MS = 50, RETRY_MOST_MS = 1000, RESOURCE_BROKER = 4 };
+enum { RETRY_FIRST_MS = 50, RETRY_MOST_MS = 1000, PROBE_AFTER_MS = 300, RESOURCE_BROKER = 4 };
 
 static struct log_rate failures;
 
@@ -31,13 +31,12 @@ void contact_init(struct contact *contact, uv_loop_t *loop, const struct options
 
 static void close_links(struct contact *contact)
 {
-    if (contact->beats != NULL) {
-        link_close(contact->beats);
-        contact->beats = NULL;
-    }
-    if (contact->offsets != NULL) {
-        link_close(contact->offsets);
-        contact->offsets = NULL;
+    struct link **links[] = {&contact->beats, &contact->offsets, &contact->probe};
+    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
+        if (*links[i] != NULL) {
+            link_close(*links[i]);
+            *links[i] = NULL;
+        }
     }
 }
 
@@ -262,6 +261,7 @@ static void ask(struct contact *contact)
         .coordinator_keys_count = 1,
     };
     contact->beats = link_open(contact->loop, contact->address->ai_addr, client_id);
+    contact->probe_at_ms = clock_boottime_ms() + PROBE_AFTER_MS;
     send_step(contact, API_FindCoordinator, VERSION_FIND_COORDINATOR, &request, on_found);
 }
 
@@ -300,8 +300,33 @@ static bool resolve(struct contact *contact, const struct address_option *addres
     return contact->is_resolving;
 }
 
+/* An admin port does not answer Kafka's requests at all, so a silent node is asked in HTTP. */
+static int64_t probe(struct contact *contact, int64_t now_ms)
+{
+    const struct address_option *node = &contact->options->addresses[contact->next_address];
+    if (now_ms < contact->probe_at_ms) {
+        return contact->probe_at_ms;
+    }
+    if (contact->probe == NULL) {
+        contact->probe = link_open(contact->loop, contact->address->ai_addr, client_id);
+        link_try_http(contact->probe);
+    } else if (link_speaks_http(contact->probe)) {
+        log_event(LOG_LEVEL_ERROR,
+                  "wrong_port node=%s:%s hint=\"this port speaks HTTP, as an admin port does; "
+                  "rosterctl work needs the port for Kafka clients (listeners, by default 9092)\"",
+                  node->host, node->port);
+        contact->has_wrong_port = true;
+        contact_close(contact);
+    }
+    return INT64_MAX;
+}
+
 int64_t contact_turn(struct contact *contact, int64_t now_ms)
 {
+    bool has_just_started = contact->coordinator.host[0] == '\0'; /* a worker at work must go on */
+    if (contact->state == CONTACT_ASKING && has_just_started) {
+        return probe(contact, now_ms);
+    }
     if (contact->state != CONTACT_LOST || contact->is_resolving) {
         return INT64_MAX;
     }

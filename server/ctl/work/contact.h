@@ -37,6 +37,9 @@ struct contact {
     const struct addrinfo *address; /* the address that is being tried */
     struct link *beats;             /* since ASKING; when READY, for heartbeats */
     struct link *offsets;           /* when READY, for everything else */
+    struct link *probe;             /* when ASKING takes long: is this an admin port? */
+    int64_t probe_at_ms;
+    bool has_wrong_port; /* it is; the contact has ended for good */
     struct address_option coordinator;
     int32_t node_id;
     size_t next_address;

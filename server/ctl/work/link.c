@@ -145,15 +145,13 @@ static void on_written(uv_write_t *write, int status)
     }
 }
 
-static void write_request(struct link *link, const struct link_request *request)
+/* Takes over [content]. */
+static void write_bytes(struct link *link, struct buf content)
 {
     struct writing *writing = calloc(1, sizeof *writing);
     ensure(writing != NULL);
     struct buf *bytes = &writing->bytes;
-    size_t start = frame_begin_request(bytes, link->api, request->version, link->correlation_id,
-                                       span_from_cstr(link->client_id));
-    codec_encode(link->api->request(), request->version, request->body, bytes);
-    frame_end_response(bytes, start);
+    *bytes = content;
     writing->write.data = writing;
     writing->link = link;
     uv_buf_t out = uv_buf_init((char *)bytes->data, (unsigned)bytes->len);
@@ -162,6 +160,30 @@ static void write_request(struct link *link, const struct link_request *request)
         free(writing);
         lose(link);
     }
+}
+
+static void write_request(struct link *link, const struct link_request *request)
+{
+    struct buf bytes = BUF_EMPTY;
+    size_t start = frame_begin_request(&bytes, link->api, request->version, link->correlation_id,
+                                       span_from_cstr(link->client_id));
+    codec_encode(link->api->request(), request->version, request->body, &bytes);
+    frame_end_response(&bytes, start);
+    write_bytes(link, bytes);
+}
+
+void link_try_http(struct link *link)
+{
+    static const char request[] = "GET /livez HTTP/1.0\r\n\r\n";
+    struct buf bytes = BUF_EMPTY;
+    buf_append(&bytes, request, sizeof request - 1);
+    write_bytes(link, bytes);
+}
+
+bool link_speaks_http(const struct link *link)
+{
+    struct span mark = SPAN_LITERAL("HTTP/");
+    return link->input.len >= mark.len && span_equal(span_of(link->input.data, mark.len), mark);
 }
 
 void link_send(struct link *link, const struct link_request *request)

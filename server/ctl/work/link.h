@@ -35,4 +35,9 @@ void link_close(struct link *link);
 /* The request before must have been answered. */
 void link_send(struct link *link, const struct link_request *request);
 
+/* In place of link_send() on a new link: sends a request of HTTP. link_speaks_http() becomes true
+ * when an answer of that protocol has come. */
+void link_try_http(struct link *link);
+bool link_speaks_http(const struct link *link);
+
 #endif

@@ -193,6 +193,9 @@ static void turn(uv_prepare_t *prepare)
     int64_t due_ms = end_orphans(worker, now_ms);
     due_ms = earlier(due_ms, turn_tasks(worker, now_ms));
     due_ms = earlier(due_ms, contact_turn(&worker->contact, now_ms));
+    if (worker->contact.has_wrong_port) {
+        worker_end(worker, WORK_USAGE, "wrong_port");
+    }
     due_ms = earlier(due_ms, member_turn(worker, now_ms));
     due_ms = earlier(due_ms, offsets_turn(worker, now_ms));
     due_ms = earlier(due_ms, turn_output(worker, now_ms));

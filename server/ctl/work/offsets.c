@@ -43,7 +43,12 @@ static void take_topic(struct worker *worker, const struct metadata_response_top
         if (!span_equal(span_from_cstr(worker->options.topics[i]), topic->name)) {
             continue;
         }
-        if (topic->error_code != KAFKA_NONE) {
+        if (topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            log_limited(&failures, LOG_LEVEL_WARN,
+                        "topic_unknown topic=%s hint=\"the worker waits until the topic is "
+                        "declared: rosterctl topic create %s --partitions N\"",
+                        worker->options.topics[i], worker->options.topics[i]);
+        } else if (topic->error_code != KAFKA_NONE) {
             ask_again(worker, "topic", worker->options.topics[i], topic->error_code);
         } else {
             worker->offsets.topic_ids[i] = topic->topic_id;

@@ -1,0 +1,197 @@
+/* POST /v1/groups/{group}/offsets, with the body {"offsets": [{"topic": "jobs", "partition": 3,
+ * "offset": 1700}, …], "dry_run": true}: sets offsets of a group without members, which need not
+ * exist yet.
+ *
+ * The change is an OffsetCommit. That would store the good partitions beside bad ones, so a request
+ * with a bad one only reads, as a dry run does, and is refused when the facts are known to be
+ * current. */
+#include "rpc/api.h"
+#include "rpc/codec.h"
+#include "rpc/errors.h"
+#include "rpc/schema.h"
+#include "server/admin/answer.h"
+#include "server/admin/body.h"
+#include "server/admin/exchange.h"
+#include "server/admin/limits.h"
+#include "server/admin/refusal.h"
+#include "server/admin/shape.h"
+#include "server/admin/views.h"
+#include "server/core/facts/state.h"
+#include "server/core/groups/read.h"
+#include "server/core/limits.h"
+#include "server/server.h"
+
+/* ---- The request. Each of its topics has one partition. ---- */
+
+static bool read_offset(struct exchange *exchange,
+                        const json_t *json,
+                        struct offset_commit_request_topic *topic)
+{
+    struct offset_commit_request_partition *to =
+        codec_new(&exchange->arena, offset_commit_request_partition_schema(), 1);
+    int32_t bytes_max = driver_limits(&exchange->server->driver)->offset_metadata_bytes_max;
+    int64_t partition;
+    if (!body_has_only(exchange, json, "topic partition offset metadata") ||
+        !body_text(exchange, json, "topic", &topic->name) ||
+        !body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition) ||
+        !body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL,
+                     &to->committed_offset) ||
+        (json_object_get(json, "metadata") != NULL &&
+         !body_text(exchange, json, "metadata", &to->committed_metadata))) {
+        return false;
+    }
+    if (to->committed_metadata.len > (size_t)bytes_max) {
+        answer_error(exchange, 400, KAFKA_OFFSET_METADATA_TOO_LARGE,
+                     "Metadata may have %d bytes (offset.metadata.max.bytes).", bytes_max);
+        return false;
+    }
+    to->partition_index = (int32_t)partition;
+    topic->partitions = to;
+    topic->partitions_count = 1;
+    return true;
+}
+
+static bool read_request(struct exchange *exchange, struct offset_commit_request *request)
+{
+    const json_t *list = json_object_get(exchange->json, "offsets");
+    const json_t *dry_run = json_object_get(exchange->json, "dry_run");
+    if (!body_has_only(exchange, exchange->json, "offsets dry_run")) {
+        return false;
+    }
+    if (json_array_size(list) == 0 || json_array_size(list) > ADMIN_PAGE_ITEMS ||
+        (dry_run != NULL && !json_is_boolean(dry_run))) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "The member \"offsets\" must be a list of 1 to %d offsets, and \"dry_run\" "
+                     "true or false.",
+                     ADMIN_PAGE_ITEMS);
+        return false;
+    }
+    if (exchange->parts[0].len > LIMIT_GROUP_ID_BYTES) {
+        answer_error(exchange, 400, KAFKA_INVALID_GROUP_ID, "A group's name may have %d bytes.",
+                     LIMIT_GROUP_ID_BYTES);
+        return false;
+    }
+    request->group_id = exchange->parts[0];
+    request->topics_count = (int32_t)json_array_size(list);
+    request->topics =
+        codec_new(&exchange->arena, offset_commit_request_topic_schema(), request->topics_count);
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        if (!read_offset(exchange, json_array_get(list, (size_t)i), &request->topics[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns NULL if all partitions exist. */
+static const struct offset_commit_request_topic *find_unknown(
+    const struct exchange *exchange,
+    const struct offset_commit_request *request)
+{
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct offset_commit_request_topic *asked = &request->topics[i];
+        const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
+        if (topic == NULL || asked->partitions->partition_index >= topic->partitions_count) {
+            return asked;
+        }
+    }
+    return NULL;
+}
+
+static bool is_dry_run(const struct exchange *exchange)
+{
+    return json_is_true(json_object_get(exchange->json, "dry_run"));
+}
+
+void group_seek_begin(struct exchange *exchange)
+{
+    struct offset_commit_request *request =
+        codec_new(&exchange->arena, offset_commit_request_schema(), 1);
+    if (!read_request(exchange, request)) {
+        return;
+    }
+    if (is_dry_run(exchange) || find_unknown(exchange, request) != NULL) {
+        exchange_call(exchange, CALL_READ, 0, request);
+    } else {
+        exchange_call(exchange, API_OffsetCommit, 9, request);
+    }
+}
+
+/* ---- The answer ---- */
+
+static void refuse_for_members(struct exchange *exchange)
+{
+    answer_error(exchange, 409, KAFKA_NON_EMPTY_GROUP,
+                 "The group has members, which would commit their own offsets over these. Stop "
+                 "them, or wait until their sessions have ended.");
+}
+
+/* The answer to a dry run has the offsets that would be replaced. */
+static void show_present(struct exchange *exchange,
+                         const struct offset_commit_request *request,
+                         const struct group_slot *slot)
+{
+    json_t *json = shape_object();
+    json_t *list = shape_array();
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct offset_commit_request_topic *asked = &request->topics[i];
+        uint64_t topic = state_topic(exchange_state(exchange), asked->name)->id;
+        const struct offset_row *row =
+            slot == NULL
+                ? NULL
+                : offsets_find(&slot->facts->offsets, topic, asked->partitions->partition_index);
+        shape_add(list, shape_known(row == NULL ? -1 : row->offset));
+    }
+    shape_set(json, "committed", list);
+    answer_json(exchange, 200, json);
+}
+
+static void show_read(struct exchange *exchange, const struct offset_commit_request *request)
+{
+    const struct offset_commit_request_topic *unknown = find_unknown(exchange, request);
+    const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
+    if (unknown != NULL) {
+        answer_error(
+            exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+            "There is no partition %d of a topic \"%.*s\". Create or enlarge the topic first.",
+            unknown->partitions->partition_index, (int)unknown->name.len,
+            (const char *)unknown->name.data);
+    } else if (slot != NULL && slot->facts->members_count > 0) {
+        refuse_for_members(exchange);
+    } else if (is_dry_run(exchange)) {
+        show_present(exchange, request, slot);
+    } else {
+        exchange->retry_later = true;
+        answer_error(exchange, 503, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+                     "This node has learned of a partition only now. Try again.");
+    }
+}
+
+static void show_committed(struct exchange *exchange, const struct offset_commit_response *response)
+{
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < response->topics_count && error == KAFKA_NONE; i++) {
+        error = response->topics[i].partitions->error_code;
+    }
+    if (error == KAFKA_NONE) {
+        answer_nothing(exchange);
+    } else if (error == KAFKA_UNKNOWN_MEMBER_ID) {
+        refuse_for_members(exchange);
+    } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+        answer_error(exchange, 404, error,
+                     "A topic was deleted meanwhile. The offsets of the others may have been set.");
+    } else {
+        refusal_by_coordinator(exchange, error,
+                               SPAN_LITERAL("The offsets exceed a limit of the cluster; \"error\" "
+                                            "and the leader's log say which."));
+    }
+}
+
+void group_seek_show(struct exchange *exchange, const void *response)
+{
+    if (exchange->call.api_key == CALL_READ) {
+        show_read(exchange, exchange->call.request);
+    } else {
+        show_committed(exchange, response);
+    }
+}

@@ -1,0 +1,128 @@
+/* rosterctl group seek: makes a plan of the partitions that are named, or else of all partitions of
+ * the group's topics. If the wanted offset of one is not known, nothing is changed. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "server/ctl/client.h"
+#include "server/ctl/plan.h"
+
+struct seek {
+    struct ctl *ctl;
+    const char *group;
+    enum { TO_OFFSET, TO_END, TO_TIME } to;
+    json_int_t number; /* the offset, or the time in milliseconds since 1970 */
+    json_t *plan;
+};
+
+/* Reads 2026-12-01T04:30Z or 2026-12-01T05:30+01:00. Returns -1 if [text] is no such time. */
+static json_int_t parse_time(const char *text)
+{
+    struct tm fields = {0};
+    const char *rest = strptime(text, "%Y-%m-%dT%H:%M%z", &fields);
+    if (rest == NULL || *rest != '\0') {
+        return -1;
+    }
+    struct tm normal = fields; /* timegm() makes a day of March of February 30 */
+    json_int_t seconds = timegm(&normal) - fields.tm_gmtoff;
+    return normal.tm_mday == fields.tm_mday ? seconds * 1000 : -1;
+}
+
+static bool parse_to(struct seek *seek, const char *text)
+{
+    if (strcmp(text, "end") == 0 || strcmp(text, "latest") == 0) {
+        seek->to = TO_END;
+    } else if (strchr(text, 'T') != NULL) {
+        seek->to = TO_TIME;
+        seek->number = parse_time(text);
+    } else if (strcmp(text, "earliest") != 0) {
+        seek->number = plan_number(text);
+    }
+    return seek->number >= 0;
+}
+
+static enum ctl_status add_row(struct seek *seek, const json_t *row)
+{
+    const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
+    if (seek->to == TO_OFFSET || json_is_integer(found)) {
+        plan_add(seek->plan, row, seek->to == TO_OFFSET ? seek->number : json_integer_value(found));
+        return CTL_OK;
+    }
+    if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
+        return CTL_OK; /* the partition stays without an offset */
+    }
+    ctl_complain("%s:%s: %s. Nothing was changed.", ctl_text(row, "topic"),
+                 ctl_text(row, "partition"),
+                 seek->to == TO_END ? "no end was reported; report it with rosterctl topic end"
+                                    : "the group had no offset at that time, or the leader does "
+                                      "not remember it; name a later time, or other partitions");
+    return CTL_REFUSED;
+}
+
+/* Gets the partitions of [topic], or those of the group if it is NULL. */
+static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, json_t **rows)
+{
+    char after[48] = "/offsets";
+    json_t *answer;
+    if (seek->to == TO_TIME) {
+        snprintf(after, sizeof after, "/offsets?at=%lld", (long long)seek->number);
+    }
+    const char *items = topic == NULL ? "offsets" : "partitions";
+    char *path = topic == NULL ? client_path("/v1/groups/", seek->group, after)
+                               : client_path("/v1/topics/", topic, "");
+    enum ctl_status status = client_pages(seek->ctl->client, path, items, &answer);
+    *rows = json_incref(json_object_get(answer, items));
+    for (size_t i = 0; topic != NULL && i < json_array_size(*rows); i++) {
+        json_object_set(json_array_get(*rows, i), "topic", json_object_get(answer, "topic"));
+    }
+    json_decref(answer);
+    free(path);
+    return status;
+}
+
+/* [scope]: TOPIC or TOPIC:P; NULL: all topics of the group. */
+static enum ctl_status add_scope(struct seek *seek, const char *scope)
+{
+    char *topic = scope == NULL ? NULL : strndup(scope, strcspn(scope, ":"));
+    const char *colon = scope == NULL ? NULL : strchr(scope, ':');
+    size_t before = json_array_size(seek->plan);
+    json_t *rows;
+    enum ctl_status status = fetch_rows(seek, seek->to == TO_TIME ? NULL : topic, &rows);
+    for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
+        const json_t *row = json_array_get(rows, i);
+        if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
+            (colon == NULL || strcmp(ctl_text(row, "partition"), colon + 1) == 0)) {
+            status = add_row(seek, row);
+        }
+    }
+    if (status == CTL_OK && json_array_size(seek->plan) == before) {
+        ctl_complain("%s has no partition to seek in; name TOPIC or TOPIC:PARTITION",
+                     scope == NULL ? "the group" : scope);
+        status = CTL_REFUSED;
+    }
+    json_decref(rows);
+    free(topic);
+    return status;
+}
+
+enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
+{
+    struct seek seek = {.ctl = ctl, .group = argv[0]};
+    if (!parse_to(&seek, argv[1])) {
+        ctl_complain(
+            "cannot seek to %s: write an offset, earliest, end, or a minute such as "
+            "2026-12-01T04:30Z; rosterctl group import takes a file",
+            argv[1]);
+        return CTL_USAGE;
+    }
+    seek.plan = json_array();
+    enum ctl_status status = argc == 2 ? add_scope(&seek, NULL) : CTL_OK;
+    for (int i = 2; i < argc && status == CTL_OK; i++) {
+        status = add_scope(&seek, argv[i]);
+    }
+    if (status == CTL_OK) {
+        status = plan_run(ctl, seek.group, seek.plan);
+    }
+    json_decref(seek.plan);
+    return status;
+}

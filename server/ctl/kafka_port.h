@@ -1,0 +1,10 @@
+/* Recognises a node's port for Kafka clients, which users mistake for its admin port. */
+#ifndef SERVER_CTL_KAFKA_PORT_H
+#define SERVER_CTL_KAFKA_PORT_H
+
+#include <stdbool.h>
+
+/* Whether the host and port of [url] answer ApiVersions. */
+bool kafka_port_answers(const char *url, int timeout_ms);
+
+#endif

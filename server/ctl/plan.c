@@ -1,0 +1,117 @@
+#include "server/ctl/plan.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/client.h"
+#include "server/ctl/table.h"
+
+/* One request fits ADMIN_PAGE_ITEMS and the default of admin.request.max.bytes. */
+enum { PART_OFFSETS = 500, PART_BYTES = 60000 };
+
+json_int_t plan_number(const char *text)
+{
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') {
+        return -1;
+    }
+    errno = 0;
+    json_int_t number = strtoll(text, NULL, 10);
+    return errno == 0 ? number : -1;
+}
+
+json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset)
+{
+    json_t *added = json_pack("{sO sO sI}", "topic", json_object_get(row, "topic"), "partition",
+                              json_object_get(row, "partition"), "offset", offset);
+    json_array_append_new(plan, added);
+    return added;
+}
+
+/* Returns the offsets from [from] on that go into one request. */
+static json_t *part_of(const json_t *plan, size_t from)
+{
+    json_t *part = json_array();
+    size_t bytes = 0;
+    for (size_t i = from; i < json_array_size(plan) && i - from < PART_OFFSETS; i++) {
+        bytes += json_dumpb(json_array_get(plan, i), NULL, 0, JSON_COMPACT);
+        if (bytes > PART_BYTES && i > from) {
+            break;
+        }
+        json_array_append(part, json_array_get(plan, i));
+    }
+    return part;
+}
+
+/* A dry run adds the group's present offsets to [present]. With NULL the plan is carried out. */
+static enum ctl_status send_parts(struct ctl *ctl,
+                                  const char *group,
+                                  const json_t *plan,
+                                  json_t *present)
+{
+    char *path = client_path("/v1/groups/", group, "/offsets");
+    enum ctl_status status = CTL_OK;
+    for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
+        json_t *answer;
+        json_t *part = part_of(plan, sent);
+        json_t *body = json_pack("{so sb}", "offsets", part, "dry_run", present != NULL);
+        status = client_ask(ctl->client, "POST", path, body, &answer);
+        if (present != NULL) {
+            json_array_extend(present, json_object_get(answer, "committed"));
+        } else if (status != CTL_OK && sent > 0) {
+            ctl_complain("the first %zu of %zu offsets were set; repeat the command for the rest",
+                         sent, json_array_size(plan));
+            status = CTL_UNKNOWN;
+        }
+        sent += json_array_size(part);
+        json_decref(answer);
+        json_decref(body);
+    }
+    free(path);
+    return status;
+}
+
+static void print_table(const char *group, const json_t *plan)
+{
+    static const char *const members[] = {"topic", "partition", "previous", "offset"};
+    struct table table;
+    table_open(&table, "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        table_cell(&table, group);
+        for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {
+            table_cell(&table, ctl_text(json_array_get(plan, i), members[k]));
+        }
+    }
+    table_print(&table);
+    table_close(&table);
+}
+
+static void print(const struct ctl *ctl, const char *group, json_t *plan, const json_t *previous)
+{
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        json_object_set(json_array_get(plan, i), "previous", json_array_get(previous, i));
+    }
+    if (ctl->is_json) {
+        json_t *json = json_pack("{sb sO}", "executed", ctl->executes, "offsets", plan);
+        ctl_print_json(json);
+        json_decref(json);
+    } else {
+        print_table(group, plan);
+        puts(ctl->executes ? "\nThe offsets are set."
+                           : "\nNothing was changed. Add --execute to set these offsets.");
+    }
+}
+
+enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
+{
+    json_t *previous = json_array();
+    enum ctl_status status = send_parts(ctl, group, plan, previous);
+    if (status == CTL_OK && ctl->executes) {
+        status = send_parts(ctl, group, plan, NULL);
+    }
+    if (status == CTL_OK) {
+        print(ctl, group, plan, previous);
+    }
+    json_decref(previous);
+    return status;
+}

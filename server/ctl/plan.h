@@ -1,0 +1,19 @@
+/* The offsets that `group seek` or `group import` is to set. A plan is a JSON array of objects with
+ * "topic", "partition", "offset" and perhaps "metadata". */
+#ifndef SERVER_CTL_PLAN_H
+#define SERVER_CTL_PLAN_H
+
+#include "server/ctl/ctl.h"
+
+/* Reads an offset or a partition. Returns -1 if [text] is not made of digits, or is too large. */
+json_int_t plan_number(const char *text);
+
+/* Adds an offset for the partition of [row], an item of a list of the admin port. Returns what it
+ * has added, which belongs to the plan. */
+json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset);
+
+/* Has the leader check the whole plan, carries it out if the command line says --execute, and
+ * prints it beside the offsets that it replaces. */
+enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan);
+
+#endif

@@ -1,0 +1,9 @@
+/* Helps a user whose command does not exist. */
+#ifndef SERVER_CTL_SUGGESTION_H
+#define SERVER_CTL_SUGGESTION_H
+
+/* Prints to stderr the commands that come closest to these words, if any do. [second] may be
+ * empty. */
+void suggestion_print(const char *first, const char *second);
+
+#endif

@@ -1,0 +1,183 @@
+"""docs/OFFSETS.md with real nodes: seek, export and import, and offsets that go back."""
+
+import json
+import time
+import unittest
+
+import ask
+import base
+import groups
+from test_ctl import OK, REFUSED, USAGE, rosterctl, rows
+
+OFFSET_OUT_OF_RANGE, POLICY_VIOLATION = 1, 44
+UNBOUNDED = 2**63 - 2
+
+
+class Offsets(ask.AdminTest):
+    def begin(self, nodes=1, settings=None):
+        self.cluster = self.start(nodes, settings)
+        self.cluster.create_topic("jobs", 2)
+
+    def ctl(self, *words, status=OK):
+        """Asks a follower first, if there is one."""
+        leader = self.cluster.leader()
+        order = sorted(self.cluster.alive(), key=lambda i: i == leader)
+        done = rosterctl("-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order),
+                         *words)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout if status == OK else done.stderr
+
+    def connect(self):
+        return groups.connect(self.cluster, self.cluster.wait_leader())
+
+    def stored(self, group="g"):
+        with self.connect() as client:
+            return {partition: offset for (_, partition), offset in client.fetch(group)[1].items()}
+
+    def seek(self, *words, status=OK):
+        return self.ctl("group", "seek", "g", *words, "--execute", status=status)
+
+    def load(self, group, text, status=OK):
+        path = self.cluster.node_dir(1) / "export"
+        path.write_text(text)
+        return self.ctl("group", "import", group, path, "--execute", status=status)
+
+    def worker(self):
+        member = self.member(self.cluster, "g", "worker")
+        groups.rebalance([member], [("jobs", 0), ("jobs", 1)])
+        return member
+
+    def test_seek(self):
+        self.begin()
+        self.assertIn("Add --execute", self.ctl("group", "seek", "g", 1700, "jobs"))
+        self.assertEqual(rows(self.ctl("groups"))[1:], [])
+        self.seek(1700, "jobs")
+        self.assertEqual(rows(self.seek("earliest", "jobs:1"))[1], ["g", "jobs", "1", "1700", "0"])
+        self.assertIn("offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
+                      base.log_text(self.cluster, 1))
+        self.ctl("topic", "end", "jobs", "0=900")
+        self.assertIn("jobs:1: no end was reported", self.seek("end", status=REFUSED))
+        self.assertIn("jobs:2 has no partition", self.seek(5, "jobs:0", "jobs:2", status=REFUSED))
+        for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00"):
+            self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
+        self.assertEqual(self.stored(), {0: 1700, 1: 0})
+        self.seek("end", "jobs:0")
+        self.worker()
+        self.assertIn("has members", self.seek(5, status=REFUSED))
+        self.assertEqual(self.stored(), {0: 900, 1: 0})
+
+    def test_seek_to_a_time_after_a_failover(self):
+        def minute(n):
+            return time.strftime("%Y-%m-%dT%H:%M+01:00", time.gmtime(began_s + 60 * n + 3600))
+
+        self.begin(3)
+        began_s = int(time.time()) // 60 * 60 - 600
+        with self.connect() as client:  # OffsetCommit v1 names its time
+            for partition, offset, s in ((1, 7, 5), (0, 10, 5), (0, 20, 59), (0, 30, 61),
+                                         (0, 40, 200)):
+                row = (groups.int32(partition) + groups.int64(offset) +
+                       groups.int64((began_s + s) * 1000) + groups.string(""))
+                client.send(groups.OFFSET_COMMIT, 1,
+                            groups.string("g") + groups.int32(-1) + groups.string("") +
+                            groups.array([groups.string("jobs") + groups.array([row])]))
+                client.receive()
+        self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-1], r"^(9|1\d)\.\dm$")
+        self.cluster.kill(self.cluster.leader())
+        self.assertIn("no offset at that time", self.seek(minute(0), status=REFUSED))
+        for n, offset in ((1, 20), (3, 30), (4, 40)):  # the last one undoes the seeks
+            self.seek(minute(n))
+            self.assertEqual(self.stored(), {0: offset, 1: 7})
+
+    def test_export_and_import(self):
+        self.begin()
+        self.cluster.create_topic("wide", 700)
+        with self.connect() as client:
+            client.commit("g", {("wide", p): (p + 2**60, -1, "é" * 100) for p in range(1, 700)})
+        text = self.ctl("group", "export", "g")
+        full = self.ctl("group", "export", "g", "-o", "json")
+        self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
+        self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REFUSED))
+        self.assertIn("export:700: write", self.load("csv", text + "wide,0,-1\n", USAGE))
+        self.assertEqual(self.stored("csv"), {})
+        self.load("csv", text)
+        self.assertEqual(self.stored("csv"), self.stored())
+        self.load("json", full)
+        self.assertEqual(self.ctl("group", "export", "json", "-o", "json"), full)
+        self.assertEqual(json.loads(full)["offsets"][0]["metadata"], "é" * 100)
+        several = '\n"a,""b","jobs",0,5\r\nother,jobs,1,6\n\n'  # as Kafka exports several groups
+        self.load('a,"b', several)
+        self.assertEqual(self.stored('a,"b'), {0: 5})
+        self.assertIn("no offsets for the group c", self.load("c", several, USAGE))
+
+    def test_a_request_is_carried_out_as_a_whole(self):
+        def post(*offsets):
+            return ask.post(self.cluster, 1, "/v1/groups/g/offsets", {"offsets": offsets}).status
+
+        self.begin()
+        good = {"topic": "jobs", "partition": 0, "offset": UNBOUNDED - 1, "metadata": "m" * 4096}
+        short = {"topic": "jobs", "partition": 1, "offset": 1}
+        for wrong, status in (({"partition": 2}, 404), ({"topic": "none"}, 404),
+                              ({"metadata": "m" * 4097}, 400), ({"offset": UNBOUNDED}, 400)):
+            self.assertEqual(post(good, {**short, **wrong}), status, wrong)
+        self.assertEqual(post(good, *[short] * 500), 400)
+        with self.connect() as client:
+            self.assertEqual(client.commit("g", {("jobs", 0): UNBOUNDED}),
+                             {("jobs", 0): OFFSET_OUT_OF_RANGE})
+        self.assertEqual(self.stored(), {})
+        self.assertEqual(post(good, *[short] * 499), 204)
+        self.assertEqual(self.stored(), {0: UNBOUNDED - 1, 1: 1})
+
+    def test_the_group_without_a_name(self):
+        self.begin()
+        self.ctl("group", "seek", "", 5, "jobs:1", "--execute")
+        path = ask.get(self.cluster, 1, "/v1/groups").json["groups"][0]["path"]
+        self.assertEqual(ask.get(self.cluster, 1, path).json["group"], "")
+        self.assertRegex(self.ctl("group", "describe", ""), r"jobs +1 +5 ")
+        self.ctl("group", "delete", "")
+        self.assertEqual(ask.get(self.cluster, 1, "/v1/groups").json["groups"], [])
+
+    def test_a_topic_in_use_is_not_deleted_unasked(self):
+        self.begin()
+        self.cluster.create_topic("unused", 1)
+        self.worker()
+        self.ctl("group", "seek", "stopped", 5, "jobs:1", "--execute")
+        complaint = self.ctl("topic", "delete", "jobs", status=REFUSED)
+        self.assertRegex(complaint, r'"g" .*members: 1.*\n.*"stopped" .*members: 0.*\n.*--force')
+        self.assertEqual(self.stored("stopped"), {1: 5})
+        self.ctl("topic", "delete", "unused")
+        self.ctl("topic", "delete", "jobs", "--force")
+
+    def test_an_offset_that_goes_back_is_told(self):
+        self.begin()
+        member = self.worker()
+        for offset in (1700, 1700, 100):
+            member.commit({("jobs", 0): offset, ("jobs", 1): offset})
+        self.assertEqual(self.stored(), {0: 100, 1: 100})
+        self.assertEqual(int(base.status(self.cluster, 1)["core_offsets_rewound"]), 2)
+        (line,) = [x for x in base.log_text(self.cluster, 1).splitlines() if "went_back" in x]
+        self.assertRegex(line, "WARN offset_went_back group=g topic=jobs partition=0 from=1700 "
+                               "to=100 client_id=worker host=/127.0.0.1 .*enable.auto.commit=false")
+
+    def test_it_can_be_refused_also_right_behind_the_higher_commit(self):
+        self.begin(1, {"offsets.rewind.policy": "refuse"})
+        member = self.worker()
+        for offset in (1700, 1699, 1700):
+            member.client.commit_begin("g", {("jobs", 0): offset}, member.generation, member.id)
+        self.assertEqual([member.client.commit_end()["jobs", 0] for _ in range(3)],
+                         [0, POLICY_VIOLATION, 0])
+        member.commit({("jobs", 1): 5, ("jobs", 0): 0})
+        self.assertEqual(int(base.status(self.cluster, 1)["core_rewinds_refused"]), 2)
+        self.assertIn("commit_refused group=g limit=offsets.rewind.policy client_id=worker",
+                      base.log_text(self.cluster, 1))
+        member.leave()
+        for offset in (9, 3):  # an operator may go back
+            self.seek(offset, "jobs:1")
+        self.cluster.kill(1)
+        config = self.cluster.config(1)
+        config.write_text(config.read_text().replace("=refuse", "=allow"))
+        self.cluster.restart(1)
+        self.assertEqual(self.stored(), {0: 1700, 1: 3}, "the log decides, not the configuration")
+
+
+if __name__ == "__main__":
+    unittest.main()
