@@ -105,6 +105,7 @@ add_library(core STATIC
     live/live_check.c
     live/member_id.c
     live/protocols.c
+    live/refusal_log.c
     live/seat.c
     live/seat_fence.c
     live/seat_session.c

@@ -39,10 +39,12 @@ static int16_t check_request(struct coordinator *c, const struct call *call)
     most = most < LIMIT_MEMBER_BYTES ? most : LIMIT_MEMBER_BYTES;
     if (join_request_bytes(request) > most) {
         c->counters.limit_member_metadata++;
-        effects_log(&c->effects, EFFECT_WARN,
-                    "join_refused group=%s limit=group.max.member.metadata.bytes bytes=%lld",
-                    effect_text(&c->effects, request->group_id),
-                    (long long)join_request_bytes(request));
+        effects_log(
+            &c->effects, EFFECT_WARN,
+            "join_refused group=%s limit=group.max.member.metadata.bytes bytes=%lld client_id=%s "
+            "host=%s",
+            effect_text(&c->effects, request->group_id), (long long)join_request_bytes(request),
+            effect_text(&c->effects, call->client_id), effect_text(&c->effects, call->client_host));
         return KAFKA_GROUP_MAX_SIZE_REACHED;
     }
     return KAFKA_NONE;

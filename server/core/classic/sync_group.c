@@ -10,6 +10,7 @@
 #include "server/core/classic/classic_calls.h"
 #include "server/core/classic/rebalance.h"
 #include "server/core/live/gate.h"
+#include "server/core/live/refusal_log.h"
 
 static void answer(struct coordinator *c,
                    const struct group *group,
@@ -236,6 +237,7 @@ void sync_group(struct coordinator *c, struct group_slot *slot, struct call *cal
     }
     if (error == KAFKA_NONE) {
         error = check(call, slot->facts);
+        refusal_log_sync(c, call, error);
     }
     if (error == KAFKA_NONE && seat->kind != SEAT_MEMBER) {
         error = KAFKA_REBALANCE_IN_PROGRESS;

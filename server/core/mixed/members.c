@@ -21,6 +21,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/live.h"
+#include "server/core/live/refusal_log.h"
 #include "server/core/mixed/mixed.h"
 
 /* ---- JoinGroup ---- */
@@ -69,6 +70,7 @@ void sync_group_handle(struct coordinator *c, struct call *call)
     const struct sync_group_request *request = call->request;
     bool is_half = span_is_null(request->protocol_type) || span_is_null(request->protocol_name);
     if (call->api_version >= 5 && is_half && request->group_id.len > 0) {
+        refusal_log_sync(c, call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         refuse(c, call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }

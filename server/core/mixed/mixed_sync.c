@@ -8,6 +8,7 @@
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/live/refusal_log.h"
 #include "server/core/mixed/mixed.h"
 
 static int16_t check(const struct group *group,
@@ -50,6 +51,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
         return;
     }
     error = check(slot->facts, member, request);
+    refusal_log_sync(c, call, error);
     if (error == KAFKA_NONE || error == KAFKA_REBALANCE_IN_PROGRESS) {
         consumer_seat_touch(c, seat, member);
         seat->share.named_epoch = member->consumer->epoch;

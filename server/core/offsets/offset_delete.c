@@ -21,8 +21,9 @@ static int16_t check_group(const struct group_slot *slot)
     return KAFKA_NONE;
 }
 
-/* Answers the partitions of one topic, and adds the offsets that there are to the audit. */
-static void decide_topic(struct coordinator *c,
+/* Answers the partitions of one topic, and adds the offsets that there are to the audit. Returns
+ * whether members subscribe to the topic. */
+static bool decide_topic(struct coordinator *c,
                          struct call *call,
                          const struct group *group,
                          struct audit *audit,
@@ -56,6 +57,7 @@ static void decide_topic(struct coordinator *c,
                   effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
                   record.partitions_count);
     }
+    return is_subscribed;
 }
 
 static void delete_done(struct coordinator *c,
@@ -90,17 +92,19 @@ void offset_delete_handle(struct coordinator *c, struct call *call)
     }
     const struct group_slot *slot = state_group(c->state, request->group_id);
     struct offset_delete_response *response = offset_delete_error(call, check_group(slot));
-    if (response->error_code == KAFKA_NON_EMPTY_GROUP) {
-        live_log_in_use(c, slot, call);
-    }
+    bool is_in_use = response->error_code == KAFKA_NON_EMPTY_GROUP;
     struct audit *audit = audit_new(c, call, response);
     if (response->error_code == KAFKA_NONE) {
         response->topics_count = request->topics_count;
         response->topics =
             reply_elements(call, offset_delete_response_topic_schema(), request->topics_count);
         for (int32_t i = 0; i < request->topics_count; i++) {
-            decide_topic(c, call, slot->facts, audit, &request->topics[i], &response->topics[i]);
+            is_in_use |= decide_topic(c, call, slot->facts, audit, &request->topics[i],
+                                      &response->topics[i]);
         }
+    }
+    if (is_in_use) {
+        live_log_in_use(c, slot, call);
     }
     audit_propose(c, audit, call, delete_done);
 }

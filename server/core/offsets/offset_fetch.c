@@ -10,6 +10,7 @@
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
+#include "server/core/live/refusal_log.h"
 #include "server/core/store/sort.h"
 
 /* Roughly what each takes in the reply, without its texts. */
@@ -233,6 +234,8 @@ static void fill_groups(struct fetch *fetch,
         if (group->error_code == KAFKA_NONE) {
             group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,
                                        &group->topics_count);
+        } else if (i == 0) { /* A member asks for one group. A request may name thousands. */
+            refusal_log_fetch(fetch->c, fetch->call, asked, group->error_code);
         }
         pace_steps(fetch->call->pace, (fetch->bytes - before) / PARTITION_BYTES);
     }
