@@ -181,9 +181,10 @@ static void show_committed(struct exchange *exchange, const struct offset_commit
         answer_error(exchange, 404, error,
                      "A topic was deleted meanwhile. The offsets of the others may have been set.");
     } else {
-        refusal_by_coordinator(exchange, error,
-                               SPAN_LITERAL("The offsets exceed a limit of the cluster; \"error\" "
-                                            "and the leader's log say which."));
+        refusal_by_coordinator(
+            exchange, error,
+            SPAN_LITERAL("The offsets exceed a limit of the cluster, which the leader's log names. "
+                         "Those that need no more room may have been set."));
     }
 }
 
