@@ -203,6 +203,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .initial_rebalance_quiet_ms = (int32_t)c->initial_rebalance_quiet_ms,
         .session_timeout_min_ms = (int32_t)c->session_timeout_min_ms,
         .session_timeout_max_ms = (int32_t)c->session_timeout_max_ms,
+        .rebalances_per_minute_max = (int32_t)c->rebalances_per_minute_max,
         .group_size_max = (int32_t)c->group_size_max,
         .offset_metadata_bytes_max = (int32_t)c->offset_metadata_bytes_max,
         .offsets_retention_ms = c->offsets_retention_minutes * 60000,

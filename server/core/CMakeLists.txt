@@ -97,6 +97,7 @@ add_library(core STATIC
     groups/list_groups.c
     groups/read.c
     groups/reading.c
+    live/brake.c
     live/cause.c
     live/gate.c
     live/join_request.c

@@ -89,6 +89,13 @@ enum {
     /* A new member whose first JoinGroup waits longer than this is removed. */
     LIMIT_NEW_MEMBER_JOIN_MS = 300000,
 
+    /* The brake on storms of rebalances (live/brake.h). */
+    LIMIT_BRAKE_FIRST_MS = 1000,    /* a client's first hold */
+    LIMIT_BRAKE_LONGEST_MS = 30000, /* its longest */
+    LIMIT_BRAKE_WAIT_MS = 3000,     /* how long one call waits: COORDINATOR_NOT_AVAILABLE */
+    LIMIT_BRAKE_CALLS = 1000,       /* calls of a group that wait so: COORDINATOR_NOT_AVAILABLE */
+    LIMIT_BRAKE_CLIENTS = 8,        /* clients of a group that have a count of their own */
+
     LIMIT_ASSIGNORS = 2 /* all that Roster has */
 };
 
@@ -111,6 +118,7 @@ struct coordinator_limits {
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
     bool refuses_rewinds;              /* offsets.rewind.policy: POLICY_VIOLATION */
     int32_t election_timeout_ms;       /* how long a call waits for a new leader */
+    int32_t rebalances_per_minute_max; /* group.max.rebalances.per.minute; 0: there is no brake */
 
     /* Classic groups. */
     int32_t initial_rebalance_delay_ms; /* group.initial.rebalance.delay.ms */

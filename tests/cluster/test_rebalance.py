@@ -2,6 +2,10 @@
 fall silent (behaviours 2, 3, 6, 8, 44, 65 and 73). tests/scenarios has the exact sequences.
 """
 
+import contextlib
+import itertools
+import socket
+import threading
 import time
 import unittest
 
@@ -62,6 +66,36 @@ class Rebalance(base.ClusterTest):
         self.assertEqual(silent.beat(), groups.UNKNOWN_MEMBER_ID)
         self.assertEqual(groups.rebalance(rest, [("jobs", 0)]), 2)
         self.assertEqual(self.state(), "Stable")
+
+    def test_members_that_churn_are_held_back(self):
+        """Two members join again and again with other metadata, and never send a SyncGroup. One of
+        them leads the group at first. A third member gets its partitions all the same."""
+        churners = self.crowd(2, session_ms=60_000, rebalance_ms=60_000)
+        groups.rebalance(churners, [])
+        worker = groups.Worker(self.member(self.cluster, "g", "worker", session_ms=60_000),
+                               [("jobs", n) for n in range(20)], every_s=0.01)
+
+        def churn(member):
+            with contextlib.suppress(OSError):
+                for n in itertools.count():
+                    member.join_options["protocols"] = [("range", groups.subscription([f"t{n}"]))]
+                    member.join_begin()
+                    member.join_end()
+
+        began = time.monotonic()
+        threads = [threading.Thread(target=churn, args=(m,), daemon=True) for m in churners]
+        for thread in [worker, *threads]:
+            thread.start()
+        self.wait(lambda: worker.is_settled and worker.member.owned, 20, "the worker got nothing")
+        for member in churners:
+            self.wait(lambda: f"rebalance_storm group=g member={member.id} " in
+                      base.log_text(self.cluster, 1), 20, f"{member.name} was not named")
+        worker.stop()
+        for member, thread in zip(churners, threads):
+            member.client.socket.shutdown(socket.SHUT_RDWR)
+            thread.join()
+        # Each churner has ten rebalances, and then at most one a second. A slow machine has fewer.
+        self.assertLessEqual(churners[0].generation, 3 + 2 * (10 + time.monotonic() - began))
 
     def test_twenty_joins_cost_two_generations(self):
         """Behaviour 6: twenty members start within two seconds, in an empty group and in a group

@@ -11,6 +11,7 @@ static const struct coordinator_limits test_limits = {
     .initial_rebalance_quiet_ms = 200,
     .session_timeout_min_ms = 6000,
     .session_timeout_max_ms = 1800000,
+    .rebalances_per_minute_max = 10,
     .group_size_max = INT32_MAX,
     .offset_metadata_bytes_max = 4096,
     .offsets_retention_ms = INT64_C(7) * 24 * 3600 * 1000,

@@ -162,3 +162,17 @@ Test(conns_end, who_breaks_off_is_dropped)
     cr_assert_eq(stage.started, 2);
     stage_end();
 }
+
+/* A SyncGroup waits for the group's leader, which may take as long. */
+Test(conns_end, a_sync_dies_with_its_client)
+{
+    static const int16_t keys[] = {API_SyncGroup};
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask(fd, 1, 1, keys);
+    shut(fd);
+    cr_assert_eq(stage.gone, 1);
+    cr_assert_eq(stage_next_reply(fd), -2);
+    close(fd);
+    stage_end();
+}

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/frame.h"
+#include "server/net/conn_pipeline.h"
 #include "tests/server/stage.h"
 
 TestSuite(conns_limits, .init = stage_set_up);
@@ -75,6 +76,23 @@ Test(conns_limits, unsent_limit)
     for (int32_t i = 1; i <= 6; i++) {
         cr_assert_eq(stage_next_reply(fd), i);
     }
+    close(fd);
+    stage_end();
+}
+
+Test(conns_limits, unsent_limit_holds_requests_that_were_read)
+{
+    stage.limits.unsent_bytes_max = 4 * STAGE_REPLY_BYTES;
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask_heartbeats(fd, 1, 6);
+    cr_assert_eq(stage.conns.requests.in_use, 6, "five wait behind the first");
+    stage.answers_at_once = true;
+    stage_answer(0);
+    conn_pipeline_run(stage_only_conn());
+    cr_assert_eq(stage.started, 4, "before anything leaves");
+    stage_turn();
+    cr_assert_eq(stage.started, 6);
     close(fd);
     stage_end();
 }

@@ -37,6 +37,7 @@
     X(proposals_refused, "proposals the log had no room for")                         \
     X(proposals_timed_out, "calls answered before their proposal was decided")        \
     X(limit_group_size, "joins refused: group.max.size")                              \
+    X(limit_rebalances, "clients held back: group.max.rebalances.per.minute")         \
     X(limit_group_metadata, "joins refused: group.max.metadata.bytes")                \
     X(limit_member_metadata, "joins refused: group.max.member.metadata.bytes")        \
     X(limit_groups, "requests refused: coordinator.max.groups")                       \

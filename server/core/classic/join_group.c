@@ -11,10 +11,20 @@
 #include "server/core/classic/join.h"
 #include "server/core/classic/join_check.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/member_id.h"
+
+/* A member that joins a rebalance which has begun anyway does no harm. */
+static bool is_held_back(struct coordinator *c,
+                         struct live_group *live,
+                         const struct member *member,
+                         struct call *call)
+{
+    return live->stage == REBALANCE_IDLE && brake_holds(c, live, member, call);
+}
 
 static void join_as_new(struct coordinator *c,
                         struct group_slot *slot,
@@ -76,7 +86,9 @@ static void rejoin(struct coordinator *c,
             }
             break;
     }
-    rebalance_join(c, seat, call, CAUSE_CHANGE);
+    if (!is_held_back(c, slot->live, member, call)) {
+        rebalance_join(c, seat, call, CAUSE_CHANGE);
+    }
 }
 
 /* True: the call names an instance id with a member id that does not hold it, and is answered. */
@@ -130,6 +142,18 @@ static void wait_for_gate(struct coordinator *c, struct group_slot *slot, struct
     gate_wait(c, slot->live, call);
 }
 
+/* Holds a client back before it gets an id, since rebalances wait for ids that were handed out. */
+static bool is_held_back_without_id(struct coordinator *c,
+                                    struct live_group *live,
+                                    struct call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct span instance_id = request->group_instance_id;
+    const struct member *old =
+        span_is_null(instance_id) ? NULL : group_member_by_instance(live->slot->facts, instance_id);
+    return old != NULL ? is_held_back(c, live, old, call) : brake_holds(c, live, NULL, call);
+}
+
 void join_group(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct join_group_request *request = call->request;
@@ -142,7 +166,8 @@ void join_group(struct coordinator *c, struct group_slot *slot, struct call *cal
         wait_for_gate(c, slot, call);
         return;
     }
-    if (join_check_group_refuses(c, slot, call)) {
+    if (join_check_group_refuses(c, slot, call) ||
+        (!has_id && is_held_back_without_id(c, slot->live, call))) {
         return;
     }
     if (gets_id) {

@@ -1,5 +1,6 @@
 #include "server/core/classic/lineup.h"
 
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
@@ -10,20 +11,37 @@ bool lineup_keeps(const struct seat_view *view)
     return view->request != NULL || !span_is_null(view->instance_id);
 }
 
+/* The first member of the highest rank leads the generation. */
+enum rank { RANK_ABSENT, RANK_DISTRUSTED, RANK_JOINED, RANK_LAST_LEADER };
+
+static enum rank rank_of(const struct coordinator *c,
+                         const struct live_group *live,
+                         const struct seat_view *view)
+{
+    if (view->request == NULL) {
+        return RANK_ABSENT;
+    }
+    if (brake_distrusts(c, live, view->member)) {
+        return RANK_DISTRUSTED;
+    }
+    bool has_led = view->member != NULL && view->member->id == live->slot->facts->leader;
+    return has_led ? RANK_LAST_LEADER : RANK_JOINED;
+}
+
 struct lineup lineup_make(struct coordinator *c, const struct live_group *live)
 {
     struct lineup lineup = {.leader = -1};
     int32_t count;
     lineup.views = seat_views(c, live, &count);
-    uint64_t leader = live->slot->facts->leader;
+    enum rank highest = RANK_ABSENT;
     for (int32_t i = 0; i < count; i++) {
         if (!lineup_keeps(&lineup.views[i])) {
             continue;
         }
         lineup.views[lineup.count] = lineup.views[i];
-        const struct seat_view *view = &lineup.views[lineup.count];
-        bool is_leader = view->member != NULL && view->member->id == leader;
-        if (view->request != NULL && (lineup.leader < 0 || is_leader)) {
+        enum rank rank = rank_of(c, live, &lineup.views[lineup.count]);
+        if (rank > highest) {
+            highest = rank;
             lineup.leader = lineup.count;
         }
         lineup.count++;

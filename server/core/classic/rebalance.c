@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/seat_view.h"
 
@@ -101,6 +102,7 @@ void rebalance_begin(struct coordinator *c,
     }
     cause_blame(live, cause, member_id, client_id);
     answer_syncs(c, live);
+    brake_release(c, live); /* the rebalance would wait for members that are held back */
     live->started_ms = c->now_ms;
     rebalance_restart(c, live);
     count_cause(c, live->cause);
@@ -145,6 +147,9 @@ void rebalance_join(struct coordinator *c,
     struct live_group *live = seat->live;
     const struct join_group_request *request = call->request;
     if (seat->kind == SEAT_MEMBER) {
+        if (live->stage == REBALANCE_IDLE) {
+            brake_count_change(c, live, seat_member(seat));
+        }
         seat_park_join(c, seat, call);
         seat_touch(c, seat, request->session_timeout_ms);
     } else {

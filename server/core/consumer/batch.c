@@ -10,6 +10,7 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/wait.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
@@ -162,6 +163,10 @@ bool batch_add_join(struct coordinator *c,
 {
     struct batch *batch = &live->consumer->batch;
     bool has_new_id = old == NULL || !span_equal(seat_id(old), record->member_id);
+    const struct member *member = old == NULL ? NULL : seat_member(old);
+    if (raises && brake_holds(c, live, member, call)) {
+        return false;
+    }
     if (!(raises ? batch_may_raise(live) : batch_is_open(live))) {
         wait_for_epoch(c, live, call);
         return false;
@@ -174,6 +179,9 @@ bool batch_add_join(struct coordinator *c,
     record->epoch = raises ? batch_next_epoch(live) : batch_epoch(live);
     if (!batch_add(c, live, call, old, RECORD_CONSUMER_MEMBER, record)) {
         return false;
+    }
+    if (raises && member != NULL) {
+        brake_count_change(c, live, member);
     }
     claim_ids(live, record->member_id, record->instance_id, has_new_id ? old : NULL);
     batch->is_raised = batch->is_raised || raises;
@@ -205,6 +213,7 @@ static void seat_put(struct coordinator *c,
     const struct member *member = group_find_member(live->slot->facts, id_of(claim));
     struct seat *old = claim->replaced;
     if (old != NULL && group_find_member(live->slot->facts, seat_id(old)) == NULL) {
+        old->is_replaced = true;
         seat_free(c, old);
     }
     if (member == NULL) {
@@ -213,6 +222,7 @@ static void seat_put(struct coordinator *c,
     struct seat *seat = seat_find(live, member->member_id);
     if (seat == NULL) {
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
+        brake_note_join(c, seat, member->client_host);
     }
     seat->member = member->id;
     seat->share.born = c->next_sequence;

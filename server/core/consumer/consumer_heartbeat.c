@@ -12,6 +12,7 @@
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/wait.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 
@@ -128,6 +129,9 @@ static void change(struct coordinator *c,
                    struct record_consumer_member *record,
                    bool raises)
 {
+    if (raises && brake_holds(c, live, seat_member(seat), call)) {
+        return;
+    }
     if (!(raises ? batch_may_raise(live) : batch_is_open(live))) {
         wait_for_epoch(c, live, call);
         return;
@@ -138,9 +142,13 @@ static void change(struct coordinator *c,
     }
     record->epoch = raises ? batch_next_epoch(live) : batch_epoch(live);
     record->cause = CAUSE_CHANGE;
-    if (batch_add(c, live, call, seat, RECORD_CONSUMER_MEMBER, record)) {
-        live->consumer->batch.is_raised = live->consumer->batch.is_raised || raises;
-        call->done |= STEP_CHANGED;
+    if (!batch_add(c, live, call, seat, RECORD_CONSUMER_MEMBER, record)) {
+        return;
+    }
+    call->done |= STEP_CHANGED;
+    if (raises) {
+        live->consumer->batch.is_raised = true;
+        brake_count_change(c, live, seat_member(seat));
     }
 }
 

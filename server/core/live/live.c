@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/kind.h"
 #include "server/core/live/leavers.h"
@@ -96,6 +97,7 @@ static void live_free(struct coordinator *c, struct live_group *live)
     while (live->seats != NULL) {
         seat_free(c, live->seats);
     }
+    brake_free(c, live);
     if (live->is_dirty) {
         unmark(c, live);
     }
@@ -133,6 +135,7 @@ static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t er
     if (live == NULL) {
         return;
     }
+    brake_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         reply_error(c, call, error);
     }
@@ -148,6 +151,7 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
     if (live == NULL) {
         return;
     }
+    brake_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         call_list_push(&c->orphans, call);
     }
@@ -192,6 +196,9 @@ void live_turn(struct coordinator *c)
         struct live_group *live = c->live.dirty;
         unmark(c, live);
         kind_of(c, live)->turn(c, live);
+        if (live->slot->facts->members_count == 0) {
+            brake_release(c, live);
+        }
         if (is_idle(c, live)) {
             live_free(c, live);
         }
@@ -258,6 +265,7 @@ void live_touch(struct coordinator *c, struct group_slot *slot, const struct mem
 
 void live_stop(struct coordinator *c, struct live_group *live)
 {
+    brake_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         reply_error(c, call, KAFKA_NOT_COORDINATOR);
     }

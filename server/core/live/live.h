@@ -76,6 +76,7 @@ struct live_group {
     enum rebalance_cause cause;
     struct buf cause_member; /* member id and client id of the cause */
     struct buf cause_client;
+    struct brake *brake; /* live/brake.h; NULL: no client was counted in the last minute */
 
     /* The members' protocols (live/protocols.h). */
     struct buf candidates_type; /* the protocol type of the candidates */

@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
@@ -95,6 +96,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
 {
     struct live_group *live = seat->live;
     ensure(seat->join == NULL && seat->sync == NULL);
+    brake_count_leave(c, seat);
     unflag(seat);
     deadline_clear(&c->deadlines, &seat->session);
     deadline_clear(&c->deadlines, &seat->share.revoke_due);
@@ -119,6 +121,7 @@ void seat_become_candidate(struct coordinator *c, struct seat *seat, struct call
         link_last(live, seat);
     }
     ensure(seat->kind == SEAT_CANDIDATE);
+    brake_note_join(c, seat, join->client_host);
     seat_park_join(c, seat, join);
     deadline_set(&c->deadlines, &seat->session, c->now_ms + LIMIT_NEW_MEMBER_JOIN_MS);
 }

@@ -53,6 +53,10 @@ struct seat {
     struct seat *next_removal;    /* of those that are to be removed */
     struct seat **removal_link;
 
+    /* For the brake (live/brake.h). */
+    uint32_t joined_from; /* stands for the client's address; 0: it joined under another leader */
+    uint32_t joined_s;
+
     struct share_report share;
     size_t member_id_len;
     uint8_t member_id[];

@@ -72,7 +72,6 @@ static void run_until(struct life *life, int64_t end_ms)
 /* A group must settle within 10 s after the longer of session timeout and rebalance timeout. */
 static void settle(struct life *life)
 {
-    int64_t most_ms = rest_bound_ms(life);
     int64_t began_ms = rest_woken_ms(life);
     const char *why = "";
     int64_t calm_ms = 0;
@@ -80,7 +79,7 @@ static void settle(struct life *life)
         run_until(life, life->now_ms + 250);
         why = rest_missing(life);
         calm_ms = why == NULL && !pool_is_late(life) ? calm_ms + 250 : 0;
-        if (why != NULL && life->now_ms - began_ms > most_ms) {
+        if (why != NULL && rest_is_late(life, began_ms)) {
             life_fail(life, "no rest after %" PRId64 " ms: %s", life->now_ms - began_ms, why);
         }
     }

@@ -20,6 +20,7 @@ static void draw_limits(struct options *options, struct chance *chance)
     options->has_small_limits = chance_in(chance, 250);
     if (options->has_small_limits) {
         limits->group_size_max = (int32_t)chance_between(chance, 1, 5);
+        limits->rebalances_per_minute_max = limits->group_size_max;
         limits->offset_metadata_bytes_max = (int32_t)chance_between(chance, 4, 12);
         limits->groups_max = (int32_t)chance_between(chance, 1, 6);
         limits->topics_max = (int32_t)chance_between(chance, 2, 4);

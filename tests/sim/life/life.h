@@ -103,6 +103,7 @@ struct life {
     struct loner *loners;
     bool is_traced;
     bool is_over;       /* the life is over, and the checks have ended */
+    int64_t braked_ms;  /* until when a leader has said that its brake holds a client back */
     int64_t settled_ms; /* how long everything took to settle */
     uint64_t calls, struck, inputs;
 };
@@ -126,8 +127,8 @@ void events_close(struct events *events);
 int64_t rest_woken_ms(const struct life *life);
 /* Returns why some group has not settled; NULL: all have. */
 const char *rest_missing(const struct life *life);
-/* The longest time that settling may take. */
-int64_t rest_bound_ms(const struct life *life);
+/* Whether settling, which began at [began_ms], takes too long by now. */
+bool rest_is_late(const struct life *life, int64_t began_ms);
 /* Notes the generations and epochs of all settled groups, and checks later that they have not
  * changed. */
 struct rest_numbers {

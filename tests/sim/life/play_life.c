@@ -143,7 +143,6 @@ static bool has_topics(const struct life *life)
 /* Groups must settle within 10 s after the longer of session timeout and rebalance timeout. */
 static void settle(struct life *life)
 {
-    int64_t most_ms = rest_bound_ms(life);
     int64_t began_ms = life->now_ms;
     int64_t woken_ms = rest_woken_ms(life);
     uint64_t acknowledged = life->oracle->acknowledged;
@@ -157,7 +156,7 @@ static void settle(struct life *life)
         if (why == NULL && life->settled_ms == 0) {
             life->settled_ms = life->now_ms - began_ms;
         }
-        if (why != NULL && life->now_ms - woken_ms > most_ms) {
+        if (why != NULL && rest_is_late(life, woken_ms)) {
             life_fail(life, "no rest after %" PRId64 " ms: %s", life->now_ms - woken_ms, why);
         }
         int64_t changed_ms = life->cluster->changed_ms; /* a node that was told to end before */

@@ -59,13 +59,24 @@ const char *rest_missing(const struct life *life)
  * been read to their ends, one after the other. */
 enum { PATTERNS_MS = 10000, SHARDS_MS = 60000 };
 
-int64_t rest_bound_ms(const struct life *life)
+static int64_t bound_ms(const struct life *life)
 {
     int64_t session_ms = life->options.session_ms;
     int64_t rebalance_ms = life->options.rebalance_ms;
     int64_t more_ms = life->options.subscribers > 0 ? PATTERNS_MS : 0;
     more_ms += life->options.has_shards ? SHARDS_MS : 0;
     return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000 + more_ms;
+}
+
+/* The time does not run while the brake holds a client back. That excuses two holds at most: one
+ * for the call that the client repeats, and one for what it has changed meanwhile. */
+bool rest_is_late(const struct life *life, int64_t began_ms)
+{
+    int64_t excused_ms = life->braked_ms > began_ms ? life->braked_ms - began_ms : 0;
+    if (excused_ms > 2 * LIMIT_BRAKE_LONGEST_MS) {
+        excused_ms = 2 * LIMIT_BRAKE_LONGEST_MS;
+    }
+    return life->now_ms - began_ms - excused_ms > bound_ms(life);
 }
 
 int64_t rest_woken_ms(const struct life *life)

@@ -290,6 +290,9 @@ void oracle_logged(struct life *life, const struct machine *machine, const char 
     const struct member *member = group_find_member(group, span_from_cstr(id));
     if (strcmp(event, "rebalance_started") == 0) {
         note_time(life, machine, group, "rebalance");
+    } else if (strcmp(event, "rebalance_storm") == 0) {
+        int64_t end_ms = life->now_ms + atoi(strstr(line, "held_ms=") + strlen("held_ms="));
+        life->braked_ms = end_ms > life->braked_ms ? end_ms : life->braked_ms;
     } else if (strcmp(event, "generation_begun") == 0) {
         note_time(life, machine, group, "begun");
     } else if (member != NULL && strcmp(event, "member_expired") == 0) {
