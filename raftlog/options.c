@@ -68,7 +68,7 @@ const char *options_check(const struct raftlog_options *options)
         return "the peer secret must have at least 16 bytes";
     }
     if (options->card.len > HELLO_CARD_MAX) {
-        return "the card is too long";
+        return "this node's addresses and rack are too long";
     }
     if (options->heartbeat_ms == 0 || options->election_timeout_ms < 2 * options->heartbeat_ms) {
         return "the election timeout must be at least twice the heartbeat";
@@ -79,5 +79,5 @@ const char *options_check(const struct raftlog_options *options)
 const char *raftlog_remedy(size_t peers_count)
 {
     return peers_count > 1 ? "remove this node's data directory, it rejoins by itself"
-                           : "there is no other node to get what is lost from: restore a backup";
+                           : "no other node has a copy of the lost data: restore a backup";
 }

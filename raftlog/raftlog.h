@@ -102,7 +102,8 @@ struct raftlog_events {
     void (*encode)(void *frozen, struct buf *out);
     /* Frees that version. Always called once for each version. */
     void (*release)(void *ctx, void *frozen);
-    /* Replaces the whole state by one that encode() has written. Non-zero: these bytes are none. */
+    /* Replaces the whole state by one that encode() has written. Returns non-zero if the bytes are
+     * not a valid state. */
     int (*restore)(void *ctx, struct span snapshot);
     /* Returns a hash of the state. The nodes compare theirs: R22 (divergence alarm). */
     uint64_t (*state_hash)(void *ctx);
@@ -157,7 +158,7 @@ void raftlog_transfer(struct raftlog *log,
 bool raftlog_clock_is_trusted(const struct raftlog *log);
 
 /* Whether this node has applied everything that was committed before it started. Once true, it
- * stays so. Until then, what its state lacks may exist. */
+ * stays so. Until then, something that is missing in its state may still exist in the cluster. */
 bool raftlog_has_caught_up(struct raftlog *log);
 
 /* Whether that node has said anything within the last five seconds. */

@@ -85,11 +85,12 @@ bool raftlog_voters_fit(const struct raftlog *log, char *message, size_t len)
         char now[IDS_LEN];
         write_ids(logged, then);
         write_ids(&configured, now);
-        snprintf(message, len,
-                 "the log in %s belongs to a cluster whose nodes are %s, but the configuration "
-                 "names the nodes %s; a cluster keeps its nodes for ever: name the former ones "
-                 "again, and do not remove this directory, since no other node may have its data",
-                 log->data.raft_dir, then, now);
+        snprintf(
+            message, len,
+            "the log in %s belongs to a cluster whose nodes are %s, but the configuration "
+            "names the nodes %s; a cluster keeps its nodes for ever: name the former ones "
+            "again, and do not remove this directory, which may hold the only copy of the data",
+            log->data.raft_dir, then, now);
     }
     raft_configuration_close(&configured);
     return fits;

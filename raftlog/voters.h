@@ -17,9 +17,9 @@ int raftlog_voters_list(const struct raftlog *log, struct raft_configuration *to
 void raftlog_voters_encode(struct raftlog *log);
 
 /* Whether the log that the library has loaded names the same voters as the configuration, or none
- * yet. If not, this node must not run, and [message] says what to do. With new voters in the
- * configuration alone, these would be up and hold nothing, and all that the cluster acknowledges
- * would stand on the old ones. */
+ * yet. If not, this node must not run, and [message] says what to do. A node that is added only to
+ * the configuration would run but get no entries, so only the old nodes would store what the
+ * cluster acknowledges. */
 bool raftlog_voters_fit(const struct raftlog *log, char *message, size_t len);
 
 #endif

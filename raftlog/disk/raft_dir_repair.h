@@ -18,7 +18,7 @@
 
 struct raft_dir_repair {
     char file[RAFT_FILES_NAME_LEN];
-    const char *what; /* was done with it, and why */
+    const char *what; /* what the repair did with the file, and why */
 };
 
 /* Repairs one file. 1: it did, and [repair] says what; 0: nothing is left to repair; or a negative

@@ -16,7 +16,7 @@ static const struct {
     const char *cause;
 } verdicts[HELLO_VERDICTS] = {
     [HELLO_OK] = {"ok", "nothing is wrong"},
-    [HELLO_MALFORMED] = {"malformed", "a program that is no node uses the port for nodes"},
+    [HELLO_MALFORMED] = {"malformed", "the other side does not speak Roster's peer protocol"},
     [HELLO_BAD_VERSION] = {"bad-version", "the releases of the two nodes do not fit together"},
     [HELLO_BAD_PROOF] = {"bad-proof", "the files peer.secret.file of the two nodes differ"},
     [HELLO_WRONG_CLUSTER] = {"wrong-cluster", "the nodes have different values of cluster.id"},

@@ -12,8 +12,8 @@ enum {
     PEER_CONTROL_FAST_PERIOD_MS = 100,
     PEER_CONTROL_SILENCE_MS = 5000, /* a node that does not answer for so long is dialed again */
     PEER_CONTROL_FRESH_MS = 2500,
-    /* When a connection ends, the node is dialed again so often and so soon, to learn whether its
-     * process has ended. */
+    /* When a connection ends, this node dials again to learn whether the peer's process has ended.
+     * These are the number of tries and the pause between them. */
     PEER_CONTROL_QUICK_TRIES = 5,
     PEER_CONTROL_QUICK_MS = 10
 };

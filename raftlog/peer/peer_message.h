@@ -46,7 +46,7 @@ enum peer_message_error {
 };
 const char *peer_message_error_text(enum peer_message_error error);
 
-/* What a message is held against. */
+/* What we know of the sender. The checks compare each message with it. */
 struct peer_message_sender {
     uint64_t id;
     struct span configuration; /* the cluster's voters, as the library encodes them, without

@@ -32,7 +32,7 @@ struct peer_transport {
     bool is_closing;
 };
 
-/* loop to ctx must be set. */
+/* The caller must have set all fields from [loop] to [ctx]. */
 void peer_transport_init(struct peer_transport *transport);
 
 /* A peer has connected to us (HELLO_RAFT): takes over result->tcp. An older connection of the same

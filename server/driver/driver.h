@@ -95,8 +95,8 @@ const struct coordinator_limits *driver_limits(const struct driver *driver);
 /* The leader's id, or 0 if no leader is known. It is this node's own id only while this node
  * serves. */
 uint64_t driver_leader_id(const struct driver *driver);
-/* Whether this node has applied everything that was committed before it started. Until then, what
- * its facts lack may exist. */
+/* Whether this node has applied everything that was committed before it started. Until then, a
+ * topic that is missing in its facts may still exist in the cluster. */
 bool driver_has_caught_up(const struct driver *driver);
 /* Whether this node still hears from that other node. */
 bool driver_hears(const struct driver *driver, uint64_t node_id);

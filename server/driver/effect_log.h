@@ -1,4 +1,5 @@
-/* Writes the coordinator's lines (EFFECT_LOG) to the log, so many that no client can flood it.
+/* Writes the coordinator's lines (EFFECT_LOG) to the log. Rate limits keep clients from flooding
+ * it.
  *
  *   a warning: a call was refused, which costs a client nothing     LOG_RATE_LINES in a window
  *   a notice: something happened, and cost an entry of the log      EFFECT_LOG_NOTICES in a window

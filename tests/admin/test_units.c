@@ -54,7 +54,7 @@ Test(admin_route, says_which_methods_a_path_has)
     }
 }
 
-Test(admin_route, percents_go_and_come)
+Test(admin_route, percent_encoding_round_trips)
 {
     struct arena arena;
     struct span out;

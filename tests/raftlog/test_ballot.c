@@ -93,7 +93,7 @@ Test(ballot, any_flipped_bit_and_any_cut_makes_it_unknown)
     directory_remove();
 }
 
-Test(ballot, is_the_truth_but_for_a_higher_term)
+Test(ballot, overrides_the_metadata_unless_that_has_a_higher_term)
 {
     struct ballot ballot = {.is_known = true, .term = 7, .vote = 3};
     static const struct {

@@ -76,7 +76,7 @@ Test(caught_up, a_snapshot_counts)
     cr_assert(raftlog_has_caught_up(&log_));
 }
 
-Test(caught_up, a_leader_has_when_it_serves)
+Test(caught_up, a_leader_has_caught_up_once_it_serves)
 {
     log_.raft.state = RAFT_LEADER;
     cr_assert_not(raftlog_has_caught_up(&log_));

@@ -135,7 +135,7 @@ Test(raft_dir, last_batch_is_torn_where_a_sector_is_missing_else_damaged)
     directory_remove();
 }
 
-Test(raft_dir, bad_batch_before_a_readable_one_is_not)
+Test(raft_dir, bad_batch_before_a_readable_one_is_damage)
 {
     directory_new();
     write_segment("open-1", 3, 1);

@@ -153,7 +153,7 @@ Test(reader, a_short_number_of_eight_bytes_gives_nothing_of_itself)
     cr_assert(reader_is_failed(&r));
 }
 
-Test(reader, nothing_is_readable_as_nothing)
+Test(reader, a_null_span_allows_only_a_read_of_zero_bytes)
 {
     struct reader r = reader_of(SPAN_NULL);
     cr_assert_eq(reader_left(&r), 0);

@@ -31,7 +31,7 @@ static void answer_next(size_t i)
     stage_turn();
 }
 
-Test(conns_end, who_closes_its_side_is_answered)
+Test(conns_end, a_half_closed_connection_gets_its_replies)
 {
     stage_begin();
     int fd = stage_dial();
@@ -50,7 +50,7 @@ Test(conns_end, who_closes_its_side_is_answered)
 }
 
 /* The first reply goes to a closed socket, and the next one cannot be written. */
-Test(conns_end, who_has_gone_leaves_nothing_undone)
+Test(conns_end, requests_still_run_after_the_client_has_closed)
 {
     stage_begin();
     int fd = stage_dial();
@@ -65,7 +65,7 @@ Test(conns_end, who_has_gone_leaves_nothing_undone)
     stage_end();
 }
 
-Test(conns_end, beyond_the_pipeline_too)
+Test(conns_end, a_half_closed_connection_is_served_beyond_the_pipeline_limit)
 {
     stage_begin();
     int fd = stage_dial();
@@ -105,7 +105,7 @@ Test(conns_end, a_join_dies_with_its_client)
     stage_end();
 }
 
-Test(conns_end, nothing_is_held_for_it)
+Test(conns_end, a_half_closed_connection_gets_fetch_replies_at_once)
 {
     static const int16_t keys[] = {API_Fetch, API_Heartbeat, API_Fetch};
     stage_begin();
@@ -145,7 +145,7 @@ Test(conns_end, half_a_request_is_dropped)
     stage_end();
 }
 
-Test(conns_end, who_breaks_off_is_dropped)
+Test(conns_end, a_reset_drops_the_requests_that_have_not_begun)
 {
     static const int16_t keys[] = {API_OffsetCommit, API_OffsetCommit, API_Heartbeat};
     stage_begin();

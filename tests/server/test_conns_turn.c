@@ -54,7 +54,7 @@ Test(conns_turn, a_turn_begins_so_many_requests)
     close_busy(fds);
 }
 
-Test(conns_turn, who_is_beyond_is_read_from_in_the_next_turn)
+Test(conns_turn, a_full_turn_leaves_further_sockets_to_the_next)
 {
     int fds[BUSY + 1];
     begin_busy(fds);
@@ -74,7 +74,7 @@ Test(conns_turn, who_is_beyond_is_read_from_in_the_next_turn)
 }
 
 /* The other clients have more requests, too, and stay ready. */
-Test(conns_turn, who_is_beyond_is_the_first_in_the_next_turn)
+Test(conns_turn, the_next_turn_reads_a_skipped_socket_first)
 {
     int fds[BUSY + 1];
     stage.limits.pipeline_max = 3 * PIPELINED;
@@ -132,7 +132,7 @@ Test(conns_turn, what_was_read_waits_for_the_next_turn)
     close_busy(fds);
 }
 
-Test(conns_turn, who_waits_for_a_turn_has_not_reached_its_own_limit)
+Test(conns_turn, waiting_for_a_turn_does_not_count_as_a_full_pipeline)
 {
     int fds[BUSY + 1];
     begin_beyond(fds);
@@ -261,7 +261,7 @@ Test(conns_turn, a_connection_begins_so_many)
 }
 
 /* However much the other clients have sent before. */
-Test(conns_turn, half_a_turn_is_for_those_who_are_read_from)
+Test(conns_turn, waiting_connections_get_only_half_of_a_turn)
 {
     enum { SENT = 64 };
     int fds[BUSY + 1];
@@ -281,7 +281,7 @@ Test(conns_turn, half_a_turn_is_for_those_who_are_read_from)
     close_busy(fds);
 }
 
-Test(conns_turn, who_waits_may_go)
+Test(conns_turn, closing_a_waiting_connection_removes_it_from_the_queue)
 {
     int fds[BUSY + 1];
     begin_beyond(fds);

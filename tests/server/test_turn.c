@@ -52,7 +52,7 @@ Test(turn, so_many_of_each)
     cr_assert(turn_has_time(&turn, TURN_ACCEPT));
 }
 
-Test(turn, for_so_long)
+Test(turn, each_kind_of_work_has_a_time_limit)
 {
     turn_init(&turn, clocks);
     for (int i = 0; i < TURN_WORKS; i++) {

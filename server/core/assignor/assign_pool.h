@@ -19,7 +19,7 @@ void assign_pool_init(struct assign_pool *pool,
                       struct arena *arena);
 
 /* Takes what is free of [run], which must be within its topic, and adds it to [taken]. Returns how
- * many partitions that are. */
+ * many partitions it took. */
 int32_t assign_pool_claim(struct assign_pool *pool,
                           struct assignor_run run,
                           struct assign_runs *taken);

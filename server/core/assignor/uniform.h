@@ -3,7 +3,7 @@
  *   keep     members keep what they hold and may have; the rest goes to the pool
  *   spread   plans how many partitions of the pool each edge gets, the least loaded classes first
  *   balance  changes these numbers by chains of moves until no load can be made more even
- *   fresh    gives classes their result that hold nothing and share nothing
+ *   fresh    deals at once to classes that hold nothing and share no topic with another class
  *   release  takes back what members hold beyond their class's numbers or their own share
  *   deal     gives the pool to members that have less than their share, in order */
 #ifndef SERVER_CORE_ASSIGNOR_UNIFORM_H

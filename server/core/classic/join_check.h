@@ -5,9 +5,10 @@
 
 #include "server/core/live/live.h"
 
-/* Those that need no group. */
+/* Makes the checks that do not depend on the group. */
 bool join_check_refuses(struct coordinator *c, struct call *call);
-/* Whether the group has room for whoever joins, and a protocol in common. */
+/* Refuses the call and returns true if the group has no room for the client, or no protocol in
+ * common with it. */
 bool join_check_group_refuses(struct coordinator *c, struct group_slot *slot, struct call *call);
 
 #endif

@@ -13,7 +13,8 @@ struct lineup {
 
 /* Whether a client stays: it has joined, or it is a static member (KIP-345), which may be away. */
 bool lineup_keeps(const struct seat_view *view);
-/* All who stay. The leader leads on if it has joined; else the first who has joined leads. */
+/* Lists the clients that stay. The group keeps its leader if that member has joined again.
+ * Otherwise the first client in the list that has joined becomes the leader. */
 struct lineup lineup_make(struct coordinator *c, const struct live_group *live);
 
 /* Writes the members into the record of their generation. What does not fit into one log entry is

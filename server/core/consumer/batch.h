@@ -11,7 +11,7 @@
 struct batch_claim;
 
 struct batch {
-    uint64_t number; /* a seat that has a record in it has the same (seat->share.batch) */
+    uint64_t number; /* seats with a record in this batch keep it in seat->share.batch */
     struct buf records;
     int32_t calls;
     int32_t joins;                         /* members that it adds to the group */
@@ -23,8 +23,8 @@ struct batch {
 
 /* Whether the gate is open and the batch has room. */
 bool batch_is_open(const struct live_group *live);
-/* Whether the group epoch may be raised, too. While a target is computed for the epoch, it stays:
- * else the target would be in vain (R14, computed results). */
+/* Whether the batch may also raise the group epoch. It may not while a job computes a target for
+ * the present epoch, since that target would be out of date (R14, computed results). */
 bool batch_may_raise(const struct live_group *live);
 /* The group epoch that a record names: one that raises it, or any other. */
 int32_t batch_next_epoch(const struct live_group *live);

@@ -1,7 +1,7 @@
-/* What a server-assigned group has computed outside the loop, and the order in which it looks.
+/* Starts the jobs of a server-assigned group. The leader checks what is due in this order:
  *
  *   topics have changed                   --> its patterns are matched anew (patterns.h)
- *                                         --> its target is held against them (topic_changes.h)
+ *                                         --> its target is compared with them (topic_changes.h)
  *   group epoch above assignment epoch    --> a new target is computed (target.h) */
 #ifndef SERVER_CORE_CONSUMER_COMPUTE_H
 #define SERVER_CORE_CONSUMER_COMPUTE_H

@@ -32,7 +32,7 @@ struct consumer_live {
     struct call_list for_target;  /* a target that knows them, or a look at their expressions */
     struct call_list for_epoch;   /* the end of a computation: until then the group epoch stays */
     struct call_list for_removal; /* the removal of their members */
-    struct call_list ready;       /* nothing any more: the next turns decide them */
+    struct call_list ready;       /* their wait is over; the next turns decide them */
     struct deadline for_target_due;
     struct deadline parked_due; /* the first deadline in for_epoch, for_removal and ready */
     struct deadline slice;      /* a turn has left work for the next one */
@@ -55,7 +55,7 @@ struct consumer_live {
     struct deadline patterns_due; /* the next job may begin */
 
     /* The topics (topic_changes.h, consumer_shards.h). */
-    uint64_t topics_version; /* of the registry, when the group was last held against it; 0: what
+    uint64_t topics_version; /* of the registry, when the group was last compared with it; 0: what
                               * the group may be given has changed since */
     struct run *released;    /* shards that are consumed but still held, so that children wait */
     int32_t released_count;
@@ -78,8 +78,8 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live);
 
 /* Other shards may be given to the group than before: the next turn looks at the topics. */
 void consumer_live_shards_changed(struct coordinator *c, struct live_group *live);
-/* A call of the group has come: if topics have changed since the group was last held against them,
- * the next turn does so. */
+/* Call this when a call for the group arrives. If the topics have changed since the leader last
+ * compared the group with them, the next turn compares them again. */
 void consumer_live_look(struct coordinator *c, struct live_group *live);
 
 #endif

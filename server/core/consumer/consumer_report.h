@@ -43,9 +43,9 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
                                               const struct seat *seat,
                                               const struct member *member,
                                               struct arena *arena);
-/* Whether this heartbeat is answered with all partitions once more, since its client may not know
- * of them. It is told with its next heartbeat and then ever more rarely: a client that knows says
- * nothing either. */
+/* Whether the reply to this heartbeat repeats the assignment, because the client has not
+ * acknowledged it. A silent client may or may not have received it, so the leader repeats it at the
+ * 1st, 2nd, 4th, 8th heartbeat, and so on. */
 bool consumer_report_is_told_again(struct coordinator *c,
                                    struct seat *seat,
                                    const struct member *member);

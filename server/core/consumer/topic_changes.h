@@ -4,11 +4,12 @@
 
 #include "server/core/live/live.h"
 
-/* Holds the group's target against the topics, and proposes a higher group epoch if it does not fit
+/* Compares the group's target with the topics, and proposes a higher group epoch if it does not fit
  * them any more. */
 void topic_changes_look(struct coordinator *c, struct live_group *live);
-/* One change of a topic, or a new leader, can make a look due in every group at once. False: this
- * turn has looked at enough, and the group gets another turn soon. */
+/* Whether this turn has time to compare another group with the topics. After a topic has changed,
+ * or after a failover, all groups may need that at once. If not, the group gets another turn
+ * soon. */
 bool topic_changes_may_look(struct coordinator *c, struct live_group *live);
 
 /* Proposes what was found out about the group's topics. [is_raised]: the group epoch rises with it,

@@ -15,12 +15,12 @@ bool wait_is_allowed(struct coordinator *c, struct call *call, int32_t timeout_m
 
 /* Each parks the call until something has happened, or answers it where no more calls may wait. */
 
-/* The group epoch may be raised. */
+/* The call waits until the group epoch may be raised. */
 void wait_for_epoch(struct coordinator *c, struct live_group *live, struct call *call);
-/* A target has come into force, or a new regular expression has been looked at. The call waits for
- * at most LIMIT_FIRST_TARGET_MS, and for less than a heartbeat interval. */
+/* The call waits until a target comes into force, or a job has checked its regular expression. It
+ * waits for at most LIMIT_FIRST_TARGET_MS, and for less than a heartbeat interval. */
 void wait_for_target(struct coordinator *c, struct live_group *live, struct call *call);
-/* The member of the call has been removed. */
+/* The call waits until its member has been removed. */
 void wait_for_removal(struct coordinator *c, struct live_group *live, struct call *call);
 
 /* What the call waited for has happened. */

@@ -32,7 +32,8 @@ struct runs group_shards_seen(const struct group *group);
 
 bool group_shards_was_handed_out(const struct group *group, uint64_t topic, int32_t partition);
 bool group_shards_passes(const struct group *group, uint64_t topic, int32_t partition);
-/* The group starts at the latest offsets, and did not subscribe to the topic since it does. */
+/* Whether the group has start=latest, and has not subscribed to the topic since it got that
+ * setting. */
 bool group_shards_is_new_to(const struct group *group, uint64_t topic);
 
 #endif

@@ -23,7 +23,7 @@ struct topic {
     int32_t partitions_count;
     /* The highest offset that any group ever committed, per partition; 0: none above 0. ListOffsets
      * tells it to the clients that drop a committed offset above the latest one. */
-    int64_t *high_offsets; /* 0: none above it */
+    int64_t *high_offsets; /* indexed by partition */
     /* lineage.h; NULL: no partition was ever split, merged or sealed, or had its end reported. */
     struct lineage *lineage;
 

@@ -12,7 +12,8 @@ struct live_group;
 /* Parks a call that has flagged members for removal (seat_flag()), with its answer. */
 void leavers_add(struct live_group *live, struct call *call, const void *response);
 
-/* All that is flagged is in a record now: the calls wait for that one. */
+/* The leader has proposed all flagged removals. Moves the parked calls to live->leavers_proposed,
+ * where they wait for that proposal. */
 void leavers_propose(struct live_group *live);
 
 /* Answers all calls of a list, live->leavers or live->leavers_proposed, and empties it. KAFKA_NONE:

@@ -118,7 +118,8 @@ void live_turn(struct coordinator *c);
 int32_t live_next_generation(const struct live_group *live);
 /* The phase that a client sees. */
 enum group_phase live_phase(const struct group_slot *slot);
-/* Logs that an operator's call is refused, since the group is in use: by whom. */
+/* Logs that an operator's call is refused because the group is in use, and names one of its
+ * users. */
 void live_log_in_use(struct coordinator *c, const struct group_slot *slot, const struct call *call);
 /* True: the member is being removed, so the call has been parked until that is applied (R6, removal
  * in flight). */

@@ -22,7 +22,7 @@ struct share_report {
     struct deadline revoke_due;    /* until then the client may give up what the member revokes */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     uint64_t acknowledged;         /* highest ownership epoch that the client has said it owns */
-    uint64_t unacknowledged;       /* highest that it was told of and has not said so; 0: unknown */
+    uint64_t unacknowledged;       /* highest ownership epoch not acknowledged yet; 0: unknown */
     uint32_t unacknowledged_beats; /* heartbeats since it was told */
     int32_t doubted_epoch;         /* the member's epoch, if what it revokes at that epoch may never
                                     * have reached the client; 0: no such doubt */
@@ -122,8 +122,8 @@ int16_t seat_check_instance(struct coordinator *c,
                             struct group_slot *slot,
                             struct span instance_id,
                             struct span member_id);
-/* Finds the member or candidate that a call names. Returns the same errors; a call without an
- * instance id (SPAN_NULL) is not held against one. */
+/* Finds the member or candidate that a call names. Returns KAFKA_NONE, UNKNOWN_MEMBER_ID or
+ * FENCED_INSTANCE_ID. It checks the instance id only if the call has one (not SPAN_NULL). */
 int16_t seat_identify(struct coordinator *c,
                       struct group_slot *slot,
                       struct span instance_id,

@@ -1,5 +1,5 @@
-/* A view of a seat: what the group has to reckon with. These are the protocols and timeouts of the
- * parked JoinGroup, or those of the facts where none is parked. Views borrow from both. */
+/* A view shows the protocols and timeouts that count for a seat: those of its parked JoinGroup, or
+ * those in the facts if no JoinGroup is parked. Views borrow from both. */
 #ifndef SERVER_CORE_SEAT_VIEW_H
 #define SERVER_CORE_SEAT_VIEW_H
 

@@ -12,7 +12,7 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
                                                     const struct member *member,
                                                     struct arena *arena);
 
-/* ---- consumer_restore.c: false where what came would not be sound ---- */
+/* ---- consumer_restore.c: each function returns false if the rows are not valid ---- */
 
 /* The group has the facts of its own row, and no members yet. */
 bool consumer_restore_group(struct editions *editions,

@@ -18,9 +18,9 @@ struct offsets {
     bool is_void;     /* that request is from before we were fenced: its answer is ignored */
     uint64_t contact; /* contact->losses when the request was sent */
     int64_t names_at_ms;
-    int64_t ask_at_ms;      /* not before then, after a question failed */
+    int64_t ask_at_ms;      /* earliest time to ask again after a question failed */
     int64_t commit_at_ms;   /* time of the next commit, unless one is urgent */
-    int64_t recommit_at_ms; /* not before then, after a commit failed */
+    int64_t recommit_at_ms; /* earliest time to commit again after a commit failed */
 };
 
 /* Sends the next request if one is due. Returns the time when the next one will be. */

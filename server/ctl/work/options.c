@@ -43,8 +43,8 @@ void options_print_help(void)
         "partition in front. SIGTERM to its process group asks the command to stop.\n"
         "\n"
         "SIGTERM, SIGINT and SIGHUP make rosterctl work stop the commands, commit their last\n"
-        "reports and leave the group. A second SIGTERM or SIGINT, a second later, ends it at\n"
-        "once.\n"
+        "reports and leave the group. Another SIGTERM or SIGINT, at least 1 s later, ends it\n"
+        "at once.\n"
         "\n"
         "Exit status: 0 everything was handed back; 1 the cluster refused the worker; 2 wrong\n"
         "command line; 4 it ended before everything was committed and handed back.");

@@ -286,7 +286,7 @@ Test(consumer_current, one_bad_partition_refuses_the_commit)
     cr_assert_not_null(trial_offset(&t, g, topic, 0));
 }
 
-Test(consumer_current, an_empty_group_takes_commits_of_nobody)
+Test(consumer_current, an_empty_group_accepts_only_commits_without_a_member)
 {
     consumers_leave(&t, g, a);
     consumers_leave(&t, g, b);

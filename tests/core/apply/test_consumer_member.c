@@ -164,7 +164,7 @@ Test(consumer_member, keeps_its_facts)
     cr_assert(span_equal(consumer->topics[2], text("b")));
 }
 
-Test(consumer_member, ids_are_one_members_own)
+Test(consumer_member, two_members_cannot_share_an_id)
 {
     uint64_t g = consumers_group(&t, "g");
     struct record_consumer_member a = consumers_facts(g, 2, "a");
@@ -283,7 +283,7 @@ Test(consumer_member, replaced_under_another_id_it_leaves_all_free)
     cr_assert_eq(consumers_owner(&t, g, topic, 0), 0);
 }
 
-Test(consumer_member, who_leaves_frees_what_it_held)
+Test(consumer_member, a_member_that_leaves_frees_its_partitions)
 {
     uint64_t topic = trial_topic(&t, "t", 8);
     uint64_t g = consumers_group(&t, "g");

@@ -29,7 +29,7 @@ static void own_at_random(struct instance *instance, uint64_t *state)
     }
 }
 
-Test(edges, nothing_of_something)
+Test(edges, input_may_lack_members_topics_or_partitions)
 {
     static const struct {
         int32_t members;

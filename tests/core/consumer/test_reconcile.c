@@ -235,7 +235,7 @@ static struct reconcile_outcome born(const char *revoking, const char *target)
     return reconcile(&input, &arena);
 }
 
-Test(reconcile, a_new_member_is_always_an_epoch)
+Test(reconcile, a_new_member_always_gets_the_epoch_of_the_target)
 {
     expect(born("", ""), CONSUMER_STABLE, NEW, "", "");
     expect(born("", "12"), CONSUMER_STABLE, NEW, "12", "");

@@ -30,7 +30,7 @@ static bool is_equal(const struct buf *a, const struct buf *b)
 
 /* Promise 7, behaviour 21: the live state, a replay of the log, and a snapshot with the rest of the
  * log have the same hash. */
-Test(snapshot, and_suffix_is_replay_is_live)
+Test(snapshot, restore_and_later_entries_give_the_same_state_as_a_full_replay)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct history live, suffix, replay;
