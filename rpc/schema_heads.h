@@ -3,11 +3,13 @@
  * because several files include it. */
 #undef STRUCT
 #undef FIELD
+#undef TAGGED_FIELD
 #undef ARRAY
 #undef LIST
 #undef END
 #define STRUCT(...)
 #define FIELD(...)
+#define TAGGED_FIELD(...)
 #define ARRAY(...)
 #define LIST(...)
 #define END(...)
@@ -15,6 +17,7 @@
 #undef SCHEMA_ROWS
 #undef STRUCT
 #undef FIELD
+#undef TAGGED_FIELD
 #undef ARRAY
 #undef LIST
 #undef END

@@ -192,10 +192,14 @@ static void watch_loop(struct server *server)
 
 static struct conns_limits limits_of(const struct config *config, rlim_t descriptors)
 {
+    int64_t per_ip = config->connections_per_ip_max;
+    if (per_ip == 0) {
+        per_ip = limits_percent(config->connections_max, config->percent_per_ip_max);
+    }
     return (struct conns_limits){
         .request_bytes_max = (size_t)config->request_bytes_max,
         .connections_max = (size_t)config->connections_max,
-        .connections_per_ip_max = (size_t)config->connections_per_ip_max,
+        .connections_per_ip_max = (size_t)per_ip,
         .pipeline_max = (size_t)config->pipeline_max,
         .unsent_bytes_max = (size_t)config->unsent_bytes_max,
         .queued_bytes_max = (size_t)config->queued_bytes_max,

@@ -212,6 +212,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .topics_max = (int32_t)c->topics_max,
         .partitions_max = c->partitions_max,
         .offsets_max = c->offsets_max,
+        .percent_per_ip_max = (int32_t)c->percent_per_ip_max,
         .state_bytes_max = c->state_bytes_max,
         .member_metadata_bytes_max = (int32_t)c->member_metadata_bytes_max,
         .group_metadata_bytes_max = c->group_metadata_bytes_max,

@@ -25,6 +25,7 @@ add_library(core STATIC
     call/call.c
     call/confirm.c
     call/effect.c
+    call/promise.c
     call/proposal.c
     call/reply.c
     call/room.c
@@ -89,6 +90,7 @@ add_library(core STATIC
     facts/state_check.c
     facts/state_offsets.c
     facts/topic.c
+    facts/usage.c
     facts/weight.c
     groups/consumer_describe.c
     groups/delete_groups.c

@@ -84,6 +84,7 @@ void coordinator_free(struct coordinator *c)
     nodes_close(c);
     deadlines_close(&c->deadlines);
     effects_close(&c->effects);
+    usage_ledger_close(&c->promises.by_creator);
     state_free(c->state);
     free(c->verdicts);
     free(c);
@@ -280,7 +281,8 @@ void coordinator_check(const struct coordinator *c)
     state_check(c->state);
     deadlines_check(&c->deadlines);
     live_check(c);
-    ensure(c->promised == 0 || (c->promised > 0 && (c->parked > 0 || c->proposals.first != NULL)));
+    int64_t promised = c->promises.total.stored_weight;
+    ensure(promised == 0 || (promised > 0 && (c->parked > 0 || c->proposals.first != NULL)));
 }
 
 /* ---- Snapshots ---- */

@@ -108,11 +108,12 @@ enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION
 
 /* Each comment has the key of the configuration, and the error that refuses more. */
 struct coordinator_limits {
-    int32_t groups_max;      /* coordinator.max.groups: POLICY_VIOLATION */
-    int32_t topics_max;      /* coordinator.max.topics: POLICY_VIOLATION */
-    int64_t partitions_max;  /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
-    int64_t offsets_max;     /* coordinator.max.offsets: POLICY_VIOLATION */
-    int64_t state_bytes_max; /* coordinator.max.state.bytes: call/room.h */
+    int32_t groups_max;         /* coordinator.max.groups: POLICY_VIOLATION */
+    int32_t topics_max;         /* coordinator.max.topics: POLICY_VIOLATION */
+    int64_t partitions_max;     /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
+    int64_t offsets_max;        /* coordinator.max.offsets: POLICY_VIOLATION */
+    int64_t state_bytes_max;    /* coordinator.max.state.bytes: call/room.h */
+    int32_t percent_per_ip_max; /* coordinator.max.percent.per.ip: call/room.h */
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
@@ -139,5 +140,11 @@ struct coordinator_limits {
     const char *consumer_assignors[LIMIT_ASSIGNORS];
     int32_t consumer_assignors_count;
 };
+
+/* A part of a limit. It is rounded up, so that it is never 0. */
+static inline int64_t limits_percent(int64_t limit, int64_t percent)
+{
+    return (limit * percent + 99) / 100;
+}
 
 #endif

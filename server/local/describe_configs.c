@@ -53,7 +53,7 @@ static const struct row broker_rows[] = {
     {node_id_name, NULL, TYPE_INT, SOURCE_STATIC_BROKER, "The node that answers."},
 };
 
-struct table {
+struct config_table {
     const struct row *rows;
     int32_t rows_count;
 };
@@ -126,7 +126,7 @@ static void fill_config(const struct answer *answer,
 
 static void fill_table(const struct answer *answer,
                        const struct describe_configs_request_resource *resource,
-                       struct table table,
+                       struct config_table table,
                        struct describe_configs_response_result *out)
 {
     out->configs =
@@ -151,7 +151,8 @@ static void describe_topic(struct answer *answer,
 {
     if (state_topic(answer->ctx->state, resource->resource_name) != NULL) {
         fill_table(answer, resource,
-                   (struct table){topic_rows, sizeof topic_rows / sizeof topic_rows[0]}, out);
+                   (struct config_table){topic_rows, sizeof topic_rows / sizeof topic_rows[0]},
+                   out);
     } else if (topic_name_is_legal(resource->resource_name)) {
         answer->denies = true;
         refuse(
@@ -170,7 +171,8 @@ static void describe_broker(const struct answer *answer,
     struct span self = format_number(answer->arena, answer->ctx->node_id);
     if (resource->resource_name.len == 0 || span_equal(resource->resource_name, self)) {
         fill_table(answer, resource,
-                   (struct table){broker_rows, sizeof broker_rows / sizeof broker_rows[0]}, out);
+                   (struct config_table){broker_rows, sizeof broker_rows / sizeof broker_rows[0]},
+                   out);
     } else {
         refuse(out, KAFKA_INVALID_REQUEST, "A node describes only itself: ask that node.");
     }

@@ -22,6 +22,7 @@ class StateFull(ClusterTest):
 
     def test_a_full_cluster_serves_restarts_and_is_emptied(self):
         cluster = self.start(3, {"coordinator.max.state.bytes": LIMIT,
+                                 "coordinator.max.percent.per.ip": 100,
                                  "raft.snapshot.threshold.bytes": 65536,
                                  "raft.election.timeout.ms": 1000,
                                  "group.min.session.timeout.ms": 4000})

@@ -25,18 +25,20 @@ def defined_rows(path, word):
     """Reads a table of records. Returns [(number or '', name, body as the documents write it)]."""
     pattern = re.compile(
         rf"^(?:{word}\((\w+),\s*\w+,\s*(\d+),|STRUCT\((\w+)\))"
-        r"|^\s+(FIELD|ARRAY|LIST)\((\w+),\s*(\w+),\s*(\d+),\s*LAST,\s*(\w+),",
+        r"|^\s+(?:TAGGED_)?(FIELD|ARRAY|LIST)\((\w+),\s*(\w+),(?:\s*(\d+),)?"
+        r"\s*(\d+),\s*LAST,\s*(\w+),",
         re.M)
     rows = []
     for match in pattern.finditer(path.read_text(encoding="utf-8")):
-        record, number, struct, shape, kind, field, since, null = match.groups()
+        record, number, struct, shape, kind, field, tag, since, null = match.groups()
         if shape is None:
             rows.append((number or "", short(record or struct), []))
             continue
         kind = KINDS.get(kind, kind) if shape != "ARRAY" else short(kind)
         described = ("list of " if shape != "FIELD" else "") + kind
         rows[-1][2].append(f"{field} {described}" + (" or null" if null == "0" else "") +
-                           (f" since {since}" if since != "0" else ""))
+                           (f" since {since}" if since != "0" else "") +
+                           (f" with tag {tag}" if tag else ""))
     return [(number, name, ", ".join(fields)) for number, name, fields in rows]
 
 

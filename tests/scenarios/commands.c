@@ -404,6 +404,7 @@ static void run_config(struct command *cmd)
         KEY("group.min.session.timeout.ms", session_timeout_min_ms),
         KEY("group.max.session.timeout.ms", session_timeout_max_ms),
         KEY("group.max.rebalances.per.minute", rebalances_per_minute_max),
+        KEY("coordinator.max.percent.per.ip", percent_per_ip_max),
         KEY("group.max.size", group_size_max),
         KEY("offset.metadata.max.bytes", offset_metadata_bytes_max),
         KEY("offsets.retention.ms", offsets_retention_ms),

@@ -79,7 +79,7 @@ class Limits(NodeTest):
             self.assertTrue(raw.is_closed())
 
     def test_connections(self):
-        node = self.start(max_connections=5)
+        node = self.start(max_connections=5, max_connections_per_ip=5)
         raws = [node.dial() for _ in range(5)]
         raws[4].put(heartbeat_v1(1))
         self.assertEqual(len(raws[4].frame()), 10)
@@ -92,7 +92,7 @@ class Limits(NodeTest):
 
     def test_connections_of_one_address(self):
         port = self.port
-        node = self.make(max_connections_per_ip=3)
+        node = self.make(max_connections=6)  # one address may have half of them
         node.settings["listeners"] = f"PLAINTEXT://0.0.0.0:{port}"
         node.settings["advertised.listeners"] = f"PLAINTEXT://127.0.0.1:{port}"
         node.start()
@@ -154,7 +154,7 @@ class Limits(NodeTest):
         if hard < 10300:
             self.skipTest(f"the limit on open files is {hard}")
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        node = self.start(connections_max_idle_ms=600000)
+        node = self.start(connections_max_idle_ms=600000, max_connections_per_ip=10000)
         before = node.resident_bytes()
         raws = [node.dial() for _ in range(10000)]
         node.wait(lambda: node.figure("connections") == 10000, "not all connections are accepted")
@@ -187,7 +187,7 @@ class Limits(NodeTest):
 
     def test_descriptors_run_out(self):
         """Connections are closed, the node does not use processor time in vain, and it recovers."""
-        node = self.start(max_connections=200)
+        node = self.start(max_connections=200, coordinator_max_percent_per_ip=100)
         used = self.descriptors_at_rest(node)
         limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE,
                                   (used + 20, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))

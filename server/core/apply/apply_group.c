@@ -10,6 +10,7 @@ void apply_group_created(struct apply *apply, const void *body)
     apply->was_there = slot != NULL;
     if (slot == NULL) {
         struct group *group = group_new(&state->editions, state->next_id++, record->name);
+        group->creator = record->creator;
         group->version = state->totals.index;
         slot = state_add_group(state, group);
         apply->verdict.id = group->id;

@@ -24,6 +24,7 @@ void apply_topic_created(struct apply *apply, const void *body)
     } else {
         struct topic *topic = topic_new(&state->editions, state->next_id++, record->name,
                                         &record->uuid, record->partitions);
+        topic->creator = record->creator;
         topic->version = state->totals.index;
         state_add_topic(state, topic);
         state_touch_topics(state);

@@ -4,7 +4,6 @@
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
-#include "server/core/call/room.h"
 
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind)
 {
@@ -16,7 +15,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->seat = NULL;
     call->arrived_ms = c->now_ms;
     call->deadline_ms = INT64_MAX;
-    call->promised = 0;
+    call->promised = (struct promise){0};
     call->done = 0;
     call->attempts = 0;
     call->epoch = 0;
@@ -37,7 +36,7 @@ static void wait_until_settled(struct coordinator *c, struct call *call)
 
 void call_decide(struct coordinator *c, struct call *call)
 {
-    room_release(c, &call->promised);
+    promise_end(&c->promises, &call->promised);
     switch (c->role) {
         case ROLE_FOLLOWING:
             reply_deposed(c, call);

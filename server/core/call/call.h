@@ -12,6 +12,7 @@
 
 #include "rpc/arena.h"
 #include "rpc/span.h"
+#include "server/core/call/promise.h"
 
 struct call_kind;
 struct coordinator;
@@ -43,18 +44,18 @@ struct call {
     struct call *next;
     struct call **link; /* what points to this call in its list; NULL: it is in no list */
     int64_t arrived_ms;
-    int64_t deadline_ms;  /* R11 (deadlines) */
-    uint64_t sequence;    /* order of arrival */
-    uint64_t fresh;       /* the number of the first proposal that was made after the call came */
-    struct seat *seat;    /* the member that waits with it; NULL: none */
-    int64_t promised;     /* room in the state (call/room.h) */
-    int32_t done;         /* enum heartbeat_step: the steps that were taken for it already */
-    int32_t attempts;     /* how often records were proposed for it */
-    int32_t epoch;        /* the group epoch that its join made */
-    call_maker *make;     /* since EFFECT_MAKE */
-    const void *response; /* what [make] answers, if that is ready */
-    int16_t error;        /* what [make] answers, if it refuses the call */
-    struct pace *pace;    /* while the response is made; NULL: the work does not pause */
+    int64_t deadline_ms; /* R11 (deadlines) */
+    uint64_t sequence;   /* order of arrival */
+    uint64_t fresh;      /* the number of the first proposal that was made after the call came */
+    struct seat *seat;   /* the member that waits with it; NULL: none */
+    struct promise promised; /* room in the state (call/room.h) */
+    int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
+    int32_t attempts;        /* how often records were proposed for it */
+    int32_t epoch;           /* the group epoch that its join made */
+    call_maker *make;        /* since EFFECT_MAKE */
+    const void *response;    /* what [make] answers, if that is ready */
+    int16_t error;           /* what [make] answers, if it refuses the call */
+    struct pace *pace;       /* while the response is made; NULL: the work does not pause */
 };
 
 /* ---- For the coordinator ---- */

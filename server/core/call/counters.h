@@ -41,6 +41,7 @@
     X(limit_group_metadata, "joins refused: group.max.metadata.bytes")                \
     X(limit_member_metadata, "joins refused: group.max.member.metadata.bytes")        \
     X(limit_groups, "requests refused: coordinator.max.groups")                       \
+    X(limit_per_ip, "requests refused: coordinator.max.percent.per.ip")               \
     X(limit_topics, "requests refused: coordinator.max.topics")                       \
     X(limit_partitions, "requests refused: coordinator.max.partitions")               \
     X(limit_offsets, "commits refused: coordinator.max.offsets")                      \

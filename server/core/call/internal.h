@@ -53,7 +53,7 @@ struct coordinator {
     uint64_t applied;         /* the number of the last one that was applied */
     struct verdict *verdicts; /* room for the verdicts on one proposal */
     size_t verdicts_cap;
-    int64_t promised; /* room in the state, to all calls and proposals (call/room.h) */
+    struct promises promises; /* room in the state, to all calls and proposals (call/room.h) */
 
     /* Groups. */
     struct live_groups live;
@@ -73,9 +73,9 @@ struct coordinator {
     int64_t frozen_ms;     /* since when time stands still for the groups; -1: it does not */
 
     /* What these files remember. */
-    struct sweep *sweep;           /* offsets/expiry.c */
-    struct past *past;             /* offsets/past.c */
-    uint64_t rewound_index;        /* offsets/rewind.c: the entry and the group of its last line */
+    struct sweep *sweep;    /* offsets/expiry.c */
+    struct past *past;      /* offsets/past.c */
+    uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     struct retirement *retirement; /* topics/retirement.c */
     struct roster *announced;      /* nodes.c */

@@ -6,7 +6,6 @@
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
-#include "server/core/call/room.h"
 
 void proposals_init(struct proposals *proposals)
 {
@@ -27,7 +26,7 @@ struct proposal *proposal_make(struct coordinator *c,
     proposal->done = done;
     proposal->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     if (call != NULL) {
-        room_keep(c, &proposal->promised, room_release(c, &call->promised));
+        promise_move(&proposal->promised, &call->promised);
     }
     proposal->prev = c->proposals.last;
     if (proposal->prev != NULL) {
@@ -50,7 +49,7 @@ struct proposal *proposal_make(struct coordinator *c,
 static struct proposal *take(struct coordinator *c, struct proposal *proposal)
 {
     struct proposals *proposals = &c->proposals;
-    room_release(c, &proposal->promised);
+    promise_end(&c->promises, &proposal->promised);
     if (proposal->prev != NULL) {
         proposal->prev->next = proposal->next;
     } else {

@@ -47,7 +47,7 @@ struct proposal {
     void *data;                   /* for these two. It is in the call's arena, or [done] frees it */
     void (*drop)(void *data);     /* frees data if [done] is never called; may be NULL */
     int64_t deadline_ms;
-    int64_t promised; /* room in the state (call/room.h); it takes over that of its call */
+    struct promise promised; /* room in the state (call/room.h); it takes over that of its call */
 
     /* For live/gate.c. */
     uint64_t group; /* the group that the decision is about; 0: it is about none */

@@ -7,7 +7,6 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
-#include "server/core/call/room.h"
 
 enum { TEXT_BYTES = 500 };
 
@@ -65,7 +64,7 @@ void reply_send(struct coordinator *c, struct call *call, const void *response)
 {
     ensure(c->parked > 0 && call->link == NULL && call->seat == NULL);
     c->parked--;
-    room_release(c, &call->promised);
+    promise_end(&c->promises, &call->promised);
     effects_reply(&c->effects, call, response);
 }
 

@@ -2,69 +2,170 @@
 
 #include <inttypes.h>
 
+#include "rpc/errors.h"
 #include "server/core/call/internal.h"
+#include "server/core/store/hash.h"
 
 static const char *const use_names[] = {"new", "metadata", "members", "shares"};
 
-static int64_t ceiling_of(const struct coordinator *c, enum room_use use)
+/* What a decision asks for. */
+struct claim {
+    enum room_use use;
+    struct span name; /* of the group or topic that grows */
+    uint64_t creator; /* of the same */
+    uint64_t caller;  /* the client that asks */
+    struct usage more;
+};
+
+/* ---- Bytes ---- */
+
+static int64_t ceiling_of(int64_t limit, enum room_use use)
 {
-    int64_t limit = c->limits.state_bytes_max;
     return limit + limit / LIMIT_STATE_RESERVE_PART * use;
 }
 
 /* An operator may have lowered the limit below what is stored. That excess does not count against
  * members, or no group could rebalance any more. */
-static int64_t taken_from(const struct coordinator *c, enum room_use use)
+static int64_t taken_from(int64_t limit, enum room_use use, int64_t stored, int64_t members)
 {
-    const struct state_totals *totals = state_totals(c->state);
-    int64_t most = use >= ROOM_MEMBERS ? ceiling_of(c, ROOM_METADATA) : INT64_MAX;
-    int64_t stored = totals->stored_weight < most ? totals->stored_weight : most;
-    return stored + totals->members_weight + c->promised;
+    int64_t most = use >= ROOM_MEMBERS ? ceiling_of(limit, ROOM_METADATA) : INT64_MAX;
+    return (stored < most ? stored : most) + members;
 }
 
-bool room_take(struct coordinator *c,
-               struct call *call,
-               enum room_use use,
-               struct span name,
-               int64_t weight)
+static struct refusal check_state(struct coordinator *c,
+                                  const struct call *call,
+                                  const struct claim *claim)
 {
-    if (weight <= 0) {
-        return true;
-    }
-    int64_t taken = taken_from(c, use);
-    if (taken + weight <= ceiling_of(c, use)) {
-        if (call != NULL) {
-            room_keep(c, &call->promised, weight);
-        }
-        return true;
+    const struct state_totals *totals = state_totals(c->state);
+    int64_t limit = c->limits.state_bytes_max;
+    int64_t taken = taken_from(limit, claim->use, totals->stored_weight, totals->members_weight) +
+                    c->promises.total.stored_weight;
+    if (taken + claim->more.stored_weight <= ceiling_of(limit, claim->use)) {
+        return REFUSAL_NONE;
     }
     c->counters.limit_state_bytes++;
     effects_log(&c->effects, EFFECT_WARN,
                 "state_full limit=coordinator.max.state.bytes refused=%s name=%s wanted=%" PRId64
                 " taken=%" PRId64 " allowed=%" PRId64 " client_id=%s host=%s",
-                use_names[use], effect_text(&c->effects, name), weight, taken, ceiling_of(c, use),
+                use_names[claim->use], effect_text(&c->effects, claim->name),
+                claim->more.stored_weight, taken, ceiling_of(limit, claim->use),
                 call == NULL ? "-" : effect_text(&c->effects, call->client_id),
                 call == NULL ? "-" : effect_text(&c->effects, call->client_host));
-    return false;
+    return (struct refusal){KAFKA_POLICY_VIOLATION,
+                            SPAN_LITERAL("The cluster's state is full: delete groups, offsets or "
+                                         "topics, or raise coordinator.max.state.bytes.")};
 }
 
-bool room_take_group(struct coordinator *c, struct call *call, struct span name)
+/* ---- Quotas ---- */
+
+static bool has_quotas(const struct coordinator *c)
 {
-    return room_take(c, call, ROOM_NEW, name, weight_of_group(name));
+    return c->limits.percent_per_ip_max < 100;
 }
 
-void room_keep(struct coordinator *c, int64_t *promised, int64_t weight)
+uint64_t room_creator(const struct coordinator *c, const struct call *call)
+{
+    return call != NULL && has_quotas(c) ? hash_of_span(call->client_host) | 1 : 0;
+}
+
+static int64_t quota_of(const struct coordinator *c, int64_t limit)
+{
+    return limits_percent(limit, c->limits.percent_per_ip_max);
+}
+
+/* Returns the limit of which the creator would get more than its quota; NULL: there is none. */
+static const char *find_excess(const struct coordinator *c, const struct claim *claim)
+{
+    const struct usage *more = &claim->more;
+    struct usage used = state_usage(c->state, claim->creator);
+    struct usage asked = usage_ledger_find(&c->promises.by_creator, claim->caller);
+    usage_add(&asked, *more, 1);
+    if (more->groups > 0 && used.groups + asked.groups > quota_of(c, c->limits.groups_max)) {
+        return "coordinator.max.groups";
+    }
+    if (more->topics > 0 && used.topics + asked.topics > quota_of(c, c->limits.topics_max)) {
+        return "coordinator.max.topics";
+    }
+    if (more->partitions > 0 &&
+        used.partitions + asked.partitions > quota_of(c, c->limits.partitions_max)) {
+        return "coordinator.max.partitions";
+    }
+    int64_t bytes = quota_of(c, c->limits.state_bytes_max);
+    int64_t taken = taken_from(bytes, claim->use, used.stored_weight, used.members_weight);
+    bool fits = taken + asked.stored_weight <= ceiling_of(bytes, claim->use);
+    return fits ? NULL : "coordinator.max.state.bytes";
+}
+
+static struct refusal check_quota(struct coordinator *c,
+                                  const struct call *call,
+                                  const struct claim *claim)
+{
+    const char *limit = has_quotas(c) && claim->creator != 0 ? find_excess(c, claim) : NULL;
+    if (limit == NULL) {
+        return REFUSAL_NONE;
+    }
+    c->counters.limit_per_ip++;
+    effects_log(&c->effects, EFFECT_WARN,
+                "quota_used_up limit=coordinator.max.percent.per.ip of=%s name=%s client_id=%s "
+                "host=%s",
+                limit, effect_text(&c->effects, claim->name),
+                call == NULL ? "-" : effect_text(&c->effects, call->client_id),
+                call == NULL ? "-" : effect_text(&c->effects, call->client_host));
+    return (struct refusal){
+        KAFKA_POLICY_VIOLATION,
+        SPAN_LITERAL("The groups and topics that one address has created may take only a part of "
+                     "the cluster: delete some, or raise coordinator.max.percent.per.ip.")};
+}
+
+/* ---- Taking ---- */
+
+static struct refusal take(struct coordinator *c, struct call *call, const struct claim *claim)
+{
+    struct refusal refusal = check_state(c, call, claim);
+    if (refusal.error == KAFKA_NONE) {
+        refusal = check_quota(c, call, claim);
+    }
+    if (refusal.error == KAFKA_NONE && call != NULL) {
+        promise_add(&c->promises, &call->promised, claim->caller, claim->more);
+    }
+    return refusal;
+}
+
+struct refusal room_take(struct coordinator *c,
+                         struct call *call,
+                         enum room_use use,
+                         struct span group,
+                         int64_t weight)
+{
+    const struct group_slot *slot = state_group(c->state, group);
+    struct claim claim = {.use = use, .name = group, .caller = room_creator(c, call)};
+    claim.creator = slot == NULL ? claim.caller : slot->facts->creator;
+    claim.more.stored_weight = weight;
+    if (slot == NULL && call->promised.usage.groups == 0) {
+        claim.more.groups = 1;
+        claim.more.stored_weight += weight_of_group(group);
+    }
+    return claim.more.stored_weight <= 0 ? REFUSAL_NONE : take(c, call, &claim);
+}
+
+struct refusal room_take_partitions(struct coordinator *c,
+                                    struct call *call,
+                                    struct span name,
+                                    int64_t partitions)
+{
+    const struct topic *topic = state_topic(c->state, name);
+    struct claim claim = {.use = ROOM_NEW, .name = name, .caller = room_creator(c, call)};
+    claim.creator = topic == NULL ? claim.caller : topic->creator;
+    claim.more.topics = topic == NULL;
+    claim.more.partitions = partitions;
+    claim.more.stored_weight =
+        topic == NULL ? weight_of_topic(name, partitions) : partitions * WEIGHT_PARTITION;
+    return take(c, call, &claim);
+}
+
+void room_keep(struct coordinator *c, struct promise *promise, int64_t weight)
 {
     if (weight > 0) {
-        *promised += weight;
-        c->promised += weight;
+        promise_add(&c->promises, promise, 0, (struct usage){.stored_weight = weight});
     }
-}
-
-int64_t room_release(struct coordinator *c, int64_t *promised)
-{
-    int64_t weight = *promised;
-    c->promised -= weight;
-    *promised = 0;
-    return weight;
 }

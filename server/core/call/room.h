@@ -1,15 +1,19 @@
-/* Room in the state: coordinator.max.state.bytes.
+/* Room in the state: coordinator.max.state.bytes, and each client's quota.
  *
  * A decision that makes the facts heavier (facts/weight.h) asks for room first. The room is
  * promised to its call, and then to its proposal, until the facts have grown. So decisions that are
  * in flight together cannot pass the limit. What adds no weight is never refused.
  *
  * A full cluster must go on serving the groups that it has. So each use below may go further than
- * the one before it, by a reserve that the earlier ones cannot take (LIMIT_STATE_RESERVE_PART). */
+ * the one before it, by a reserve that the earlier ones cannot take (LIMIT_STATE_RESERVE_PART).
+ *
+ * One client must not fill the cluster for all others. So what one address has created
+ * (facts/usage.h) may take only coordinator.max.percent.per.ip of the groups, topics, partitions
+ * and bytes that the cluster may have, and as much of each reserve. */
 #ifndef SERVER_CORE_ROOM_H
 #define SERVER_CORE_ROOM_H
 
-#include "server/core/call/call.h"
+#include "server/core/call/reply.h"
 #include "server/core/facts/weight.h"
 
 enum room_use {
@@ -19,27 +23,25 @@ enum room_use {
     ROOM_SHARES,   /* assignments and targets of these members */
 };
 
-/* For replies that can say why. */
-#define ROOM_REFUSAL                                                               \
-    SPAN_LITERAL(                                                                  \
-        "The cluster's state is full: delete groups, offsets or topics, or raise " \
-        "coordinator.max.state.bytes.")
-
-/* Promises [weight] more to the call, until it is answered or decided again. False: there is no
- * room, which is counted and logged with [name], that of the group or topic.
+/* Promises [weight] more for a group to the call, until the call is answered or decided again. If
+ * the group does not exist, the call gets room for it as well. If there is no room, this is counted
+ * and logged, and the result is POLICY_VIOLATION with the reason.
  *
  * [call] is NULL if the leader decides by itself. It then gives its proposal to room_keep(). */
-bool room_take(struct coordinator *c,
-               struct call *call,
-               enum room_use use,
-               struct span name,
-               int64_t weight);
-/* Does the same for a new group. */
-bool room_take_group(struct coordinator *c, struct call *call, struct span name);
+struct refusal room_take(struct coordinator *c,
+                         struct call *call,
+                         enum room_use use,
+                         struct span group,
+                         int64_t weight);
+/* Does the same for one or more partitions of the topic [name]. */
+struct refusal room_take_partitions(struct coordinator *c,
+                                    struct call *call,
+                                    struct span name,
+                                    int64_t partitions);
+/* Promises [weight] more to a call or a proposal, without a check. */
+void room_keep(struct coordinator *c, struct promise *promise, int64_t weight);
 
-/* Promises [weight] more to a call or a proposal, of which [promised] is the field. */
-void room_keep(struct coordinator *c, int64_t *promised, int64_t weight);
-/* Ends that promise. Returns its weight. */
-int64_t room_release(struct coordinator *c, int64_t *promised);
+/* The creator of a group or topic that the call creates; 0: there are no quotas. */
+uint64_t room_creator(const struct coordinator *c, const struct call *call);
 
 #endif

@@ -142,11 +142,12 @@ static bool has_room(struct coordinator *c, const struct seat *own, struct call 
         more -= is_pending ? WEIGHT_MEMBER + (int64_t)seat_id(own).len
                            : weight_of_member(seat_member(own));
     }
-    if (own != NULL && own->join != NULL && more <= own->join->promised) {
-        room_keep(c, &call->promised, more);
+    if (own != NULL && own->join != NULL && more <= promise_weight(&own->join->promised)) {
+        promise_add(&c->promises, &call->promised, own->join->promised.creator,
+                    own->join->promised.usage);
         return true;
     }
-    return room_take(c, call, ROOM_MEMBERS, request->group_id, more);
+    return room_take(c, call, ROOM_MEMBERS, request->group_id, more).error == KAFKA_NONE;
 }
 
 bool join_check_group_refuses(struct coordinator *c, struct group_slot *slot, struct call *call)

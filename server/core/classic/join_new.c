@@ -161,12 +161,13 @@ void join_missing_group(struct coordinator *c, struct call *call)
         refuse(c, call, KAFKA_POLICY_VIOLATION);
         return;
     }
-    int64_t weight = weight_of_group(request->group_id) + join_request_weight(call);
-    if (!room_take(c, call, ROOM_NEW, request->group_id, weight)) {
+    int64_t weight = join_request_weight(call);
+    if (room_take(c, call, ROOM_NEW, request->group_id, weight).error != KAFKA_NONE) {
         refuse(c, call, KAFKA_POLICY_VIOLATION);
         return;
     }
-    struct record_group_created created = {.name = request->group_id};
+    struct record_group_created created = {.name = request->group_id,
+                                           .creator = room_creator(c, call)};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GROUP_CREATED, &created);
     if (call->api_version >= 4 && span_is_null(request->group_instance_id)) {

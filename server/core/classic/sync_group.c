@@ -151,7 +151,8 @@ static void assign(struct coordinator *c, struct seat *leader)
                     effect_text(&c->effects, group->name),
                     effect_text(&c->effects, seat_id(leader)));
     }
-    if (!fits || !room_take(c, leader->sync, ROOM_SHARES, group->name, weight_of(&record))) {
+    if (!fits || room_take(c, leader->sync, ROOM_SHARES, group->name, weight_of(&record)).error !=
+                     KAFKA_NONE) {
         reply_error(c, seat_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
         rebalance_begin(c, live, CAUSE_SYNC, seat_id(leader), SPAN_EMPTY);
         return;

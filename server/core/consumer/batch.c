@@ -70,13 +70,14 @@ static bool has_room(struct coordinator *c,
     if (record->regex.len > 0 && consumer_pattern(group, record->regex) == NULL) {
         more += weight_of_text(record->regex.len);
     }
-    if (room_take(c, call, ROOM_MEMBERS, group->name, more)) {
+    struct refusal refusal = room_take(c, call, ROOM_MEMBERS, group->name, more);
+    if (refusal.error == KAFKA_NONE) {
         return true;
     }
     if (record->is_classic) {
         reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED);
     } else {
-        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, ROOM_REFUSAL);
+        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, refusal.text);
     }
     return false;
 }

@@ -55,14 +55,16 @@ static bool has_room(struct coordinator *c, struct call *call)
 void consumer_join_create(struct coordinator *c, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    struct record_group_created created_record = {.name = request->group_id};
+    struct record_group_created created_record = {.name = request->group_id,
+                                                  .creator = room_creator(c, call)};
     struct record_consumer_begun begun_record = {.epoch = 1};
     struct buf records = BUF_EMPTY;
     if (!has_room(c, call)) {
         return;
     }
-    if (!room_take_group(c, call, request->group_id)) {
-        consumer_reply_error(c, call, KAFKA_POLICY_VIOLATION, ROOM_REFUSAL);
+    struct refusal refusal = room_take(c, call, ROOM_NEW, request->group_id, 0);
+    if (refusal.error != KAFKA_NONE) {
+        consumer_reply_error(c, call, refusal.error, refusal.text);
         return;
     }
     record_append(&records, RECORD_GROUP_CREATED, &created_record);

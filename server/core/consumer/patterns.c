@@ -219,7 +219,7 @@ bool patterns_propose(struct coordinator *c, struct live_group *live)
             found->is_settled = true;
         }
     }
-    if (!room_take(c, NULL, ROOM_SHARES, group->name, more)) {
+    if (room_take(c, NULL, ROOM_SHARES, group->name, more).error != KAFKA_NONE) {
         postpone(c, live);
         return true;
     }

@@ -105,7 +105,7 @@ void target_propose(struct coordinator *c, struct live_group *live)
     own->target = NULL;
     const struct group *group = live->slot->facts;
     int64_t more = job->weight - weight_of_shares(group->consumer);
-    if (!room_take(c, NULL, ROOM_SHARES, group->name, more)) {
+    if (room_take(c, NULL, ROOM_SHARES, group->name, more).error != KAFKA_NONE) {
         /* The members keep what they have. The next target is computed later than usual. */
         own->target_job = 0;
         own->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;

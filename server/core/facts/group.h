@@ -60,6 +60,7 @@ struct pending_member {
 struct group {
     uint64_t id; /* a number that is never used again (R7) */
     struct span name;
+    uint64_t creator; /* usage.h */
     /* Index of the batch that last changed the group, R5 (conditional decisions). Offsets do not
      * count, nor do the targets and steps of a server-assigned group's members. */
     uint64_t version;

@@ -52,6 +52,7 @@ void state_clear(struct state *state, struct editions *editions)
         next = staged->next;
         editions_drop(editions, staged, staged->made);
     }
+    usage_ledger_close(&state->usage);
     roll_close(&state->topics);
     roll_close(&state->nodes);
     table_close(&state->topics_by_name);
@@ -80,6 +81,22 @@ void state_set_events(struct state *state, const struct state_events *events, vo
 const struct state_totals *state_totals(const struct state *state)
 {
     return &state->totals;
+}
+
+struct usage state_usage(const struct state *state, uint64_t creator)
+{
+    return usage_ledger_find(&state->usage, creator);
+}
+
+void state_count_usage(struct state *state, uint64_t creator, struct usage usage, int sign)
+{
+    struct state_totals *totals = &state->totals;
+    totals->groups += (uint64_t)(sign * usage.groups);
+    totals->topics += (uint64_t)(sign * usage.topics);
+    totals->partitions += (uint64_t)(sign * usage.partitions);
+    totals->stored_weight += sign * usage.stored_weight;
+    totals->members_weight += sign * usage.members_weight;
+    usage_ledger_add(&state->usage, creator, usage, sign);
 }
 
 void state_seal(struct state *state)
@@ -184,8 +201,7 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
     table_put(&state->groups_by_name, hash_of_span(group->name), slot);
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
-    state->totals.groups++;
-    state->totals.stored_weight += weight_of_group(group->name);
+    state_count_usage(state, group->creator, usage_of_group(group), 1);
     return slot;
 }
 
@@ -196,14 +212,13 @@ void state_remove_group(struct state *state, struct group_slot *slot)
         state->events.group_deleted(state->events_ctx, slot);
     }
     state_drop_staged(state, group->id);
+    struct usage usage = usage_of_group(group);
     for (uint32_t i = 0; i < group->offsets.count; i++) {
-        state_count_offset(state, group->id, &group->offsets.rows[i], -1);
+        usage.stored_weight -= state_count_offset(state, group->id, &group->offsets.rows[i], -1);
     }
     state->rows_hash -= group->hash;
-    state->totals.groups--;
     state->totals.members -= (uint64_t)group->members_count;
-    state->totals.stored_weight -= weight_of_group(group->name);
-    state->totals.members_weight -= group->weight;
+    state_count_usage(state, group->creator, usage, -1);
     roll_remove(&state->groups, group->id);
     table_remove(&state->groups_by_name, hash_of_span(group->name), slot);
     group_drop(&state->editions, group);
@@ -235,9 +250,9 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
     state->rows_hash += group->hash;
     state->totals.members += (uint64_t)group->members_count;
     state->totals.members -= (uint64_t)members_before;
-    state->totals.members_weight -= group->weight;
-    group->weight = weight_of_members(group);
-    state->totals.members_weight += group->weight;
+    struct usage more = {.members_weight = weight_of_members(group) - group->weight};
+    group->weight += more.members_weight;
+    state_count_usage(state, group->creator, more, 1);
 }
 
 /* ---- Topics and nodes ---- */
@@ -250,9 +265,7 @@ void state_add_topic(struct state *state, struct topic *topic)
     table_put(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
-    state->totals.topics++;
-    state->totals.stored_weight += weight_of_topic(topic->name, topic->partitions_count);
-    state->totals.partitions += (uint64_t)topic->partitions_count;
+    state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
     state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
 }
 
@@ -263,9 +276,7 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_id, hash_of_id(topic->id), topic);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
-    state->totals.topics--;
-    state->totals.stored_weight -= weight_of_topic(topic->name, topic->partitions_count);
-    state->totals.partitions -= (uint64_t)topic->partitions_count;
+    state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->editions, topic);
 }
@@ -296,8 +307,8 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
 void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count)
 {
     int64_t more = partitions_count - topic->partitions_count;
-    state->totals.partitions += (uint64_t)more;
-    state->totals.stored_weight += more * WEIGHT_PARTITION;
+    struct usage usage = {.partitions = more, .stored_weight = more * WEIGHT_PARTITION};
+    state_count_usage(state, topic->creator, usage, 1);
     topic_grow(topic, partitions_count);
 }
 

@@ -17,6 +17,7 @@
 #include "server/core/facts/group.h"
 #include "server/core/facts/node.h"
 #include "server/core/facts/topic.h"
+#include "server/core/facts/usage.h"
 
 struct state;
 
@@ -58,6 +59,8 @@ struct state_totals {
     uint64_t hash;
 };
 const struct state_totals *state_totals(const struct state *state);
+/* The part of the totals that counts for one creator. */
+struct usage state_usage(const struct state *state, uint64_t creator);
 
 /* ---- Apply ---- */
 

@@ -66,6 +66,26 @@ static void check_rest(const struct state *state, struct state_totals *found, ui
     }
 }
 
+static void check_usage(const struct state *state)
+{
+    struct usage_ledger found = {0};
+    uint64_t at = 0;
+    for (struct group_slot *slot; (slot = roll_next(&state->groups, &at)) != NULL;) {
+        const struct group *group = slot->facts;
+        struct usage usage = usage_of_group(group);
+        for (uint32_t i = 0; group->creator != 0 && i < group->offsets.count; i++) {
+            usage.stored_weight += weight_of_row(&group->offsets.rows[i]);
+        }
+        usage_ledger_add(&found, group->creator, usage, 1);
+    }
+    at = 0;
+    for (const struct topic *topic; (topic = roll_next(&state->topics, &at)) != NULL;) {
+        usage_ledger_add(&found, topic->creator, usage_of_topic(topic), 1);
+    }
+    ensure(usage_ledger_equal(&found, &state->usage));
+    usage_ledger_close(&found);
+}
+
 void state_check(const struct state *state)
 {
     const struct state_totals *totals = &state->totals;
@@ -74,6 +94,7 @@ void state_check(const struct state *state)
     check_groups(state, &found, &hash);
     check_topics(state, &found, &hash);
     check_rest(state, &found, &hash);
+    check_usage(state);
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);
     ensure(found.offsets == totals->offsets);

@@ -26,6 +26,7 @@ struct staged {
 
 struct state {
     struct state_totals totals;
+    struct usage_ledger usage;
     uint64_t next_id;   /* the next number to give to a group, member or topic, R7 (interned ids) */
     uint64_t rows_hash; /* the sum of the hashes of all rows */
 
@@ -87,11 +88,12 @@ struct offset_row state_put_offset(struct state *state,
                                    int32_t partition,
                                    const struct offset_value *value);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
-/* Adds a row to the totals and the hash, or takes it away ([sign] -1). */
-void state_count_offset(struct state *state,
-                        uint64_t group,
-                        const struct offset_row *row,
-                        int sign);
+/* Adds a row to the number of offsets and the hash, or takes it away ([sign] -1). Returns the
+ * change in weight, which the caller gives to state_count_usage(). */
+int64_t state_count_offset(struct state *state,
+                           uint64_t group,
+                           const struct offset_row *row,
+                           int sign);
 
 /* ---- member.c ---- */
 
@@ -212,6 +214,8 @@ uint64_t staged_hash(const struct staged *staged);
 
 /* ---- state.c: rows in and out, with totals, tables and hash ---- */
 
+/* Adds to the totals and to the creator's usage, or takes away from them ([sign] -1). */
+void state_count_usage(struct state *state, uint64_t creator, struct usage usage, int sign);
 struct group_slot *state_add_group(struct state *state, struct group *group);
 void state_remove_group(struct state *state, struct group_slot *slot);
 /* Returns a version of the group that may be changed. Call state_update_group() afterwards, unless

@@ -46,6 +46,7 @@ struct topic *topic_copy(struct editions *editions, const struct topic *topic)
 {
     struct topic *copy =
         topic_new(editions, topic->id, topic->name, &topic->uuid, topic->partitions_count);
+    copy->creator = topic->creator;
     copy->version = topic->version;
     copy->hash = topic->hash;
     memcpy(copy->high_offsets, topic->high_offsets,

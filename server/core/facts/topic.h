@@ -17,6 +17,7 @@ struct topic {
     /* A number that is never used again; a topic that is created anew has another one. */
     uint64_t id;
     struct span name;
+    uint64_t creator; /* usage.h */
     struct uuid uuid;
     /* Index of the last batch that created, enlarged, split, merged or sealed it. */
     uint64_t version;

@@ -150,8 +150,9 @@ void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *
         refuse_upgrade(c, call, why);
         return;
     }
-    if (!room_take(c, call, ROOM_MEMBERS, group->name, gain)) {
-        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, ROOM_REFUSAL);
+    struct refusal refusal = room_take(c, call, ROOM_MEMBERS, group->name, gain);
+    if (refusal.error != KAFKA_NONE) {
+        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, refusal.text);
         return;
     }
     propose(c, live, call, upgraded);

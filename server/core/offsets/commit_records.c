@@ -33,12 +33,9 @@ static bool has_room(struct coordinator *c,
     if (more <= 0) {
         return true;
     }
-    if (commit->group == 0 && call->promised == 0) {
-        more += weight_of_group(request->group_id);
-    }
     enum room_use use = row == NULL ? ROOM_NEW : ROOM_METADATA;
-    commit->is_full[use] =
-        commit->is_full[use] || !room_take(c, call, use, request->group_id, more);
+    commit->is_full[use] = commit->is_full[use] ||
+                           room_take(c, call, use, request->group_id, more).error != KAFKA_NONE;
     return !commit->is_full[use];
 }
 
@@ -125,7 +122,8 @@ int16_t commit_records_put(struct coordinator *c,
         return KAFKA_NONE;
     }
     if (group == NULL) {
-        struct record_group_created created = {.name = request->group_id};
+        struct record_group_created created = {.name = request->group_id,
+                                               .creator = room_creator(c, call)};
         record_append(records, RECORD_GROUP_CREATED, &created);
     }
     if (c->limits.refuses_rewinds && commit->member != 0) {

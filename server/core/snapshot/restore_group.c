@@ -57,6 +57,7 @@ bool restore_group(struct restoring *r, const void *body)
         return false;
     }
     struct group *group = group_new(&state->editions, row->id, row->name);
+    group->creator = row->creator;
     group->version = row->version;
     group->generation = row->generation;
     group_set_text(&state->editions, &group->protocol_type, row->protocol_type);

@@ -77,6 +77,7 @@ static void put_topic(struct encoding *e, const struct topic *topic)
     struct snapshot_topic row = {
         .id = topic->id,
         .name = topic->name,
+        .creator = topic->creator,
         .uuid = topic->uuid,
         .version = topic->version,
         .high_offsets = topic->high_offsets,
@@ -165,6 +166,7 @@ static void put_group(struct encoding *e, const struct group *group)
     struct snapshot_group row = {
         .id = group->id,
         .name = group->name,
+        .creator = group->creator,
         .version = group->version,
         .generation = group->generation,
         .protocol_type = group->protocol_type,

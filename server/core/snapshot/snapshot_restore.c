@@ -91,6 +91,7 @@ static bool restore_topic(struct restoring *r, const void *body)
         return false;
     }
     struct topic *topic = topic_new(&state->editions, row->id, row->name, &row->uuid, count);
+    topic->creator = row->creator;
     topic->version = row->version;
     topic->lineage = lineage;
     memcpy(topic->high_offsets, row->high_offsets, (size_t)count * sizeof *topic->high_offsets);

@@ -3,7 +3,6 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/calls.h"
-#include "server/core/facts/weight.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
 
@@ -35,11 +34,9 @@ static struct refusal check_count(struct call *call,
     return REFUSAL_NONE;
 }
 
-/* [*added] is how many partitions the request adds to the topics that were checked so far. */
 static struct refusal check_topic(struct coordinator *c,
                                   struct call *call,
-                                  const struct create_partitions_request_topic *asked,
-                                  int64_t *added)
+                                  const struct create_partitions_request_topic *asked)
 {
     const struct topic *topic = NULL;
     struct refusal refusal = topics_find(c, asked->name, &topic);
@@ -47,9 +44,7 @@ static struct refusal check_topic(struct coordinator *c,
         refusal = check_count(call, topic, asked);
     }
     if (refusal.error == KAFKA_NONE) {
-        int64_t more = *added + asked->count - topic->partitions_count;
-        refusal = topics_check_room(c, call, more, topic->name, (more - *added) * WEIGHT_PARTITION);
-        *added = refusal.error == KAFKA_NONE ? more : *added;
+        refusal = topics_take_room(c, call, topic->name, asked->count - topic->partitions_count);
     }
     return refusal;
 }
@@ -89,10 +84,9 @@ void create_partitions_handle(struct coordinator *c, struct call *call)
         names[i] = request->topics[i].name;
     }
     const uint8_t *is_repeated = repeated_names(call->arena, names, count);
-    int64_t added = 0;
     for (int32_t i = 0; i < count; i++) {
-        struct refusal refusal = is_repeated[i] ? topics_refuse_repeated()
-                                                : check_topic(c, call, &request->topics[i], &added);
+        struct refusal refusal =
+            is_repeated[i] ? topics_refuse_repeated() : check_topic(c, call, &request->topics[i]);
         set_result(&response->results[i], refusal);
         if (refusal.error == KAFKA_NONE && !request->validate_only) {
             grow(c, audit, i, &request->topics[i]);

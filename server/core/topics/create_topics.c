@@ -8,20 +8,13 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/room.h"
 #include "server/core/calls.h"
-#include "server/core/facts/weight.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
 
 /* A client gets this many if it asks for -1. */
 enum { PARTITIONS_DEFAULT = 1 };
-
-/* How much the request creates with the topics that were checked so far, even if it only validates.
- */
-struct creation {
-    int32_t topics;
-    int64_t partitions;
-};
 
 /* Makes a version 4 UUID from the call's random bytes, a different one for each [item] of the
  * request. Its text never begins with '-', because command lines would take it for an option. */
@@ -91,20 +84,18 @@ static struct refusal check_shape(const struct coordinator *c,
 
 static struct refusal check_room(struct coordinator *c,
                                  struct call *call,
-                                 const struct creation *creation,
                                  struct span name,
                                  int32_t partitions)
 {
     uint64_t have = state_totals(c->state)->topics;
-    if (have + (uint64_t)creation->topics >= (uint64_t)c->limits.topics_max) {
+    if (have + (uint64_t)c->promises.total.topics >= (uint64_t)c->limits.topics_max) {
         c->counters.limit_topics++;
         return reply_refusal(call, KAFKA_POLICY_VIOLATION,
                              "The cluster has %" PRIu64 " topics and may have %" PRId32
                              ": delete some or raise coordinator.max.topics.",
                              have, c->limits.topics_max);
     }
-    return topics_check_room(c, call, creation->partitions + partitions, name,
-                             weight_of_topic(name, partitions));
+    return topics_take_room(c, call, name, partitions);
 }
 
 static void set_error(struct create_topics_response_topic *result, struct refusal refusal)
@@ -117,17 +108,13 @@ static void set_error(struct create_topics_response_topic *result, struct refusa
 static struct refusal check_topic(struct coordinator *c,
                                   struct call *call,
                                   const struct create_topics_request_topic *asked,
-                                  struct creation *creation,
                                   struct create_topics_response_topic *result)
 {
     int32_t partitions = asked->num_partitions == -1 ? PARTITIONS_DEFAULT : asked->num_partitions;
     struct refusal refusal = check_name(c, call, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : check_shape(c, call, asked);
-    refusal = refusal.error != KAFKA_NONE ? refusal
-                                          : check_room(c, call, creation, asked->name, partitions);
+    refusal = refusal.error != KAFKA_NONE ? refusal : check_room(c, call, asked->name, partitions);
     if (refusal.error == KAFKA_NONE) {
-        creation->topics++;
-        creation->partitions += partitions;
         result->num_partitions = partitions;
         result->replication_factor =
             asked->replication_factor == -1 ? topics_replication(c) : asked->replication_factor;
@@ -143,7 +130,11 @@ static void create(struct coordinator *c,
 {
     result->topic_id = make_uuid(call, item);
     struct record_topic_created record = {
-        .name = result->name, .uuid = result->topic_id, .partitions = result->num_partitions};
+        .name = result->name,
+        .uuid = result->topic_id,
+        .partitions = result->num_partitions,
+        .creator = room_creator(c, call),
+    };
     audit_add(audit, item, RECORD_TOPIC_CREATED, &record, "topic_created topic=%s partitions=%d",
               effect_text(&c->effects, result->name), result->num_partitions);
 }
@@ -173,12 +164,10 @@ void create_topics_handle(struct coordinator *c, struct call *call)
         names[i] = request->topics[i].name;
     }
     const uint8_t *is_repeated = repeated_names(call->arena, names, count);
-    struct creation creation = {0};
     for (int32_t i = 0; i < count; i++) {
         struct create_topics_response_topic *result = &response->topics[i];
-        struct refusal refusal = is_repeated[i]
-                                     ? topics_refuse_repeated()
-                                     : check_topic(c, call, &request->topics[i], &creation, result);
+        struct refusal refusal = is_repeated[i] ? topics_refuse_repeated()
+                                                : check_topic(c, call, &request->topics[i], result);
         set_error(result, refusal);
         if (refusal.error == KAFKA_NONE && !request->validate_only) {
             create(c, call, audit, i, result);

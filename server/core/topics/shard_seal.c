@@ -8,7 +8,6 @@
 #include "server/core/call/audit.h"
 #include "server/core/calls.h"
 #include "server/core/facts/lineage.h"
-#include "server/core/facts/weight.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/core/topics/topics.h"
 
@@ -71,9 +70,7 @@ static struct refusal check_room(struct coordinator *c,
                              "A topic has at most %d partitions, sealed and retired ones included.",
                              LIMIT_PARTITIONS);
     }
-    return children == 0 ? REFUSAL_NONE
-                         : topics_check_room(c, call, children, topic->name,
-                                             (int64_t)children * WEIGHT_PARTITION);
+    return children == 0 ? REFUSAL_NONE : topics_take_room(c, call, topic->name, children);
 }
 
 /* Checks the request and fills in [record]. */

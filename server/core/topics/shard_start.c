@@ -23,10 +23,7 @@ static struct refusal check(struct coordinator *c, struct call *call, const stru
                              "coordinator.max.groups.",
                              c->limits.groups_max);
     }
-    if (slot == NULL && !room_take_group(c, call, request->group_id)) {
-        return (struct refusal){KAFKA_POLICY_VIOLATION, ROOM_REFUSAL};
-    }
-    return REFUSAL_NONE;
+    return room_take(c, call, ROOM_NEW, request->group_id, 0);
 }
 
 static void start_done(struct coordinator *c,
@@ -59,7 +56,8 @@ void shard_start_handle(struct coordinator *c, struct call *call)
     }
     struct audit *audit = audit_new(c, call, NULL);
     if (slot == NULL) {
-        struct record_group_created created = {.name = request->group_id};
+        struct record_group_created created = {.name = request->group_id,
+                                               .creator = room_creator(c, call)};
         record_append(&audit->records, RECORD_GROUP_CREATED, &created);
     }
     struct record_group_start record = {.group = slot == NULL ? 0 : slot->facts->id,

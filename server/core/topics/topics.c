@@ -15,17 +15,14 @@ struct refusal topics_find(const struct coordinator *c,
                             SPAN_LITERAL("There is no topic of this name.")};
 }
 
-struct refusal topics_check_room(struct coordinator *c,
-                                 struct call *call,
-                                 int64_t partitions,
-                                 struct span name,
-                                 int64_t weight)
+struct refusal topics_take_room(struct coordinator *c,
+                                struct call *call,
+                                struct span name,
+                                int64_t partitions)
 {
     int64_t have = (int64_t)state_totals(c->state)->partitions;
-    if (have + partitions <= c->limits.partitions_max) {
-        return room_take(c, call, ROOM_NEW, name, weight)
-                   ? REFUSAL_NONE
-                   : (struct refusal){KAFKA_POLICY_VIOLATION, ROOM_REFUSAL};
+    if (have + c->promises.total.partitions + partitions <= c->limits.partitions_max) {
+        return room_take_partitions(c, call, name, partitions);
     }
     c->counters.limit_partitions++;
     return reply_refusal(

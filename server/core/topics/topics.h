@@ -10,13 +10,12 @@ struct refusal topics_find(const struct coordinator *c,
                            struct span name,
                            const struct topic **topic);
 
-/* Refuses with POLICY_VIOLATION if the cluster may not have [partitions] more, which the
- * request adds in all, or if the state has no room for [weight], which it adds to topic [name]. */
-struct refusal topics_check_room(struct coordinator *c,
-                                 struct call *call,
-                                 int64_t partitions,
-                                 struct span name,
-                                 int64_t weight);
+/* Gets room for [partitions] more of the topic [name], and for the topic if it is new. Refuses with
+ * POLICY_VIOLATION if there is none (call/room.h). */
+struct refusal topics_take_room(struct coordinator *c,
+                                struct call *call,
+                                struct span name,
+                                int64_t partitions);
 
 /* The replication factor of every topic: the number of nodes that are known, at least 1. */
 int16_t topics_replication(const struct coordinator *c);

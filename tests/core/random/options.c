@@ -18,6 +18,7 @@ static void draw_limits(struct options *options, struct chance *chance)
     }
     limits->offsets_check_interval_ms = chance_between(chance, 2, 20) * 1000;
     options->has_small_limits = chance_in(chance, 250);
+    limits->percent_per_ip_max = options->has_small_limits ? 100 : 50;
     if (options->has_small_limits) {
         limits->group_size_max = (int32_t)chance_between(chance, 1, 5);
         limits->rebalances_per_minute_max = limits->group_size_max;

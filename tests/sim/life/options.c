@@ -37,6 +37,7 @@ static const struct coordinator_limits defaults = {
     .offset_metadata_bytes_max = 4096,
     .offsets_retention_ms = INT64_C(10080) * 60 * 1000,
     .offsets_check_interval_ms = 600000,
+    .percent_per_ip_max = 50,
     .groups_max = 1000000,
     .topics_max = 100000,
     .partitions_max = 1000000,
@@ -63,6 +64,7 @@ static void draw_limits(struct options *options, struct chance *chance)
     }
     options->has_small_limits = chance_in(chance, 200);
     if (options->has_small_limits) {
+        limits->percent_per_ip_max = 100; /* so that the cluster's own limits are reached */
         limits->group_size_max = (int32_t)chance_between(chance, 1, 5);
         limits->offset_metadata_bytes_max = (int32_t)chance_between(chance, 4, 12);
         limits->groups_max = (int32_t)chance_between(chance, 1, 6);
@@ -97,14 +99,14 @@ static void configure(struct life *life, struct chance *chance)
         "raft.heartbeat.interval.ms=%d\nraft.snapshot.threshold.bytes=%" PRId64
         "\nraft.snapshot.trailing.bytes=%" PRId64 "\nraft.batch.max.bytes=%" PRId64
         "\ndisk.free.min.bytes=%d\nshutdown.timeout.ms=%" PRId64 "\nshutdown.linger.ms=%" PRId64
-        "\n",
+        "\ncoordinator.max.percent.per.ip=%d\n",
         limits->initial_rebalance_delay_ms, limits->session_timeout_min_ms,
         limits->session_timeout_max_ms, limits->group_size_max, limits->offset_metadata_bytes_max,
         limits->offsets_retention_ms / 60000, limits->offsets_check_interval_ms, limits->groups_max,
         limits->topics_max, limits->partitions_max, limits->offsets_max,
         limits->member_metadata_bytes_max, limits->group_metadata_bytes_max,
         limits->election_timeout_ms, limits->election_timeout_ms / 6, threshold, trailing, batch,
-        8 << 20, shutdown_ms, linger_ms);
+        8 << 20, shutdown_ms, linger_ms, limits->percent_per_ip_max);
     ensure(len > 0 && (size_t)len < sizeof cluster->config);
 }
 

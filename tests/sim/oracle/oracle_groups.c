@@ -291,7 +291,8 @@ void oracle_logged(struct life *life, const struct machine *machine, const char 
     if (strcmp(event, "rebalance_started") == 0) {
         note_time(life, machine, group, "rebalance");
     } else if (strcmp(event, "rebalance_storm") == 0) {
-        int64_t end_ms = life->now_ms + atoi(strstr(line, "held_ms=") + strlen("held_ms="));
+        int64_t end_ms =
+            life->now_ms + strtol(strstr(line, "held_ms=") + strlen("held_ms="), NULL, 10);
         life->braked_ms = end_ms > life->braked_ms ? end_ms : life->braked_ms;
     } else if (strcmp(event, "generation_begun") == 0) {
         note_time(life, machine, group, "begun");
