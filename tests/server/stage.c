@@ -30,7 +30,8 @@ void stage_answer(size_t i)
     stage.running[i] = NULL;
     switch (request->call.api_key) {
         case API_Heartbeat:
-        case API_JoinGroup: /* its client never sees it */
+        case API_JoinGroup: /* their clients never see it */
+        case API_SyncGroup:
             conn_reply(request, &heartbeat);
             break;
         case API_LeaveGroup:

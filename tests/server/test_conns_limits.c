@@ -82,7 +82,7 @@ Test(conns_limits, unsent_limit)
 
 Test(conns_limits, unsent_limit_holds_requests_that_were_read)
 {
-    stage.limits.unsent_bytes_max = 4 * STAGE_REPLY_BYTES;
+    stage.limits.unsent_bytes_max = 4 * (STAGE_REPLY_BYTES + 4); /* v1 has a throttle time */
     stage_begin();
     int fd = stage_dial();
     stage_ask_heartbeats(fd, 1, 6);

@@ -199,7 +199,13 @@ class Limits(NodeTest):
         self.assertTrue(raws[-1].is_closed())
         raws[0].put(heartbeat_v1(1))
         self.assertEqual(len(raws[0].frame()), 10, "those that are open are served")
-        node.wait_for("descriptors_used_up")
+
+        def has_noticed():
+            raws.append(node.dial())  # takes a descriptor that the log has given back meanwhile
+            time.sleep(0.2)
+            return "descriptors_used_up" in node.text()
+
+        node.wait(has_noticed, "the node does not say that it has no descriptors left")
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
         self.beats(node)
 
