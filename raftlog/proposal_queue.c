@@ -5,7 +5,8 @@
 #include "raftlog/batch.h"
 #include "raftlog/bytes.h"
 
-/* The proposals that wait are moved to the front only when more bytes than this are free there. */
+/* The proposals that wait are moved to the front only when the room there is this much larger than
+ * they are. */
 enum { KEEP_TAKEN_BYTES_MAX = 1 << 20 };
 
 void proposal_queue_close(struct proposal_queue *queue)
@@ -36,7 +37,8 @@ static void drop_taken(struct proposal_queue *queue)
 
 void proposal_queue_push(struct proposal_queue *queue, uint64_t number, struct span data)
 {
-    if (queue->taken == queue->bytes.len || queue->taken > KEEP_TAKEN_BYTES_MAX) {
+    if (queue->taken == queue->bytes.len ||
+        queue->taken > KEEP_TAKEN_BYTES_MAX + proposal_queue_bytes(queue)) {
         drop_taken(queue);
     }
     batch_put(&queue->bytes, number, data);

@@ -144,6 +144,9 @@ void raftlog_close(struct raftlog *log, void (*closed)(void *ctx));
  * reads: once such a proposal is applied as own, the state has all that was committed before the
  * call. */
 enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct span data);
+/* Queues a proposal that belongs to the one before, however much waits. Otherwise what is larger
+ * than the queue as a whole would be refused for ever. */
+enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data);
 
 /* Hands leadership to the node whose log is most up to date. [done] is called once. [transferred]:
  * another node leads now. It is false if that took longer than [timeout_ms], or if this node does

@@ -15,7 +15,10 @@ static bool is_accepting(const struct raftlog *log)
            guard_is_serving(&log->guard);
 }
 
-enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct span data)
+static enum raftlog_error enqueue(struct raftlog *log,
+                                  uint64_t number,
+                                  struct span data,
+                                  size_t bytes_max)
 {
     if (!is_accepting(log)) {
         return RAFTLOG_NOT_LEADER;
@@ -24,7 +27,6 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
         return RAFTLOG_TOO_LARGE;
     }
     struct proposal_queue *queue = &log->submission.queue;
-    size_t bytes_max = log->options.queue_bytes_max;
     if (log->is_disk_low || proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
         return RAFTLOG_FULL;
     }
@@ -33,6 +35,16 @@ enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct 
     }
     proposal_queue_push(queue, number, data);
     return RAFTLOG_OK;
+}
+
+enum raftlog_error raftlog_propose(struct raftlog *log, uint64_t number, struct span data)
+{
+    return enqueue(log, number, data, log->options.queue_bytes_max);
+}
+
+enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, struct span data)
+{
+    return enqueue(log, number, data, SIZE_MAX);
 }
 
 /* The library may call this in the middle of a step-down, so nothing else may be done here. The

@@ -165,6 +165,7 @@ void coordinator_apply(struct coordinator *c, const struct applied *applied, int
                             applied->records, c->verdicts, is_ours ? (int)c->verdicts_cap : 0);
     ensure(count >= 0); /* else a newer version of Roster has written records that this one lacks */
     if (is_ours) {
+        ensure((size_t)count <= c->verdicts_cap);
         proposals_applied(c, applied->number, c->verdicts, count);
     }
     adopt_orphans(c);

@@ -7,11 +7,19 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 
-static void propose(struct driver *driver, const struct effect *effect, int64_t now_ms)
+/* The log's queue takes all proposals of an input if it takes the first, since they may be the
+ * chunks of one decision. [is_more]: it has taken the one before. Returns whether it has taken this
+ * one. */
+static bool propose(struct driver *driver,
+                    const struct effect *effect,
+                    bool is_more,
+                    int64_t now_ms)
 {
-    enum raftlog_error refused =
-        driver->log == NULL ? RAFTLOG_NOT_LEADER
-                            : raftlog_propose(driver->log, effect->number, effect->records);
+    enum raftlog_error refused = RAFTLOG_NOT_LEADER;
+    if (driver->log != NULL) {
+        refused = (is_more ? raftlog_propose_more : raftlog_propose)(driver->log, effect->number,
+                                                                     effect->records);
+    }
     if (refused == RAFTLOG_TOO_LARGE) {
         log_limited(&driver->refusals, LOG_LEVEL_ERROR, "proposal_too_large number=%llu bytes=%zu",
                     (unsigned long long)effect->number, effect->records.len);
@@ -25,12 +33,14 @@ static void propose(struct driver *driver, const struct effect *effect, int64_t 
         coordinator_refused(driver->coordinator, effect->number, refused != RAFTLOG_NOT_LEADER,
                             now_ms);
     }
+    return refused == RAFTLOG_OK;
 }
 
 void driver_end_input(struct driver *driver, int64_t now_ms)
 {
     struct effects *effects = coordinator_effects(driver->coordinator);
     const struct effect *effect;
+    bool is_more = false;
     ensure(!driver->is_draining);
     driver->is_draining = true;
     while ((effect = effects_next(effects)) != NULL) {
@@ -42,7 +52,7 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
                 driver->events.make(driver->events.ctx, effect->call);
                 break;
             case EFFECT_PROPOSE:
-                propose(driver, effect, now_ms);
+                is_more = propose(driver, effect, is_more, now_ms);
                 break;
             case EFFECT_COMPUTE:
                 compute_start(&driver->compute, effect->job);

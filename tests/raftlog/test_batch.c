@@ -239,8 +239,9 @@ Test(queue, of_a_leader_has_a_limit)
     cr_assert_eq(raftlog_propose(&log, 3, ten), RAFTLOG_FULL, "one byte too many");
     cr_assert_eq(raftlog_propose(&log, 4, nine), RAFTLOG_OK, "exactly full");
     cr_assert_eq(log.submission.queue.count, 3);
+    cr_assert_eq(raftlog_propose_more(&log, 5, ten), RAFTLOG_OK);
     raftlog_submission_drop(&log);
-    cr_assert_eq(raftlog_propose(&log, 5, ten), RAFTLOG_OK);
+    cr_assert_eq(raftlog_propose(&log, 6, ten), RAFTLOG_OK);
     proposal_queue_close(&log.submission.queue);
 }
 

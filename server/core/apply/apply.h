@@ -19,6 +19,7 @@ struct apply {
     uint8_t version;       /* of the record at hand */
     struct span bytes;     /* its body */
     struct verdict verdict;
+    struct buf whole; /* the records that this one was the last part of; empty: it was none */
 };
 
 typedef void apply_fn(struct apply *apply, const void *body);
@@ -31,6 +32,8 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_member, apply_consumer_removed, apply_consumer_target,
     apply_consumer_target_staged, apply_consumer_current, apply_consumer_patterns,
     apply_consumer_ended, apply_forward_only;
+
+apply_fn apply_part;
 
 /* ---- What a record names (apply.c). NULL: it is gone, and the verdict says so. ---- */
 

@@ -85,3 +85,27 @@ void apply_assignments_staged(struct apply *apply, const void *body)
         stage(apply, group->id, record->generation, RECORD_ASSIGNMENTS_STAGED);
     }
 }
+
+void apply_part(struct apply *apply, const void *body)
+{
+    const struct record_part *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    if (slot == NULL) {
+        return;
+    }
+    uint64_t group = slot->facts->id;
+    if (record->is_first) {
+        state_drop_staged(state, group);
+    }
+    stage(apply, group, 0, RECORD_PART);
+    if (!record->is_last) {
+        return;
+    }
+    struct staged_bodies parts = apply_staged_bodies(state, &state->arena, group, 0, RECORD_PART);
+    for (int i = 0; i < parts.count; i++) {
+        const struct record_part *part = parts.bodies[i];
+        buf_append(&apply->whole, part->bytes.data, part->bytes.len);
+    }
+    state_drop_staged(state, group);
+}

@@ -12,6 +12,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_GENERATION] = apply_generation,
     [RECORD_MEMBERS_STAGED] = apply_members_staged,
     [RECORD_ASSIGNMENT] = apply_assignment,
+    [RECORD_PART] = apply_part,
     [RECORD_ASSIGNMENTS_STAGED] = apply_assignments_staged,
     [RECORD_MEMBERS_REMOVED] = apply_members_removed,
     [RECORD_MEMBER_REPLACED] = apply_member_replaced,
@@ -62,6 +63,7 @@ int state_apply(struct state *state,
     struct reader reader = reader_of(records);
     struct apply apply = {.state = state};
     struct record record;
+    struct buf whole = BUF_EMPTY;
     int count = 0;
     int result;
     begin(state, index, term, stamp_ms);
@@ -72,12 +74,20 @@ int state_apply(struct state *state,
         ensure(appliers[record.type] != NULL);
         appliers[record.type](&apply, record.body);
         arena_reset(&state->arena, ARENA_KEPT);
+        if (apply.whole.len > 0) { /* a part is the only record of its proposal */
+            buf_close(&whole);
+            whole = apply.whole;
+            apply.whole = BUF_EMPTY;
+            reader = reader_of(buf_span(&whole));
+            continue;
+        }
         if (count < verdicts_max) {
             verdicts[count] = apply.verdict;
         }
         count++;
     }
     arena_reset(&state->arena, ARENA_KEPT);
+    buf_close(&whole);
     state_seal(state);
     return result < 0 ? -1 : count;
 }

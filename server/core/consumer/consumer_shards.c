@@ -127,7 +127,8 @@ static void look_at(struct look *look, const struct job_subscriptions *subscript
 {
     const struct group *group = look->group;
     struct coordinator *c = look->c;
-    for (int32_t i = 0; i < subscriptions->topics_count; i++) {
+    for (int32_t i = 0; i < subscriptions->topics_count && look->handing->count < LIMIT_CHANGES;
+         i++) {
         note_first(look, state_topic_by_id(c->state, subscriptions->topics[i]));
     }
     if (look->records.len > 0) {

@@ -103,12 +103,34 @@ static void given_up(struct coordinator *c, struct proposal *proposal, int16_t e
     }
 }
 
+/* Proposes all parts of the records but the last, which takes their place in the buffer. The first
+ * part is the short one, because the length of the last decides how many verdicts have room. */
+static void propose_parts(struct coordinator *c, struct live_group *live, struct buf *records)
+{
+    struct buf whole = *records;
+    struct record_part part = {.group = live->slot->facts->id};
+    *records = BUF_EMPTY;
+    for (size_t at = 0; at < whole.len; at += part.bytes.len) {
+        part.bytes = span_of(whole.data + at, (whole.len - at - 1) % LIMIT_CHUNK_BYTES + 1);
+        part.is_first = at == 0;
+        part.is_last = at + part.bytes.len == whole.len;
+        record_append(records, RECORD_PART, &part);
+        if (!part.is_last) {
+            gate_propose(c, live, records, NULL, NULL);
+        }
+    }
+    buf_close(&whole);
+}
+
 struct proposal *gate_propose(struct coordinator *c,
                               struct live_group *live,
                               struct buf *records,
                               decision_fn *on_applied,
                               decision_fn *on_given_up)
 {
+    if (records->len > LIMIT_PROPOSAL_BYTES) {
+        propose_parts(c, live, records);
+    }
     struct proposal *proposal = proposal_make(c, NULL, records, applied);
     proposal->group = live->slot->facts->id;
     proposal->give_up = given_up;
