@@ -4,10 +4,23 @@
 
 #include "rpc/ensure.h"
 
-enum { CAP_MIN = 8 };
+enum {
+    CAP_MIN = 8,
+    MOVES =
+        32 /* places that table_put() empties; the last are empty before the table grows again */
+};
+
+struct table_old {
+    struct table table;
+    size_t at; /* the places before this one are empty */
+};
 
 void table_close(struct table *table)
 {
+    if (table->old != NULL) {
+        table_close(&table->old->table);
+        free(table->old);
+    }
     free(table->entries);
     *table = (struct table){0};
 }
@@ -24,33 +37,6 @@ static void insert(struct table *table, uint64_t hash, void *item)
         at = (at + 1) & (table->cap - 1);
     }
     table->entries[at] = (struct table_entry){hash, item};
-    table->count++;
-}
-
-static void resize(struct table *table, size_t cap)
-{
-    struct table old = *table;
-    *table = (struct table){.entries = calloc(cap, sizeof *table->entries), .cap = cap};
-    ensure(table->entries != NULL);
-    for (size_t i = 0; i < old.cap; i++) {
-        if (old.entries[i].item != NULL) {
-            insert(table, old.entries[i].hash, old.entries[i].item);
-        }
-    }
-    free(old.entries);
-}
-
-/* At most three quarters of the places are taken, so that searches stay short. */
-static void reserve(struct table *table, size_t count)
-{
-    size_t cap = table->cap < CAP_MIN ? CAP_MIN : table->cap;
-    ensure(count <= SIZE_MAX / 64);
-    while (count > cap / 4 * 3) {
-        cap *= 2;
-    }
-    if (cap != table->cap) {
-        resize(table, cap);
-    }
 }
 
 void *table_find(const struct table *table, uint64_t hash, table_match_fn *match, const void *key)
@@ -65,25 +51,12 @@ void *table_find(const struct table *table, uint64_t hash, table_match_fn *match
             return entry->item;
         }
     }
-    return NULL;
+    return table->old == NULL ? NULL : table_find(&table->old->table, hash, match, key);
 }
 
-void table_put(struct table *table, uint64_t hash, void *item)
+static void vacate(struct table *table, size_t hole)
 {
-    ensure(item != NULL);
-    reserve(table, table->count + 1);
-    insert(table, hash, item);
-}
-
-void table_remove(struct table *table, uint64_t hash, const void *item)
-{
-    ensure(table->count > 0);
     size_t mask = table->cap - 1;
-    size_t hole = place_of(table, hash);
-    while (table->entries[hole].item != item) {
-        ensure(table->entries[hole].item != NULL);
-        hole = (hole + 1) & mask;
-    }
     /* Entries behind the hole move up if a search for them would end at the hole. */
     for (size_t at = (hole + 1) & mask; table->entries[at].item != NULL; at = (at + 1) & mask) {
         size_t home = place_of(table, table->entries[at].hash);
@@ -93,5 +66,65 @@ void table_remove(struct table *table, uint64_t hash, const void *item)
         }
     }
     table->entries[hole] = (struct table_entry){0};
+}
+
+static void grow(struct table *table)
+{
+    ensure(table->old == NULL && table->cap <= UINT32_MAX / 2);
+    if (table->cap > 0) {
+        struct table_old *old = malloc(sizeof *old);
+        ensure(old != NULL);
+        *old = (struct table_old){.table = *table};
+        table->old = old;
+    }
+    table->cap = table->cap == 0 ? CAP_MIN : 2 * table->cap;
+    table->entries = calloc(table->cap, sizeof *table->entries);
+    ensure(table->entries != NULL);
+}
+
+/* Stops only at a free place, since a search for the entries behind a new hole would end there. */
+static void move_some(struct table *table)
+{
+    struct table_old *old = table->old;
+    for (size_t end = old->at + MOVES; old->at < old->table.cap; old->at++) {
+        struct table_entry *entry = &old->table.entries[old->at];
+        if (entry->item != NULL) {
+            insert(table, entry->hash, entry->item);
+            entry->item = NULL;
+        } else if (old->at >= end) {
+            return;
+        }
+    }
+    table_close(&old->table);
+    free(old);
+    table->old = NULL;
+}
+
+void table_put(struct table *table, uint64_t hash, void *item)
+{
+    ensure(item != NULL);
+    /* At most three quarters of the places are taken, so that searches stay short. */
+    if (table->count >= table->cap / 4 * 3) {
+        grow(table);
+    }
+    if (table->old != NULL) {
+        move_some(table);
+    }
+    insert(table, hash, item);
+    table->count++;
+}
+
+void table_remove(struct table *table, uint64_t hash, const void *item)
+{
+    ensure(table->count > 0);
     table->count--;
+    for (size_t at = place_of(table, hash); table->entries[at].item != NULL;
+         at = (at + 1) & (table->cap - 1)) {
+        if (table->entries[at].item == item) {
+            vacate(table, at);
+            return;
+        }
+    }
+    ensure(table->old != NULL);
+    table_remove(&table->old->table, hash, item);
 }

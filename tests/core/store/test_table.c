@@ -57,6 +57,28 @@ Test(table, finds_what_is_in_it_whatever_goes_between)
     table_close(&table);
 }
 
+Test(table, finds_and_removes_while_its_entries_move)
+{
+    enum { N = 1000 };
+    static struct item items[N];
+    struct table table = {0};
+    int moving = 0;
+    for (uint64_t i = 0; i < N; i++) {
+        items[i] = (struct item){i, true};
+        table_put(&table, hash_of_id(i), &items[i]);
+        moving += table.old != NULL;
+        if (table.old != NULL && items[i / 2].is_in) {
+            items[i / 2].is_in = false;
+            table_remove(&table, hash_of_id(i / 2), &items[i / 2]);
+        }
+        for (uint64_t k = 0; k <= i && (table.old != NULL || i == N - 1); k++) {
+            cr_assert_eq(table_find(&table, hash_of_id(k), has_key, &k) != NULL, items[k].is_in);
+        }
+    }
+    cr_assert(moving > 20 && table.old == NULL);
+    table_close(&table);
+}
+
 Test(table, is_never_more_than_three_quarters_full)
 {
     struct item items[100];
