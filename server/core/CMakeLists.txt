@@ -75,6 +75,7 @@ add_library(core STATIC
     facts/group_edit.c
     facts/group_index.c
     facts/group_shards.c
+    facts/group_subscribes.c
     facts/group_version.c
     facts/lineage.c
     facts/lineage_edit.c

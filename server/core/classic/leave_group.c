@@ -4,6 +4,7 @@
  * adds reasons. An operator removes a static member by its instance id alone, without a member id.
  * The call is answered when all removals have been applied. */
 #include "rpc/errors.h"
+#include "server/core/call/audit.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
 #include "server/core/classic/classic_calls.h"
@@ -11,6 +12,9 @@
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
 #include "server/core/live/seat_view.h"
+
+/* The log names so many of those in one call that are no members. */
+enum { LOGGED_STRANGERS = 10 };
 
 /* A member that is to leave, as a call of any version names it. */
 struct departure {
@@ -159,6 +163,7 @@ static bool dismiss_all(struct coordinator *c,
                         struct leave_group_response *response)
 {
     bool is_deferred = false;
+    int32_t strangers = 0;
     int32_t count = departures_count(call);
     if (call->api_version >= 3) {
         response->members_count = count;
@@ -172,7 +177,7 @@ static bool dismiss_all(struct coordinator *c,
             error = KAFKA_UNKNOWN_MEMBER_ID; /* the call names it twice */
         } else if (seat != NULL) {
             is_deferred = dismiss(c, seat, call, &departure) || is_deferred;
-        } else {
+        } else if (strangers++ < LOGGED_STRANGERS) {
             log_refused(c, slot, call, &departure, error);
         }
         if (call->api_version < 3) {
@@ -188,6 +193,10 @@ static bool dismiss_all(struct coordinator *c,
 
 void leave_group(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
+    /* The call may name the whole group, and as many others as any call may name. */
+    if (audit_refuses(c, call, departures_count(call) - slot->facts->members_count)) {
+        return;
+    }
     struct live_group *live = live_of(c, slot);
     if (gate_is_closed(slot, NULL)) {
         gate_wait(c, live, call);

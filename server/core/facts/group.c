@@ -1,7 +1,6 @@
 #include "server/core/facts/group.h"
 
 #include "rpc/ensure.h"
-#include "rpc/reader.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/topic.h"
 
@@ -37,40 +36,6 @@ struct span group_member_metadata(const struct group *group, const struct member
         }
     }
     return SPAN_EMPTY;
-}
-
-/* Reads what all versions of a consumer's subscription begin with: the version and the topics.
- * Returns true if the subscription may have the topic, also if the bytes cannot be read. */
-static bool may_subscribe(struct span metadata, struct span topic)
-{
-    struct reader r = reader_of(metadata);
-    bool is_named = false;
-    bool is_version = (int16_t)reader_be16(&r) >= 0;
-    int32_t count = (int32_t)reader_be32(&r);
-    for (int32_t i = 0; i < count && !reader_is_failed(&r); i++) {
-        uint16_t len = reader_be16(&r);
-        const uint8_t *name = reader_take(&r, len);
-        is_named = is_named || (name != NULL && span_equal(span_of(name, len), topic));
-    }
-    int32_t user_data_len = (int32_t)reader_be32(&r);
-    if (user_data_len > 0) {
-        reader_take(&r, (size_t)user_data_len);
-    }
-    return is_named || !is_version || count < 0 || user_data_len < -1 || reader_is_failed(&r);
-}
-
-bool group_subscribes(const struct group *group, const struct topic *topic)
-{
-    bool is_consumer = span_equal(group->protocol_type, SPAN_LITERAL("consumer"));
-    for (int32_t i = 0; i < group->members_count && is_consumer; i++) {
-        const struct member *member = group->members[i];
-        if (group->consumer != NULL
-                ? consumer_subscribes(group, member, topic)
-                : may_subscribe(group_member_metadata(group, member), topic->name)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void check_members(const struct group *group)

@@ -127,6 +127,11 @@ struct span group_member_metadata(const struct group *group, const struct member
  * - Classic, other types: never.
  * - Server-assigned: as consumer_subscribes(). */
 bool group_subscribes(const struct group *group, const struct topic *topic);
+/* The same for [count] topics, with one pass over the subscriptions. Topics may be NULL. */
+void group_subscribes_each(const struct group *group,
+                           const struct topic *const *topics,
+                           int32_t count,
+                           bool *answers);
 
 /* Aborts if an invariant is broken (docs/INVARIANTS.md). */
 void group_check(const struct group *group);

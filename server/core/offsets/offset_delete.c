@@ -21,17 +21,32 @@ static int16_t check_group(const struct group_slot *slot)
     return KAFKA_NONE;
 }
 
-/* Answers the partitions of one topic, and adds the offsets that there are to the audit. Returns
- * whether members subscribe to the topic. */
-static bool decide_topic(struct coordinator *c,
+/* Says for each topic of the request whether the group subscribes to it. */
+static const bool *find_subscribed(struct coordinator *c,
+                                   struct call *call,
+                                   const struct group *group)
+{
+    const struct offset_delete_request *request = call->request;
+    size_t count = (size_t)request->topics_count;
+    const struct topic **topics = arena_alloc(call->arena, count * sizeof *topics);
+    bool *subscribed = arena_alloc(call->arena, count * sizeof *subscribed);
+    for (size_t i = 0; i < count; i++) {
+        topics[i] = state_topic(c->state, request->topics[i].name);
+    }
+    group_subscribes_each(group, topics, request->topics_count, subscribed);
+    return subscribed;
+}
+
+/* Answers the partitions of one topic, and adds the offsets that there are to the audit. */
+static void decide_topic(struct coordinator *c,
                          struct call *call,
                          const struct group *group,
                          struct audit *audit,
+                         bool is_subscribed,
                          const struct offset_delete_request_topic *asked,
                          struct offset_delete_response_topic *answer)
 {
     const struct topic *topic = state_topic(c->state, asked->name);
-    bool is_subscribed = topic != NULL && group_subscribes(group, topic);
     struct record_offsets_deleted record = {.group = group->id};
     record.partitions =
         arena_alloc(call->arena, sizeof *record.partitions * (size_t)asked->partitions_count);
@@ -57,7 +72,6 @@ static bool decide_topic(struct coordinator *c,
                   effect_text(&c->effects, group->name), effect_text(&c->effects, topic->name),
                   record.partitions_count);
     }
-    return is_subscribed;
 }
 
 static void delete_done(struct coordinator *c,
@@ -90,17 +104,22 @@ void offset_delete_handle(struct coordinator *c, struct call *call)
         refuse(c, call, KAFKA_INVALID_GROUP_ID);
         return;
     }
+    if (audit_refuses(c, call, request->topics_count)) {
+        return;
+    }
     const struct group_slot *slot = state_group(c->state, request->group_id);
     struct offset_delete_response *response = offset_delete_error(call, check_group(slot));
     bool is_in_use = response->error_code == KAFKA_NON_EMPTY_GROUP;
     struct audit *audit = audit_new(c, call, response);
     if (response->error_code == KAFKA_NONE) {
+        const bool *subscribed = find_subscribed(c, call, slot->facts);
         response->topics_count = request->topics_count;
         response->topics =
             reply_elements(call, offset_delete_response_topic_schema(), request->topics_count);
         for (int32_t i = 0; i < request->topics_count; i++) {
-            is_in_use |= decide_topic(c, call, slot->facts, audit, &request->topics[i],
-                                      &response->topics[i]);
+            is_in_use |= subscribed[i];
+            decide_topic(c, call, slot->facts, audit, subscribed[i], &request->topics[i],
+                         &response->topics[i]);
         }
     }
     if (is_in_use) {
