@@ -31,6 +31,7 @@ add_library(shell STATIC
     config/config_peers.c
     config/config_places.c
     config/endpoint.c
+    driver/admission.c
     driver/compute.c
     driver/driver.c
     driver/driver_log.c

@@ -25,6 +25,28 @@ struct errand {
     struct local_reply reply;
 };
 
+static void decide(void *ctx, struct call *call)
+{
+    struct dispatch *dispatch = ctx;
+    struct request *request = request_of_call(call);
+    if (request->conn == NULL) {
+        conn_reply(request, NULL);
+        return;
+    }
+    conn_pipeline_hold(request->conn, false);
+    driver_request(dispatch->driver, call);
+}
+
+static uint64_t open_batch(void *ctx)
+{
+    const struct dispatch *dispatch = ctx;
+    struct raftlog_stats stats = {0};
+    if (dispatch->driver->log != NULL) {
+        raftlog_stats(dispatch->driver->log, &stats);
+    }
+    return stats.queue_bytes == 0 ? 0 : stats.batches_submitted + 1;
+}
+
 void dispatch_init(struct dispatch *dispatch,
                    struct driver *driver,
                    const char *cluster_id,
@@ -35,6 +57,14 @@ void dispatch_init(struct dispatch *dispatch,
     dispatch->cluster_id = cluster_id;
     dispatch->node_id = node_id;
     slicer_init(&dispatch->slicer, driver->loop, clock_monotonic_us);
+    admission_init(&dispatch->admission, driver->loop,
+                   (struct admission_events){decide, open_batch, clock_monotonic_us, dispatch});
+}
+
+void dispatch_close(struct dispatch *dispatch)
+{
+    admission_close(&dispatch->admission);
+    slicer_close(&dispatch->slicer);
 }
 
 static void refuse(struct request *request, const struct request_header *header, const char *why)
@@ -158,7 +188,12 @@ static void hand_over(const struct errand *errand)
     } else if (coordinator_serves(request->call.api_key)) {
         request->conn->is_members = true;
         conn_account_charge(request);
-        driver_request(errand->dispatch->driver, &request->call);
+        if (request->call.is_large) {
+            conn_pipeline_hold(request->conn, true);
+            admission_add(&errand->dispatch->admission, &request->call);
+        } else {
+            driver_request(errand->dispatch->driver, &request->call);
+        }
     } else if (!local_serves(request->call.api_key)) {
         refuse(request, &errand->header, "not-served");
     } else if (errand->reply.response == NULL) {

@@ -11,6 +11,7 @@
 #ifndef SERVER_DISPATCH_H
 #define SERVER_DISPATCH_H
 
+#include "server/driver/admission.h"
 #include "server/driver/driver.h"
 #include "server/net/request.h"
 #include "server/system/hint.h"
@@ -29,12 +30,15 @@ struct dispatch {
     const struct node *self;
     struct hints hints;
     struct slicer slicer;
+    struct admission admission;
 };
 
 void dispatch_init(struct dispatch *dispatch,
                    struct driver *driver,
                    const char *cluster_id,
                    uint64_t node_id);
+/* Ends the calls that wait here. Their connections must be closed. */
+void dispatch_close(struct dispatch *dispatch);
 
 /* Two of the conns_events (conn_state.h). [ctx] is the dispatch. */
 void dispatch_request(void *ctx, struct request *request);

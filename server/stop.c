@@ -92,7 +92,7 @@ static void on_log_closed(void *ctx)
 {
     struct server *server = ctx;
     conns_close_all(&server->conns);
-    slicer_close(&server->dispatch.slicer);
+    dispatch_close(&server->dispatch);
     conns_end_turn(&server->conns);
     conns_close(&server->conns);
     if (server->part.close != NULL) {

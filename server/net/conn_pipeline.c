@@ -9,7 +9,7 @@
 static bool may_start(struct conn *conn)
 {
     const struct request *next = conn->todo;
-    if (next == NULL || conn->is_decoding || conn->is_crowded || conn->is_refusing ||
+    if (next == NULL || conn->is_held || conn->is_crowded || conn->is_refusing ||
         conn->unsent >= conn->conns->limits.unsent_bytes_max) {
         return false;
     }
@@ -32,7 +32,7 @@ bool conn_pipeline_has_time(struct conn *conn)
 static void abandon_join(struct conn *conn)
 {
     const struct request *first = conn->first;
-    if (conn->is_shut && !conn->is_decoding && first != NULL && first->state == REQUEST_RUNNING &&
+    if (conn->is_shut && !conn->is_held && first != NULL && first->state == REQUEST_RUNNING &&
         (first->call.api_key == API_JoinGroup || first->call.api_key == API_SyncGroup)) {
         conn_requests_abandon(conn, conn_requests_take_first(conn));
     }
@@ -52,7 +52,7 @@ static void begin(struct conn *conn)
 
 void conn_pipeline_hold(struct conn *conn, bool is_held)
 {
-    conn->is_decoding = is_held;
+    conn->is_held = is_held;
     if (!is_held) {
         conn_queue_add_ready(conn);
     }

@@ -16,8 +16,8 @@ bool conn_pipeline_has_time(struct conn *conn);
  * and marks the connection ready, so that conns.c makes room first. */
 void conn_pipeline_run(struct conn *conn);
 
-/* While the receiver decodes a request in slices, it holds the later ones back. Otherwise a small
- * commit would overtake a large one. */
+/* While the receiver decodes a request in slices, or lets it wait, it holds the later ones back.
+ * Otherwise a small commit would overtake a large one. */
 void conn_pipeline_hold(struct conn *conn, bool is_held);
 
 #endif

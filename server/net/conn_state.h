@@ -160,7 +160,7 @@ struct conn {
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */
-    bool is_decoding;  /* conn_pipeline_hold() */
+    bool is_held;      /* conn_pipeline_hold() */
     bool is_ready;     /* in conns->ready */
     bool is_dirty;     /* in conns->dirty */
     bool is_waiting;   /* in conns->waiting */

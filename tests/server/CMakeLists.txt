@@ -1,6 +1,7 @@
 add_executable(test_shell
     config_stage.c
     stage.c
+    test_admission.c
     test_api_versions.c
     test_config.c
     test_config_check.c
