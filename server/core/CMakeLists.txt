@@ -44,6 +44,7 @@ add_library(core STATIC
     classic/removal.c
     classic/sync_group.c
     consumer/batch.c
+    consumer/census.c
     consumer/consumer_advance.c
     consumer/consumer_compute.c
     consumer/consumer_heartbeat.c

@@ -66,6 +66,7 @@ enum {
     LIMIT_SLICE_MEMBERS = 20000,  /* members, by a new leader */
     LIMIT_SLICE_SHARES = 2500,    /* members, to prepare a job */
     LIMIT_SLICE_LOOKS = 20000,    /* members and shards, to compare groups with the topics */
+    LIMIT_SLICE_NAMES = 20000,    /* topics in subscriptions, to find out who may have them */
     LIMIT_EXPIRE_ROWS = 1000,     /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass of their retirement */
 

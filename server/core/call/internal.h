@@ -21,6 +21,7 @@ struct live_groups {
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
     int64_t looked; /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
+    int64_t named;  /* the same for names of topics: LIMIT_SLICE_NAMES */
 };
 
 struct coordinator {

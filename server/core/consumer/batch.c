@@ -38,7 +38,8 @@ bool batch_is_open(const struct live_group *live)
 
 bool batch_may_raise(const struct live_group *live)
 {
-    return batch_is_open(live) && live->consumer->target_job == 0;
+    return batch_is_open(live) && live->consumer->target_job == 0 &&
+           !live->consumer->census.holds_epoch;
 }
 
 bool batch_has_seat(const struct live_group *live, const struct seat *seat)

@@ -43,6 +43,7 @@ void consumer_compute_turn(struct coordinator *c, struct live_group *live)
     if (live->gates == 0) {
         target_look(c, live);
     }
+    census_end_turn(c, live);
 }
 
 void consumer_compute_done(struct coordinator *c, struct job *job)

@@ -85,6 +85,7 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     deadline_clear(&c->deadlines, &own->patterns_due);
     batch_close(&own->batch);
     buf_close(&own->batch.records);
+    job_subscriptions_free(own->census.subscriptions);
     job_free(own->building);
     job_free(own->target);
     job_free(own->patterns);

@@ -8,6 +8,7 @@
 #define SERVER_CORE_CONSUMER_LIVE_H
 
 #include "server/core/consumer/batch.h"
+#include "server/core/consumer/census.h"
 #include "server/core/consumer/job.h"
 #include "server/core/facts/runs.h"
 #include "server/core/live/live.h"
@@ -38,6 +39,7 @@ struct consumer_live {
     struct deadline slice;      /* a turn has left work for the next one */
 
     struct batch batch;
+    struct census census;
 
     /* The target (target.h). */
     struct deadline target_due; /* the assignment interval is over */

@@ -151,17 +151,20 @@ bool consumer_shards_look(struct coordinator *c, struct live_group *live)
     const struct group *group = live->slot->facts;
     struct look look = {.c = c, .group = group, .own = live->consumer};
     bool starts_latest = group->shards != NULL && group->shards->starts_latest;
-    look.own->released_count = 0;
     if (state_totals(c->state)->ended == 0 && !starts_latest) {
+        look.own->released_count = 0;
         return false;
     }
-    struct job_subscriptions subscriptions;
-    job_subscriptions_make(&subscriptions, c->state, group, &c->effects.arena);
+    const struct job_subscriptions *subscriptions = census_take(c, live);
+    if (subscriptions == NULL) {
+        return true;
+    }
+    look.own->released_count = 0;
     c->live.looked += group->members_count;
     look.handing = calloc(
-        1, sizeof *look.handing + (size_t)subscriptions.topics_count * sizeof look.handing->of[0]);
+        1, sizeof *look.handing + (size_t)subscriptions->topics_count * sizeof look.handing->of[0]);
     ensure(look.handing != NULL);
-    look_at(&look, &subscriptions);
+    look_at(&look, subscriptions);
     if (look.records.len == 0) {
         free(look.handing);
         return false;

@@ -8,9 +8,9 @@
 
 #include "server/core/consumer/consumer_live.h"
 
-/* Proposes what the group may be given now, and returns whether there was anything. The gate must
- * be open, and no target may be being computed. Costs nothing while no shard of any topic has
- * ended. */
+/* Proposes what the group may be given now, and returns whether there was anything, or a later turn
+ * must tell (census.h). The gate must be open, and no target may be being computed. Costs nothing
+ * while no shard of any topic has ended. */
 bool consumer_shards_look(struct coordinator *c, struct live_group *live);
 /* Whether a parent that a child waits for has been released since the last look. */
 bool consumer_shards_is_due(const struct live_group *live);

@@ -29,6 +29,7 @@ void job_free(struct job *job)
     for (int32_t i = 0; i < job->chunks_count; i++) {
         buf_close(&job->chunks[i]);
     }
+    job_subscriptions_free(job->subscriptions);
     arena_close(&job->arena);
     free(job);
 }
@@ -110,14 +111,13 @@ static bool make_current(struct job *job,
 
 struct job *job_new_target(const struct state *state,
                            const struct group *group,
+                           struct job_subscriptions *subscriptions,
                            const char *const *assignors,
                            int32_t assignors_count)
 {
     struct job *job = job_new(state, group, JOB_TARGET);
-    struct job_subscriptions *subscriptions = arena_alloc(&job->arena, sizeof *job->subscriptions);
     size_t count = (size_t)group->members_count;
     choose_assignor(job, group, assignors, assignors_count);
-    job_subscriptions_make(subscriptions, state, group, &job->arena);
     job->subscriptions = subscriptions;
     job->topics = subscriptions->topics;
     job->input.topics = make_topics(job, state, group, subscriptions);

@@ -52,7 +52,7 @@ struct job {
      * record closes the target. Only members with a new share are named. */
     struct buf *chunks;
     int32_t chunks_count;
-    struct job_subscriptions *subscriptions; /* needed while members are added */
+    struct job_subscriptions *subscriptions; /* the input points into them */
     int64_t moved;                           /* partitions that go to another member */
     int64_t weight;                          /* of the whole target (facts/weight.h) */
     bool is_exhausted;
@@ -64,10 +64,11 @@ struct job {
     int32_t names_count;
 };
 
-/* Makes a JOB_TARGET with the subscriptions of the group's members. job_add_members() then adds the
- * members, some in each turn. */
+/* Makes a JOB_TARGET with the subscriptions of the group's members, which it then owns.
+ * job_add_members() then adds the members, some in each turn. */
 struct job *job_new_target(const struct state *state,
                            const struct group *group,
+                           struct job_subscriptions *subscriptions,
                            const char *const *assignors,
                            int32_t assignors_count);
 /* Adds the next [most] members with their present targets. Returns true after the last one. Epoch

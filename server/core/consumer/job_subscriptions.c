@@ -1,8 +1,10 @@
 #include "server/core/consumer/job_subscriptions.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/core/facts/state.h"
+#include "server/core/store/editions.h"
 #include "server/core/store/hash.h"
 #include "server/core/store/ids.h"
 #include "server/core/store/table.h"
@@ -11,7 +13,7 @@
  * topics are looked up once for each wish. If different wishes come to the same topics, their
  * members are still one class. */
 struct wish {
-    const struct consumer_member *member; /* the first with this wish */
+    int32_t member; /* the place of the first with this wish */
     int32_t class;
 };
 
@@ -21,7 +23,7 @@ struct class
     int32_t topics_count;
 };
 
-struct classes {
+struct survey {
     const struct state *state;
     const struct group *group;
     struct arena *arena;
@@ -29,9 +31,23 @@ struct classes {
     struct table by_topics; /* those of [at] */
     struct class *at;       /* with room for one per member */
     int32_t count;
-    const struct consumer_member *last; /* the member of the wish before; NULL: this is the first */
-    const uint64_t *last_ids;           /* per name of that member: topic.id; 0: there is none */
+    int32_t last; /* the member of the wish before */
+    const uint64_t
+        *last_ids;  /* per name of that member: topic.id, or 0. NULL: there was no wish before */
+    struct buf all; /* topic.id of the topics of all classes */
+    size_t sorted_bytes; /* its length when it last had each only once */
+    int32_t member;      /* the place of the next member */
+    int64_t work;        /* names and topics that this call has gone over */
 };
+
+/* To compare so many names costs as much as to look one up. */
+enum { COMPARED_NAMES = 16 };
+
+/* Members may move to other memory between two calls, so the survey remembers their places. */
+static const struct consumer_member *member_at(const struct survey *survey, int32_t place)
+{
+    return survey->group->members[place]->consumer;
+}
 
 /* ---- Wishes ---- */
 
@@ -63,7 +79,9 @@ static bool is_same_wish(const struct consumer_member *a, const struct consumer_
 
 static bool has_wish(const void *item, const void *key)
 {
-    return is_same_wish(((const struct wish *)item)->member, key);
+    const struct survey *survey = key;
+    const struct wish *wish = item;
+    return is_same_wish(member_at(survey, wish->member), member_at(survey, survey->member));
 }
 
 static uint64_t hash_of_wish(const struct consumer_member *member)
@@ -76,10 +94,11 @@ static uint64_t hash_of_wish(const struct consumer_member *member)
 /* Returns topic.id for each of the member's names, or 0. Names are in order, and different wishes
  * often have most names in common. So they are compared with those of the wish before, which is
  * much quicker than to look them up. */
-static const uint64_t *look_up(struct classes *classes, const struct consumer_member *member)
+static const uint64_t *look_up(struct survey *survey, const struct consumer_member *member)
 {
-    const struct consumer_member *last = classes->last;
-    uint64_t *ids = arena_alloc(classes->arena, (size_t)member->topics_count * sizeof *ids);
+    const struct consumer_member *last =
+        survey->last_ids == NULL ? NULL : member_at(survey, survey->last);
+    uint64_t *ids = arena_alloc(survey->arena, (size_t)member->topics_count * sizeof *ids);
     int32_t at = 0;
     for (int32_t i = 0; i < member->topics_count; i++) {
         int order = -1;
@@ -88,33 +107,34 @@ static const uint64_t *look_up(struct classes *classes, const struct consumer_me
             at++;
         }
         if (order == 0) {
-            ids[i] = classes->last_ids[at++];
+            ids[i] = survey->last_ids[at++];
             continue;
         }
-        const struct topic *topic = state_topic(classes->state, member->topics[i]);
+        const struct topic *topic = state_topic(survey->state, member->topics[i]);
         ids[i] = topic == NULL ? 0 : topic->id;
     }
-    classes->last = member;
-    classes->last_ids = ids;
+    survey->last = survey->member;
+    survey->last_ids = ids;
     return ids;
 }
 
 /* The topics that the member names or its regular expression matches, as far as they exist. */
-static struct class topics_of(struct classes *classes, const struct consumer_member *member)
+static struct class topics_of(struct survey *survey, const struct consumer_member *member)
 {
     const struct consumer_pattern *pattern =
-        span_is_null(member->regex) ? NULL : consumer_pattern(classes->group, member->regex);
+        span_is_null(member->regex) ? NULL : consumer_pattern(survey->group, member->regex);
     int32_t matched = pattern == NULL ? 0 : pattern->topics_count;
     size_t most = (size_t)(member->topics_count + matched);
-    struct class class = {.topics = arena_alloc(classes->arena, most * sizeof *class.topics)};
-    const uint64_t *named = look_up(classes, member);
+    struct class class = {.topics = arena_alloc(survey->arena, most * sizeof *class.topics)};
+    survey->work += (int64_t)most;
+    const uint64_t *named = look_up(survey, member);
     for (int32_t i = 0; i < member->topics_count; i++) {
         if (named[i] != 0) {
             class.topics[class.topics_count++] = named[i];
         }
     }
     for (int32_t i = 0; i < matched; i++) {
-        if (state_topic_by_id(classes->state, pattern->topics[i]) != NULL) {
+        if (state_topic_by_id(survey->state, pattern->topics[i]) != NULL) {
             class.topics[class.topics_count++] = pattern->topics[i];
         }
     }
@@ -133,49 +153,44 @@ static bool has_topics(const void *item, const void *key)
     return span_equal(bytes_of(item), bytes_of(key));
 }
 
-static int32_t class_with(struct classes *classes, struct class topics)
+/* Sorts the topics of all classes, and returns how many different ones there are. */
+static int32_t unite(struct survey *survey)
 {
-    uint64_t hash = hash_of_span(bytes_of(&topics));
-    struct class *class = table_find(&classes->by_topics, hash, has_topics, &topics);
-    if (class == NULL) {
-        class = &classes->at[classes->count++];
-        *class = topics;
-        table_put(&classes->by_topics, hash, class);
-    }
-    return (int32_t)(class - classes->at);
+    uint64_t *ids = (uint64_t *)(void *)survey->all.data;
+    int32_t count = ids_sort(ids, (int32_t)(survey->all.len / sizeof *ids));
+    survey->sorted_bytes = survey->all.len = (size_t)count * sizeof *ids;
+    return count;
 }
 
-static int32_t class_of(struct classes *classes, const struct consumer_member *member)
+static int32_t class_with(struct survey *survey, struct class topics)
+{
+    uint64_t hash = hash_of_span(bytes_of(&topics));
+    struct class *class = table_find(&survey->by_topics, hash, has_topics, &topics);
+    if (class == NULL) {
+        class = &survey->at[survey->count++];
+        *class = topics;
+        buf_append(&survey->all, topics.topics, bytes_of(class).len);
+        if (survey->all.len >= 2 * survey->sorted_bytes) {
+            unite(survey);
+        }
+        table_put(&survey->by_topics, hash, class);
+    }
+    return (int32_t)(class - survey->at);
+}
+
+static int32_t class_of(struct survey *survey, const struct consumer_member *member)
 {
     uint64_t hash = hash_of_wish(member);
-    struct wish *wish = table_find(&classes->wishes, hash, has_wish, member);
+    struct wish *wish = table_find(&survey->wishes, hash, has_wish, survey);
     if (wish == NULL) {
-        wish = arena_alloc(classes->arena, sizeof *wish);
-        *wish = (struct wish){member, class_with(classes, topics_of(classes, member))};
-        table_put(&classes->wishes, hash, wish);
+        wish = arena_alloc(survey->arena, sizeof *wish);
+        *wish = (struct wish){survey->member, class_with(survey, topics_of(survey, member))};
+        table_put(&survey->wishes, hash, wish);
     }
     return wish->class;
 }
 
 /* ---- The assignors' form ---- */
-
-/* Lists the topics that any class subscribes to. */
-static void unite(struct job_subscriptions *subscriptions, const struct classes *classes)
-{
-    int64_t total = 0;
-    for (int32_t i = 0; i < classes->count; i++) {
-        total += classes->at[i].topics_count;
-    }
-    uint64_t *all = arena_alloc(classes->arena, (size_t)total * sizeof *all);
-    int32_t count = 0;
-    for (int32_t i = 0; i < classes->count; i++) {
-        struct span bytes = bytes_of(&classes->at[i]);
-        memcpy(all + count, bytes.data, bytes.len);
-        count += classes->at[i].topics_count;
-    }
-    subscriptions->topics = all;
-    subscriptions->topics_count = classes->count > 1 ? ids_sort(all, count) : count;
-}
 
 static struct assignor_subscription subscription_of(const struct job_subscriptions *subscriptions,
                                                     const struct class *class,
@@ -191,28 +206,83 @@ static struct assignor_subscription subscription_of(const struct job_subscriptio
     return (struct assignor_subscription){.topics = topics, .topic_count = class->topics_count};
 }
 
-void job_subscriptions_make(struct job_subscriptions *subscriptions,
-                            const struct state *state,
-                            const struct group *group,
-                            struct arena *arena)
+/* ---- The work ---- */
+
+struct job_subscriptions *job_subscriptions_new(const struct group *group)
 {
+    struct job_subscriptions *subscriptions = memory_new(sizeof *subscriptions);
+    struct arena *arena = &subscriptions->arena;
     size_t members = (size_t)group->members_count;
-    struct classes classes = {.state = state, .group = group, .arena = arena};
-    classes.at = arena_alloc(arena, members * sizeof *classes.at);
-    int32_t *class = arena_alloc(arena, members * sizeof *class);
-    for (int32_t i = 0; i < group->members_count; i++) {
-        const struct consumer_member *member = group->members[i]->consumer;
-        /* Most members ask for what the one before them asks for. */
-        bool is_as_before = i > 0 && is_same_wish(group->members[i - 1]->consumer, member);
-        class[i] = is_as_before ? class[i - 1] : class_of(&classes, member);
+    arena_init(arena, SIZE_MAX);
+    subscriptions->class_of = arena_alloc_raw(arena, members * sizeof *subscriptions->class_of);
+    subscriptions->survey = arena_alloc(arena, sizeof *subscriptions->survey);
+    subscriptions->survey->arena = arena;
+    subscriptions->survey->at = arena_alloc_raw(arena, members * sizeof(struct class));
+    return subscriptions;
+}
+
+static void end_survey(struct job_subscriptions *subscriptions)
+{
+    struct survey *survey = subscriptions->survey;
+    if (survey != NULL) {
+        table_close(&survey->wishes);
+        table_close(&survey->by_topics);
+        buf_close(&survey->all);
+        subscriptions->survey = NULL;
     }
-    table_close(&classes.wishes);
-    table_close(&classes.by_topics);
-    *subscriptions = (struct job_subscriptions){.class_of = class, .classes_count = classes.count};
-    unite(subscriptions, &classes);
-    size_t count = (size_t)classes.count;
-    subscriptions->classes = arena_alloc(arena, count * sizeof *subscriptions->classes);
-    for (int32_t i = 0; i < classes.count; i++) {
-        subscriptions->classes[i] = subscription_of(subscriptions, &classes.at[i], arena);
+}
+
+void job_subscriptions_free(struct job_subscriptions *subscriptions)
+{
+    if (subscriptions != NULL) {
+        end_survey(subscriptions);
+        arena_close(&subscriptions->arena);
+        free(subscriptions);
     }
+}
+
+static void add_member(struct survey *survey, int32_t *classes)
+{
+    int32_t at = survey->member;
+    const struct consumer_member *member = member_at(survey, at);
+    /* Most members ask for what the one before them asks for. */
+    bool is_as_before = at > 0 && is_same_wish(member_at(survey, at - 1), member);
+    classes[at] = is_as_before ? classes[at - 1] : class_of(survey, member);
+    survey->work += member->topics_count / COMPARED_NAMES;
+    survey->member++;
+}
+
+static void list_topics(struct job_subscriptions *subscriptions, struct survey *survey)
+{
+    subscriptions->topics_count = unite(survey);
+    subscriptions->topics =
+        (uint64_t *)(uintptr_t)arena_copy(survey->arena, buf_span(&survey->all)).data;
+    subscriptions->classes =
+        arena_alloc(survey->arena, (size_t)survey->count * sizeof *subscriptions->classes);
+}
+
+int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
+                               const struct state *state,
+                               const struct group *group,
+                               int64_t most)
+{
+    struct survey *survey = subscriptions->survey;
+    survey->state = state;
+    survey->group = group;
+    survey->work = 0;
+    while (subscriptions->survey != NULL && survey->work < most) {
+        if (survey->member < group->members_count) {
+            add_member(survey, subscriptions->class_of);
+        } else if (subscriptions->classes == NULL) {
+            list_topics(subscriptions, survey);
+        } else if (subscriptions->classes_count < survey->count) {
+            const struct class *class = &survey->at[subscriptions->classes_count];
+            subscriptions->classes[subscriptions->classes_count++] =
+                subscription_of(subscriptions, class, survey->arena);
+            survey->work += class->topics_count;
+        } else {
+            end_survey(subscriptions);
+        }
+    }
+    return survey->work;
 }

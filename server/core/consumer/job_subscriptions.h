@@ -14,13 +14,18 @@ struct job_subscriptions {
     int32_t topics_count;
     struct assignor_subscription *classes; /* each is a list of indices into [topics] */
     int32_t classes_count;
-    int32_t *class_of; /* per member, in the order of the group */
+    int32_t *class_of;     /* per member, in the order of the group */
+    struct arena arena;    /* has all of this */
+    struct survey *survey; /* what the work has come to; NULL: it is done */
 };
 
-/* The result is in the arena. */
-void job_subscriptions_make(struct job_subscriptions *subscriptions,
-                            const struct state *state,
-                            const struct group *group,
-                            struct arena *arena);
+struct job_subscriptions *job_subscriptions_new(const struct group *group);
+void job_subscriptions_free(struct job_subscriptions *subscriptions); /* NULL is fine */
+/* Goes on with the work until it has gone over [most] names and topics, or those of one member
+ * more. Returns their number. Topics, members and subscriptions must be the same in all calls. */
+int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
+                               const struct state *state,
+                               const struct group *group,
+                               int64_t most);
 
 #endif

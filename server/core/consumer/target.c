@@ -59,8 +59,13 @@ void target_look(struct coordinator *c, struct live_group *live)
     if (consumer_shards_look(c, live)) {
         return; /* the target will have the shards that this hands out */
     }
+    struct job_subscriptions *subscriptions = census_take(c, live);
+    if (subscriptions == NULL) {
+        return;
+    }
+    own->census.subscriptions = NULL;
     own->target_began_ms = c->now_ms;
-    own->building = job_new_target(c->state, group, c->limits.consumer_assignors,
+    own->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
                                    c->limits.consumer_assignors_count);
     own->target_job = ++c->next_job;
     target_build(c, live);

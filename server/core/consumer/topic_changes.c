@@ -55,18 +55,18 @@ static bool has_withheld(const struct group *group,
 }
 
 /* Whether the target has exactly the partitions that the members subscribe to and may be given. */
-static bool target_fits(struct coordinator *c, const struct group *group)
+static bool target_fits(struct coordinator *c,
+                        const struct group *group,
+                        const struct job_subscriptions *subscriptions)
 {
     struct arena *arena = &c->effects.arena;
-    struct job_subscriptions subscriptions;
-    job_subscriptions_make(&subscriptions, c->state, group, arena);
-    size_t count = (size_t)subscriptions.topics_count;
+    size_t count = (size_t)subscriptions->topics_count;
     int64_t *missing = arena_alloc(arena, count * sizeof *missing);
     c->live.looked += group->members_count;
     const struct topic **topics = arena_alloc(arena, (count + 1) * sizeof *topics);
-    for (int32_t i = 0; i < subscriptions.topics_count; i++) {
+    for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         int32_t withheld;
-        topics[i] = state_topic_by_id(c->state, subscriptions.topics[i]);
+        topics[i] = state_topic_by_id(c->state, subscriptions->topics[i]);
         lineage_withheld(group, topics[i], arena, &withheld);
         missing[i] = topics[i]->partitions_count - withheld;
         c->live.looked += topics[i]->lineage == NULL ? 0 : topics[i]->partitions_count;
@@ -75,14 +75,14 @@ static bool target_fits(struct coordinator *c, const struct group *group)
         struct runs target = consumer_target_of(group, group->members[i]);
         for (int32_t k = 0; k < target.count; k++) {
             int32_t at =
-                ids_find(subscriptions.topics, subscriptions.topics_count, target.at[k].topic);
+                ids_find(subscriptions->topics, subscriptions->topics_count, target.at[k].topic);
             if (at < 0 || has_withheld(group, topics[at], &target.at[k])) {
                 return false;
             }
             missing[at] -= target.at[k].count;
         }
     }
-    for (int32_t i = 0; i < subscriptions.topics_count; i++) {
+    for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         if (missing[i] != 0) {
             return false;
         }
@@ -105,10 +105,16 @@ void topic_changes_look(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     uint64_t version = state_totals(c->state)->topics_version;
-    live->consumer->topics_version = version;
     bool is_seen = group->consumer->topics_version == version && state_totals(c->state)->ended == 0;
-    if (is_seen || group->consumer->assignment_epoch < group->generation || target_fits(c, group)) {
-        return; /* a target that is due anyway will fit */
+    /* A target that is due anyway will fit. */
+    bool fits = is_seen || group->consumer->assignment_epoch < group->generation;
+    const struct job_subscriptions *subscriptions = fits ? NULL : census_take(c, live);
+    if (!fits && subscriptions == NULL) {
+        return;
+    }
+    live->consumer->topics_version = version;
+    if (fits || target_fits(c, group, subscriptions)) {
+        return;
     }
     struct record_consumer_patterns record = {.topics_version = version};
     topic_changes_propose(c, live, &record, true);

@@ -192,6 +192,7 @@ void live_turn(struct coordinator *c)
         return; /* the groups stay marked until this node serves again */
     }
     c->live.looked = 0;
+    c->live.named = 0;
     while (c->live.dirty != NULL) {
         struct live_group *live = c->live.dirty;
         unmark(c, live);

@@ -1,21 +1,25 @@
 /* Regular expressions that match very many topics. What they match is written in entries of a
- * limited size, and a topic more costs only a few bytes. */
+ * limited size, and a topic more costs only a few bytes. The census of so many topics takes several
+ * turns, and a record that is too long goes into the log in parts. */
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/api.h"
 #include "rpc/ensure.h"
+#include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 #include "tests/core/limits.h"
 
-enum { PATTERNS = 9, TOPICS = 2 * LIMIT_PATTERN_TOPICS + 1, TEXT = 16, HELD = 16 };
+enum { PATTERNS = 9, TOPICS = 2 * LIMIT_PATTERN_TOPICS + 1, TEXT = 16, HELD = 32 };
 
 static struct coordinator *core;
 static uint64_t batch, term;
 static int64_t now_ms;
 static int topics;
+static int census_ticks;      /* ticks after which a census held the group epoch */
 static struct buf held[HELD]; /* proposals that nobody has committed yet */
 static uint64_t numbers[HELD];
 static int held_count;
@@ -28,7 +32,7 @@ static void drain(void)
     struct effects *effects = coordinator_effects(core);
     for (const struct effect *effect; (effect = effects_next(effects)) != NULL;) {
         if (effect->kind == EFFECT_PROPOSE) {
-            ensure(held_count < HELD);
+            ensure(held_count < HELD && effect->records.len <= LIMIT_PROPOSAL_BYTES);
             held[held_count] = BUF_EMPTY;
             buf_append(&held[held_count], effect->records.data, effect->records.len);
             numbers[held_count++] = effect->number;
@@ -124,9 +128,12 @@ static void run(int most)
 {
     entries = 0;
     longest = 0;
-    for (int64_t end_ms = now_ms + 2000; now_ms < end_ms; now_ms += 100) {
+    for (int64_t end_ms = now_ms + 2000; now_ms < end_ms; now_ms += 20) {
         coordinator_tick(core, now_ms, now_ms);
         drain();
+        const struct live_group *live =
+            state_group(coordinator_state(core), SPAN_LITERAL("g"))->live;
+        census_ticks += live->consumer->census.holds_epoch;
         while (held_count > 0 || jobs_count > 0) {
             if (jobs_count > 0) {
                 run_job();
@@ -175,9 +182,57 @@ static void check_all_match(void)
     coordinator_check(core);
 }
 
+/* A member's record of 1.2 MB, and a new leader that takes over in the middle of its parts. */
+static void check_parts(void)
+{
+    static char text[40][30000];
+    static struct span names[40];
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    add_group();
+    lead();
+    run(1000);
+    for (size_t i = 0; i < 40; i++) {
+        names[i] = span_of(memset(text[i], 'A' + (int)i, sizeof text[i]), sizeof text[i]);
+    }
+    struct consumer_group_heartbeat_request request = {.group_id = SPAN_LITERAL("g"),
+                                                       .member_id = SPAN_LITERAL("long"),
+                                                       .subscribed_topic_names = names,
+                                                       .subscribed_topic_names_count = 40};
+    for (int is_whole = 0; is_whole <= 1; is_whole++) {
+        struct call call = {
+            .api_key = API_ConsumerGroupHeartbeat, .request = &request, .arena = &arena};
+        coordinator_request(core, &call, now_ms);
+        drain();
+        run(is_whole ? 1000 : 3);
+        ensure((group_find_member(group(), request.member_id) != NULL) == is_whole);
+        coordinator_deposed(core, now_ms);
+        struct buf snapshot = BUF_EMPTY;
+        void *frozen = coordinator_freeze(core);
+        coordinator_encode(frozen, &snapshot);
+        coordinator_release(core, frozen);
+        ensure(coordinator_restore(core, buf_span(&snapshot)) == 0);
+        buf_close(&snapshot);
+        lead();
+    }
+    ensure(
+        span_equal(group_find_member(group(), request.member_id)->consumer->topics[39], names[39]));
+    arena_close(&arena);
+}
+
+static void begin(void)
+{
+    struct coordinator_limits limits = test_limits;
+    limits.member_metadata_bytes_max = 2 * LIMIT_PROPOSAL_BYTES;
+    core = coordinator_new(&limits, 1);
+}
+
 int main(void)
 {
-    core = coordinator_new(&test_limits, 1);
+    begin();
+    check_parts();
+    coordinator_free(core);
+    begin();
     while (topics < TOPICS) {
         add_topic();
     }
@@ -189,6 +244,7 @@ int main(void)
     run(1000);
     check_all_match();
     ensure(longest < LIMIT_PROPOSAL_BYTES / 2);
+    ensure(group()->consumer->assignment_epoch == group()->generation && census_ticks >= PATTERNS);
     add_topic();
     lead(); /* a new leader looks at all groups */
     run(1000);

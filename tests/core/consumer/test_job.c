@@ -6,6 +6,7 @@
 
 #include "rpc/reader.h"
 #include "server/core/consumer/job.h"
+#include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/state.h"
 #include "server/core/limits.h"
 #include "server/core/records/record.h"
@@ -38,7 +39,11 @@ static const struct group *group(void)
 
 static struct job *new_job(const char *const *assignors, int32_t count)
 {
-    struct job *job = job_new_target(state, group(), assignors, count);
+    struct job_subscriptions *subscriptions = job_subscriptions_new(group());
+    while (subscriptions->survey != NULL) {
+        job_subscriptions_work(subscriptions, state, group(), 1);
+    }
+    struct job *job = job_new_target(state, group(), subscriptions, assignors, count);
     while (!job_add_members(job, group(), 1000)) {
     }
     return job;

@@ -1,0 +1,25 @@
+/* Finds out which topics the members of a server-assigned group subscribe to (job_subscriptions.h).
+ * With millions of names that takes many turns. The group epoch stays meanwhile, as it does while a
+ * target is computed. */
+#ifndef SERVER_CORE_CONSUMER_CENSUS_H
+#define SERVER_CORE_CONSUMER_CENSUS_H
+
+#include "server/core/consumer/job_subscriptions.h"
+#include "server/core/live/live.h"
+
+struct census {
+    struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
+    uint64_t version;                        /* of the group, when it began */
+    uint64_t topics_version;
+    bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
+    bool holds_epoch; /* it has done so in an earlier one */
+};
+
+/* Begins a census or goes on with it. NULL: the group gets another turn, in which the caller asks
+ * again. The result is valid until census_end_turn(), unless the caller takes it out of the census.
+ */
+struct job_subscriptions *census_take(struct coordinator *c, struct live_group *live);
+/* Ends the census unless somebody waits for it. */
+void census_end_turn(struct coordinator *c, struct live_group *live);
+
+#endif
