@@ -10,6 +10,9 @@
 #define unpoison ASAN_UNPOISON_MEMORY_REGION
 
 enum { ALIGNMENT = 16, BLOCK_MIN = 4096, BLOCK_MAX = 65536 };
+/* An arena that holds four times this grows by blocks of this size, which leave no holes in the
+ * heap. */
+enum { BLOCK_HUGE = 2 << 20 };
 
 struct arena_block {
     struct arena_block *next;
@@ -72,6 +75,7 @@ static struct arena_block *next_block(struct arena *arena, size_t size)
     /* Blocks double in size within limits, so that one large block does not cause more. */
     size_t whole = arena->held < BLOCK_MIN ? BLOCK_MIN : arena->held;
     whole = whole > BLOCK_MAX ? BLOCK_MAX : whole;
+    whole = arena->held >= 4 * BLOCK_HUGE ? BLOCK_HUGE : whole;
     size_t usual = whole - sizeof(struct arena_block);
     size_t bytes = size > usual ? size : usual;
     struct arena_block *block = malloc(sizeof *block + bytes);

@@ -1,4 +1,5 @@
 /* rosterd: reads the configuration, then runs a node until it is told to end. */
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -16,6 +17,8 @@ enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
 
 /* The log's files, snapshots, jobs and name lookups share libuv's thread pool. */
 enum { THREADS_MIN = 8 };
+/* Blocks of this size get a mapping of their own. Large arenas consist of such (rpc/arena.c). */
+enum { MAPPED_BYTES = 2 << 20 };
 
 static void size_thread_pool(void)
 {
@@ -25,6 +28,15 @@ static void size_thread_pool(void)
         snprintf(size, sizeof size, "%d", THREADS_MIN);
         setenv("UV_THREADPOOL_SIZE", size, 1);
     }
+}
+
+/* The kernel grows a block that has a mapping of its own without copying it. Left alone, glibc
+ * would soon keep blocks of up to 32 MB in its heap, where realloc() copies them within one turn.
+ */
+static void map_large_memory(void)
+{
+    mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
+    mallopt(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
 }
 
 static void on_broken_invariant(const char *condition, const char *file, int line, const char *func)
@@ -99,6 +111,7 @@ int main(int argc, char **argv)
     struct buf errors = BUF_EMPTY;
     signals_hold(); /* until the node can answer them; SIGUSR1 would end it before that */
     size_thread_pool();
+    map_large_memory();
     ensure_set_hook(on_broken_invariant);
     config_init(&config);
     enum config_action action = config_load(&config, argc, (const char *const *)argv,

@@ -123,6 +123,7 @@ void *delete_groups_error(struct call *call, int16_t error)
     for (int32_t i = 0; i < request->groups_names_count; i++) {
         response->results[i].group_id = request->groups_names[i];
         set_error(&response->results[i], error);
+        pace_steps(call->pace, 1);
     }
     return response;
 }

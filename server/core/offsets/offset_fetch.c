@@ -104,8 +104,10 @@ static const struct key *list_keys(struct fetch *fetch, int32_t *count)
 {
     uint32_t at = offsets_of(fetch)->count;
     struct key *keys = arena_alloc_paced(fetch->call->arena, at * sizeof *keys, fetch->pace);
+    keys += at; /* rows are often in order already */
     for (const struct offset_row *row; (row = offsets_previous(offsets_of(fetch), &at)) != NULL;) {
-        keys[(*count)++] = (struct key){row->topic, row->partition};
+        ++*count;
+        *--keys = (struct key){row->topic, row->partition};
         pace_steps(fetch->pace, 1);
     }
     return sort_items(keys, (size_t)*count, sizeof *keys, is_before, fetch->call->arena,

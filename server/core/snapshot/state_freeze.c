@@ -23,9 +23,10 @@ void *state_freeze(struct state *state)
     for (const struct node *node; (node = roll_next(&state->nodes, &at)) != NULL;) {
         frozen->nodes[frozen->nodes_count++] = node;
     }
-    at = 0;
-    for (const struct topic *topic; (topic = roll_next(&state->topics, &at)) != NULL;) {
-        frozen->topics[frozen->topics_count++] = topic;
+    for (size_t i = 0; i < state->topics.used; i++) {
+        if (state->topics.entries[i].item != NULL) {
+            frozen->topics[frozen->topics_count++] = state->topics.entries[i].item;
+        }
     }
     for (size_t i = 0; i < state->groups.used; i++) {
         const struct group_slot *slot = state->groups.entries[i].item;

@@ -30,6 +30,14 @@ void *sort_items(void *items,
                  struct pace *pace)
 {
     size_t all = count * size;
+    size_t ordered = size;
+    while (ordered < all &&
+           !is_before((uint8_t *)items + ordered, (uint8_t *)items + ordered - size, pace)) {
+        ordered += size;
+    }
+    if (ordered >= all) {
+        return items;
+    }
     struct sorting s = {items, arena_alloc_raw(arena, all), size, is_before, pace};
     for (size_t width = size; width < all; width *= 2) {
         for (size_t at = 0; at < all; at += 2 * width) {

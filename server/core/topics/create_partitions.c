@@ -106,6 +106,7 @@ void *create_partitions_error(struct call *call, int16_t error)
     for (int32_t i = 0; i < request->topics_count; i++) {
         response->results[i].name = request->topics[i].name;
         set_result(&response->results[i], topics_refuse_call(error));
+        pace_steps(call->pace, 1);
     }
     return response;
 }

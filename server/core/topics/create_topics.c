@@ -186,6 +186,7 @@ void *create_topics_error(struct call *call, int16_t error)
     for (int32_t i = 0; i < request->topics_count; i++) {
         response->topics[i].name = request->topics[i].name;
         set_error(&response->topics[i], topics_refuse_call(error));
+        pace_steps(call->pace, 1);
     }
     return response;
 }

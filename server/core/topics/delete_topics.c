@@ -132,6 +132,7 @@ void *delete_topics_error(struct call *call, int16_t error)
             result->topic_id = request->topics[i].topic_id;
         }
         set_error(result, topics_refuse_call(error));
+        pace_steps(call->pace, 1);
     }
     return response;
 }
