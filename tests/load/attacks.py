@@ -1,0 +1,335 @@
+"""The costliest requests that are known, for tests/load/hostile.
+
+To add an attack, write a function that takes the Estate, and mark it with @attack. It prepares what
+it needs, and does what is to be measured inside `with measured():`. It leaves topics and members
+as it found them, and raises RuntimeError if the cluster does not do what it must. If it is one
+request that is sent 16 times, a row in REQUESTS or ROUTES is enough. The numbers in the texts are
+those of the full form.
+"""
+
+import collections
+import functools
+import http.client
+import json
+import socket
+import struct
+import time
+
+import consumers
+import groups
+from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets
+from groups import data, int64
+from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
+
+STRUCTS, ELEMENTS = 128 * 1024 - 16, 1024 * 1024 - 16  # just below the limits of rpc/limits.h
+LONGEST = "x" * 32_000
+
+Attack = collections.namedtuple("Attack", "api what run is_sliced")
+ATTACKS = []
+
+
+def attack(api, what, is_sliced=False):
+    """[is_sliced]: the node must pause while it works on these requests."""
+    return lambda run: ATTACKS.append(Attack(api, what, run, is_sliced))
+
+
+def many(e, item, count=STRUCTS):
+    return int32(e.part(count)) + item * e.part(count)
+
+
+def words(e, word):
+    return uvarint(e.part(STRUCTS) + 1) + compact_string(word) * e.part(STRUCTS)
+
+
+def scattered(e):
+    return (i * 7919 % e.part(STRUCTS) for i in range(e.part(STRUCTS)))
+
+
+def partitions(e, rest):
+    """One topic with as many partitions as a request may have, each followed by [rest]."""
+    return array([string(e.wide[0]) + array(int32(i) + rest for i in scattered(e))])
+
+
+def padding(e):
+    return tags([(9, bytes(e.part(8 << 20)))])
+
+
+# API, what, key, version, whether that is flexible, whether the work must be sliced, the body.
+REQUESTS = (
+    ("Produce", "131,000 partitions", 0, 8, False, True,
+     lambda e: string(None) + int16(1) + int32(0) + partitions(e, data(b""))),
+    ("Fetch", "131,000 partitions", 1, 0, False, True,
+     lambda e: int32(-1) + int32(1) + int32(1) + partitions(e, int64(0) + int32(1))),
+    ("ListOffsets", "131,000 partitions", 2, 1, False, True,
+     lambda e: int32(-1) + partitions(e, int64(-1))),
+    ("Metadata", "all topics", 3, 1, False, True, lambda e: int32(-1)),
+    ("Metadata", "131,000 names", 3, 1, False, True,
+     lambda e: array(string(f"t{i:05}") for i in scattered(e))),
+    ("OffsetCommit", "100,000 offsets", 8, 2, False, True,
+     lambda e: commit("rich", [(e.wide[0], offsets(e.width))])),
+    ("OffsetCommit", "5,000 offsets", 8, 2, False, False,
+     lambda e: commit("rich", [(e.wide[0], offsets(e.part(5000)))])),
+    ("OffsetFetch", "all 800,000 offsets of a group", 9, 5, False, True,
+     lambda e: string("rich") + int32(-1)),
+    ("OffsetFetch", "a million partitions", 9, 5, False, True,
+     lambda e: string("rich") + array([string(e.wide[0]) + many(e, int32(7), ELEMENTS)])),
+    ("OffsetFetch", "131,000 groups", 9, 8, True, True,
+     lambda e: compact_array(compact_string(f"g{i}") + b"\0\0" for i in scattered(e)) + b"\0\0"),
+    ("FindCoordinator", "131,000 keys", 10, 4, True, True,
+     lambda e: b"\0" + words(e, "g") + tags()),
+    ("JoinGroup", "131,000 protocols", 11, 0, False, True,
+     lambda e: string("crowd") + int32(LONG_MS) + string("") + string("consumer") +
+     many(e, string("range") + data(b""))),
+    ("Heartbeat", "8 MB", 12, 4, True, False,
+     lambda e: compact_string("crowd") + int32(1) + compact_string(LONGEST) + b"\0" + padding(e)),
+    ("LeaveGroup", "131,000 strangers", 13, 3, False, True,
+     lambda e: string("crowd") + many(e, string("who") + string(None))),
+    ("DescribeGroups", "9,000 members, 30 times", 15, 0, False, True,
+     lambda e: array([string("crowd")] * 30)),
+    ("ListGroups", "200,000 groups", 16, 0, False, True, lambda e: b""),
+    ("ListGroups", "a filter of 1,000 words", 16, 4, True, True,
+     lambda e: compact_array([compact_string("Emptx")] * 1000) + tags()),
+    ("ApiVersions", "8 MB", 18, 3, True, False,
+     lambda e: compact_string(LONGEST) * 2 + padding(e)),
+    ("CreateTopics", "131,000 names", 19, 4, False, True,
+     lambda e: creation([""] * e.part(STRUCTS), 1)),
+    ("DeleteTopics", "131,000 names", 20, 1, False, True, lambda e: many(e, string("")) + int32(0)),
+    ("InitProducerId", "8 MB", 22, 2, True, False,
+     lambda e: compact_string(LONGEST) + int32(0) + padding(e)),
+    ("OffsetForLeaderEpoch", "131,000 partitions", 23, 2, False, True,
+     lambda e: partitions(e, int32(0) + int32(0))),
+    ("TxnOffsetCommit", "131,000 partitions", 28, 0, False, True,
+     lambda e: string("t") + string("g") + int64(1) + int16(1) +
+     partitions(e, int64(0) + string(""))),
+    ("DescribeConfigs", "131,000 topics", 32, 3, False, True,
+     lambda e: array(b"\2" + string(f"t{i:05}") + int32(-1) for i in scattered(e)) + b"\1\1"),
+    ("CreatePartitions", "131,000 names", 37, 0, False, True,
+     lambda e: many(e, string("") + int32(2) + int32(-1)) + int32(0) + b"\0"),
+    ("DeleteGroups", "131,000 names", 42, 0, False, True, lambda e: many(e, string("x"))),
+    ("OffsetDelete", "1,000 topics, of a group with 9,000 members", 47, 0, False, False,
+     lambda e: string("crowd") + array(string(t) + array([int32(0)]) for t in e.topics[:CHANGES])),
+    ("DescribeCluster", "8 MB", 60, 0, True, False, lambda e: b"\1" + padding(e)),
+)
+
+
+def send_request(request, e, measured):
+    _, _, key, version, is_flexible, _, make = request
+    body = make(e)
+    with measured():
+        if not e.send(key, version, body, is_flexible):
+            raise RuntimeError("no request was answered")
+
+
+for row in REQUESTS:
+    attack(row[0], row[1], row[5])(functools.partial(send_request, row))
+
+
+@attack("Metadata", "one request with 96 MB of names", is_sliced=True)
+def _(e, measured):
+    body = array(string(f"{LONGEST}{i}") for i in range(e.part(3000)))
+    with measured():
+        e.send(3, 1, [body])
+
+
+@attack("Metadata", "all topics, for clients that reset their connections")
+def _(e, measured):
+    with measured():
+        for i in range(AT_ONCE):
+            with e.connect() as client:
+                reset = struct.pack("ii", 1, 0)
+                client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, reset)
+                client.send(*((3, 1, int32(-1)), (groups.LIST_GROUPS, 0, b""))[i % 2])
+                time.sleep(i / 1000)
+        e.until(lambda: e.count("queued_bytes") < 100_000, "their memory is not given back")
+
+
+@attack("OffsetCommit", "a small commit behind one of 1,000 offsets")
+def _(e, measured):
+    def race(group):
+        with e.connect() as client:
+            small = array([int32(0) + int64(2) + string("")])
+            client.socket.sendall(b"".join(client.frame(8, 2, commit(group, [(e.wide[0], rows)]))
+                                           for rows in (offsets(1000), small)))
+            is_taken = client.receive() and client.receive().data.endswith(int16(0))
+            return is_taken and client.fetch(group)[1].get((e.wide[0], 0)) == 1
+
+    with measured():
+        if any(at_once(race, [e.new_name() for _ in range(AT_ONCE)])):
+            raise RuntimeError("the small commit has overtaken the large one")
+
+
+# Topics and groups come and go
+
+
+def batches(e, names):
+    size = e.part(CHANGES)
+    return [names[at * size:(at + 1) * size] for at in range(AT_ONCE)]
+
+
+def delete_topics(e, lists):
+    e.send(groups.DELETE_TOPICS, 1, [array(map(string, names)) + int32(0) for names in lists])
+
+
+@attack("CreateTopics", "1,000 topics each")
+def _(e, measured):
+    delete_topics(e, batches(e, e.topics[1:]))
+    with measured():
+        e.send(19, 4, [creation(names, 1) for names in batches(e, e.topics[1:])])
+
+
+@attack("DeleteTopics", "1,000 topics each, one with offsets in 200,000 groups")
+def _(e, measured):
+    with measured():
+        delete_topics(e, batches(e, e.topics))
+    e.send(19, 4, [creation(names, 1) for names in batches(e, e.topics)])
+
+
+@attack("DeleteGroups", "1,000 groups each")
+def _(e, measured):
+    names = [e.new_name() for _ in range(AT_ONCE * e.part(CHANGES))]
+    e.add_groups(names)
+    with measured():
+        e.send(groups.DELETE_GROUPS, 0, [array(map(string, some)) for some in batches(e, names)])
+
+
+@attack("DeleteGroups", "a group with 800,000 offsets")
+def _(e, measured):
+    group = e.new_name()
+    e.add_rich_group(group)
+    with measured():
+        e.send(groups.DELETE_GROUPS, 0, array([string(group)]))
+
+
+@attack("OffsetDelete", "100,000 offsets", is_sliced=True)
+def _(e, measured):
+    group = e.new_name()
+    e.send(groups.OFFSET_COMMIT, 2, [commit(group, [(e.wide[0], offsets(e.width))])])
+    body = string(group) + partitions(e, b"")
+    with measured():
+        e.send(groups.OFFSET_DELETE, 0, body)
+
+
+# Large groups
+
+
+def life_of_classic(api, count, size, e, measured):
+    group, content = e.new_name(), bytes(size)
+    with measured(api == "JoinGroup"):
+        joined = e.gather(group, e.part(count), content)
+    with measured(api == "SyncGroup"):
+        e.assign(group, joined, content)
+    with measured(api == "LeaveGroup"), e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
+for name in "JoinGroup", "SyncGroup", "LeaveGroup":
+    attack(name, "a group of 9,000 members")(functools.partial(life_of_classic, name, 9000, 100))
+for name in "JoinGroup", "SyncGroup":
+    attack(name, "60 members with 700 kB each")(
+        functools.partial(life_of_classic, name, 60, 700_000))
+
+
+def life_of_subscribers(make_wishes, e, measured):
+    group, topic, wishes = e.new_name(), "t" + e.new_name(), make_wishes(e)
+    with measured():
+        members = e.subscribe(group, wishes)
+        e.add_topics([topic], 1)
+        e.send(consumers.HEARTBEAT, 1, [consumers.heartbeat(group, *m) for m in members], True)
+        time.sleep(2 / e.divisor)  # matches and targets are computed once a second
+    e.dismiss(group, members)
+    delete_topics(e, [[topic]])
+
+
+attack("ConsumerGroupHeartbeat", "24 members name 40,000 topics each")(functools.partial(
+    life_of_subscribers, lambda e: [{"names": e.topics[i:i + e.part(40_000)]} for i in range(24)]))
+attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(functools.partial(
+    life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)]))
+
+
+@attack("JoinGroup", "a classic member names 700 kB of topics in a server-assigned group")
+def _(e, measured):
+    group = e.new_name()
+    members = e.subscribe(group, [{"names": []}])
+    wish = groups.subscription(f"{i:0240}" for i in range(2900))
+    with measured(), e.connect() as client:
+        joined = client.join(group, instance="i", session_ms=LONG_MS, protocols=[("range", wish)])
+        client.leave(group, [(joined.member, None)])
+    e.dismiss(group, members)
+    if joined.error != 0:
+        raise RuntimeError(f"its join is refused with error {joined.error}")
+
+
+@attack("ConsumerGroupDescribe", "a member with 40,000 topics, 16 times", is_sliced=True)
+def _(e, measured):
+    group = e.new_name()
+    members = e.subscribe(group, [{"names": e.topics[:e.part(40_000)]}])
+    with measured():
+        e.send(consumers.DESCRIBE, 0, compact_array([compact_string(group)] * 16) + b"\0\0", True)
+    e.dismiss(group, members)
+
+
+# The admin port
+
+
+def ask_admin(e, method, path, bodies):
+    def ask(body):
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)
+        connection.request(method, path, body and json.dumps(body),
+                           {"Content-Type": "application/json"})
+        reply = connection.getresponse()
+        text = reply.read()
+        connection.close()
+        return reply.status, text
+
+    port = e.cluster.admin_ports[e.cluster.wait_leader()]
+    code, text = min(at_once(ask, bodies))
+    if code >= 400 and code != 503:
+        raise RuntimeError(f"{method} {path}: {code} {text[:200]}")
+
+
+def shards(count):
+    return lambda e, i: {"shards": [{"partition": i * e.part(1000) + k, "end": 5}
+                                    for k in range(min(count, e.part(1000)))]}
+
+
+# Method, route, the group or None for a new one, the query, and the body of request i. The topic is
+# a new one with 50,000 partitions.
+ROUTES = (
+    *(("GET", path, "", "", None) for path in (
+        "/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")),
+    ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
+    ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
+    ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
+    ("POST", "/v1/groups/{group}/offsets", "rich", "", lambda e, i: {
+        "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)]}),
+    ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
+    ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
+    ("DELETE", "/v1/groups/{group}", None, "", None),
+    ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
+    ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),
+    ("GET", "/v1/topics/{topic}", "", "?limit=500", None),
+    ("DELETE", "/v1/topics/{topic}", "", "", None),
+    ("GET", "/v1/topics/{topic}/shards", "", "?limit=500", None),
+    ("GET", "/v1/topics/{topic}/shards/{partition}/holders", "", "?limit=500", None),
+    ("POST", "/v1/topics/{topic}/shards/split", "", "", shards(1)),
+    ("POST", "/v1/topics/{topic}/shards/merge", "", "", shards(2)),
+    ("POST", "/v1/topics/{topic}/shards/seal", "", "", shards(1000)),
+    ("POST", "/v1/topics/{topic}/shards/end", "", "", shards(1000)),
+)
+
+
+def ask_route(route, e, measured):
+    method, path, group, query, make = route
+    topic = e.new_name()
+    e.add_topics([topic], e.width // 2)
+    if group is None:
+        group = e.new_name()
+        e.add_groups([group])
+    bodies = [make and make(e, i) for i in range(AT_ONCE)]
+    with measured():
+        ask_admin(e, method, path.format(group=group, topic=topic, partition=0) + query, bodies)
+    delete_topics(e, [[topic]])
+
+
+for row in ROUTES:
+    attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_route, row))
