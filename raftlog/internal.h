@@ -51,6 +51,11 @@ struct raftlog {
     struct raft raft;
     struct raft_io io;
     struct guard guard;
+    /* The library's own io.send(), in front of which network.c stands. */
+    int (*send)(struct raft_io *,
+                struct raft_io_send *,
+                const struct raft_message *,
+                raft_io_send_cb);
     struct fsm fsm;
 
     struct peers peers;
@@ -88,6 +93,7 @@ struct raftlog {
     struct report_limit strangers;
     struct report_limit disk_unknown;
     uint64_t elections_won;
+    uint64_t won_at_ns; /* when the last one was won, by uv_hrtime() */
     uint64_t peers_refused;
 };
 

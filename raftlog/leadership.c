@@ -47,6 +47,7 @@ static void on_stepped_up(void *ctx, raft_term term)
     struct raftlog *log = ctx;
     log->fsm.session = new_session();
     log->elections_won++;
+    log->won_at_ns = uv_hrtime();
     report_log(&log->report, RAFTLOG_INFO, "raftlog_election_won term=%llu", term);
     log->report.events->winning(log->report.ctx, term);
 }
@@ -54,8 +55,17 @@ static void on_stepped_up(void *ctx, raft_term term)
 static void on_serving(void *ctx, raft_term term)
 {
     struct raftlog *log = ctx;
-    report_log(&log->report, RAFTLOG_INFO, "raftlog_elected term=%llu applied_index=%" PRIu64, term,
-               log->fsm.index);
+    uint64_t took_ms = (uv_hrtime() - log->won_at_ns) / 1000000;
+    report_log(&log->report, RAFTLOG_INFO,
+               "raftlog_elected term=%llu applied_index=%" PRIu64 " took_ms=%" PRIu64, term,
+               log->fsm.index, took_ms);
+    if (took_ms > log->options.election_timeout_ms) {
+        report_log(&log->report, RAFTLOG_WARN,
+                   "raftlog_first_entry_slow took_ms=%" PRIu64
+                   ": clients have waited for this leader's first entry; a disk is busy, or a node "
+                   "had to catch up",
+                   took_ms);
+    }
     log->report.events->elected(log->report.ctx, term);
 }
 

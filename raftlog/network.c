@@ -101,6 +101,53 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     }
 }
 
+static bool find_for_library(void *ctx, uint64_t node_id, struct dial_target *target)
+{
+    struct raftlog *log = ctx;
+    if (!find_target(ctx, node_id, target)) {
+        return false;
+    }
+    peers_find(&log->peers, node_id)->connected_boot_id = 0;
+    return true;
+}
+
+static void on_library_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
+{
+    struct raftlog *log = ctx;
+    if (result->tcp != NULL) {
+        peers_find(&log->peers, node_id)->connected_boot_id = result->peer.boot_id;
+    }
+    on_dialed(ctx, node_id, result);
+}
+
+/* The library never reads from a connection that it has dialed, so it notices the end of a peer's
+ * process only by losing two messages. Between two followers these are the votes of the next
+ * election. But it dials anew if a message has another address, so a new process gets one. */
+static int send_message(struct raft_io *io,
+                        struct raft_io_send *request,
+                        const struct raft_message *message,
+                        raft_io_send_cb cb)
+{
+    struct raftlog *log = (struct raftlog *)(void *)((char *)io - offsetof(struct raftlog, io));
+    struct peer *peer = peers_find(&log->peers, message->server_id);
+    if (peer == NULL) {
+        return RAFT_NOCONNECTION;
+    }
+    if (peer->connected_boot_id != 0 && peer->connected_boot_id != peer->boot_id) {
+        peer->connected_boot_id = 0;
+        peer->redials++;
+    }
+    struct raft_message copy = *message;
+    copy.server_address = peer->redials % 2 != 0 ? "odd" : "even";
+    return log->send(io, request, &copy, cb);
+}
+
+void raftlog_network_attach(struct raftlog *log)
+{
+    log->send = log->io.send;
+    log->io.send = send_message;
+}
+
 static void on_died(void *ctx, uint64_t node_id)
 {
     struct raftlog *log = ctx;
@@ -129,8 +176,8 @@ void raftlog_network_init(struct raftlog *log)
     log->transport.loop = log->loop;
     log->transport.self = &log->self;
     log->transport.configuration = span_of(log->configuration.base, log->configuration.len);
-    log->transport.find = find_target;
-    log->transport.dialed = on_dialed;
+    log->transport.find = find_for_library;
+    log->transport.dialed = on_library_dialed;
     log->transport.ended = on_ended;
     log->transport.ctx = log;
     peer_transport_init(&log->transport);

@@ -11,6 +11,10 @@ struct raftlog;
 /* Ties the parts of raftlog/peer to [log]; the first step, before the library is set up. */
 void raftlog_network_init(struct raftlog *log);
 
+/* Sees to it that the library's messages reach a peer that was restarted. Call it when the library
+ * is open, before guard_attach(). */
+void raftlog_network_attach(struct raftlog *log);
+
 /* Listens and dials, unless this node is alone. False: [message] says why it cannot. */
 bool raftlog_network_open(struct raftlog *log, char *message, size_t len);
 

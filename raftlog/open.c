@@ -204,6 +204,7 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     bool is_good = raftlog_recover(log, message, message_len) &&
                    raftlog_library_open(log, message, message_len);
     if (is_good) {
+        raftlog_network_attach(log);
         guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false,
                      &raftlog_leadership_events, log);
         start_handles(log);

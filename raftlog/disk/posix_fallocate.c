@@ -4,9 +4,14 @@
  *
  * libc's function only reserves blocks. At the first write to such a block the file system must
  * note in its journal that the block now holds something, so a commit would wait for two or three
- * writes instead of one. This function writes zeros to all blocks ahead of time. */
+ * writes instead of one. This function writes zeros to all blocks ahead of time.
+ *
+ * The first file of a process is only reserved. The library asks for it when an entry is already
+ * waiting, and that entry is often the first of a new leader, which serves nobody until then. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,6 +34,13 @@ static int write_zeros(int fd, off_t from, off_t to)
     return 0;
 }
 
+/* Small files do not count: with them the library finds out what the file system can do. */
+static bool is_first_of_log(off_t len)
+{
+    static atomic_flag has_begun = ATOMIC_FLAG_INIT;
+    return len > PIECE_BYTES && !atomic_flag_test_and_set(&has_begun);
+}
+
 /* As in POSIX it returns 0 or an error's number, and leaves the bytes that the file has. */
 int posix_fallocate(int fd, off_t offset, off_t len)
 {
@@ -39,15 +51,18 @@ int posix_fallocate(int fd, off_t offset, off_t len)
     if (fstat(fd, &before) != 0) {
         return errno;
     }
+    bool needs_zeros = !is_first_of_log(len);
     /* This reserves all of the room first, so that a full disk is known before anything is written.
      * If the file system cannot reserve, writing zeros finds out. */
     while (fallocate(fd, 0, offset, len) != 0) {
         if (errno == EOPNOTSUPP) {
+            needs_zeros = true;
             break;
         }
         if (errno != EINTR) {
             return errno;
         }
     }
-    return write_zeros(fd, before.st_size > offset ? before.st_size : offset, offset + len);
+    off_t from = before.st_size > offset ? before.st_size : offset;
+    return needs_zeros ? write_zeros(fd, from, offset + len) : 0;
 }

@@ -32,7 +32,8 @@ enum guard_rule {
     GUARD_HOLD_ACKS = 0x2000,   /* G2 keeps early acknowledgements for later; else it drops them */
     /* G3 treats a snapshot as the leader's confirmation if we already have its last entry. */
     GUARD_KNOWN_SNAP = 0x4000,
-    GUARD_ALL = 0x7fff
+    GUARD_QUICK_PROBE = 0x8000, /* a new leader answers a refusal at once (guard_haste.c) */
+    GUARD_ALL = 0xffff
 };
 
 /* What guard->counts counts: how often a rule has changed something. */

@@ -1,4 +1,4 @@
-/* An election that need not wait, since the leader's process is known to have ended. */
+/* Waits of the library that a failover can do without. */
 #include "raftlog/guard/guard_parts.h"
 
 /* How long this node waits before it stands for election. The library waits for a random time of
@@ -36,4 +36,23 @@ void guard_leader_died(struct guard *guard, raft_id id)
         }
     }
     guard_poll(guard);
+}
+
+/* A follower that lacks entries refuses a new leader's first message. The library would send the
+ * next one a heartbeat interval later, at its next tick, and nobody is served meanwhile. Here it
+ * forgets that it has just sent one. Each such try goes further back in the log, so they end. */
+void guard_haste_probe(struct guard *guard, const struct raft_message *message)
+{
+    enum { PROBING = 0 }; /* raft_progress.state, which the library's header does not explain */
+    struct raft *raft = guard->raft;
+    if (message->append_entries_result.rejected == 0 || !guard_has(guard, GUARD_QUICK_PROBE) ||
+        raft->state != RAFT_LEADER || guard_is_serving(guard)) {
+        return;
+    }
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        struct raft_progress *progress = &raft->leader_state.progress[i];
+        if (raft->configuration.servers[i].id == message->server_id && progress->state == PROBING) {
+            progress->last_send = 0;
+        }
+    }
 }

@@ -20,6 +20,7 @@ static bool admit(struct guard *guard, struct raft_message *message)
 {
     switch (message->type) {
         case RAFT_IO_APPEND_ENTRIES_RESULT:
+            guard_haste_probe(guard, message);
             return guard_acks_admit(guard, message);
         case RAFT_IO_REQUEST_VOTE:
             return !guard_votes_refuse(guard, &message->request_vote);

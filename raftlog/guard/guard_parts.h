@@ -21,6 +21,11 @@ static inline bool guard_has(const struct guard *guard, unsigned rule)
  * rule is off, or if the library is shutting down. */
 void guard_stop(struct guard *guard, const char *what);
 
+/* ---- guard_haste.c ---- */
+
+/* Call this before the library sees a follower's answer to an AppendEntries. */
+void guard_haste_probe(struct guard *guard, const struct raft_message *message);
+
 /* ---- guard_acks.c: G2 (own term first) ---- */
 
 /* False: this acknowledgement must not be counted now. */

@@ -27,6 +27,9 @@ struct peer {
      * committed. It never truncates them. So if its log is shorter, its disk has lost some: R18
      * (lost disks). */
     uint64_t remembered;
+    /* The library's connection to the peer leads to this process; 0: there is none. */
+    uint64_t connected_boot_id;
+    unsigned redials;                /* how often that process was found to have ended */
     struct report_limit unreachable; /* log lines */
     struct report_limit refused;
     struct report_limit broken;

@@ -9,6 +9,7 @@ add_executable(test_raftlog
     test_data_dir.c
     test_fsm.c
     test_handover.c
+    test_haste.c
     test_hello.c
     test_leading.c
     test_memory.c
@@ -45,7 +46,7 @@ add_test(NAME raftlog.sim.three COMMAND raftlog_sim 1 40 30 3 faults=7ff one=1 c
 add_test(NAME raftlog.sim.cut COMMAND raftlog_sim 1 60 20 3 faults=bb one=1 chunk=8)
 foreach(seed 132 146)
     add_test(NAME raftlog.sim.cut.${seed}
-        COMMAND raftlog_sim ${seed} ${seed} 30 3 faults=bb one=1 chunk=2)
+        COMMAND raftlog_sim ${seed} ${seed} 30 3 faults=bb one=1 chunk=2 rules=7fff)
 endforeach()
 add_test(NAME raftlog.sim.five COMMAND raftlog_sim 1 20 30 5 faults=7ff one=1 hostile=2)
 

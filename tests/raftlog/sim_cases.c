@@ -110,14 +110,14 @@ static const struct sim_case cases[] = {
      .setting = {.seed = 13,
                  .seconds = 60,
                  .nodes = 3,
-                 .rules = GUARD_ALL & ~GUARD_ONE_TRUNCATE,
+                 .rules = GUARD_ALL & ~GUARD_QUICK_PROBE & ~GUARD_ONE_TRUNCATE,
                  .faults = (SIM_COMMON & ~SIM_DISK) | SIM_TRUNCATE_LOST,
                  .prevote = 2,
                  .one = 1,
                  .hostile = 1,
                  .ask = true},
      .seed_last = 13,
-     .rules_with = GUARD_ALL,
+     .rules_with = GUARD_ALL & ~GUARD_QUICK_PROBE, /* which would make it another life */
      .one_with = 1},
 };
 

@@ -65,18 +65,28 @@ Test(room, is_made_by_our_function)
     cr_assert_eq(found.dli_fbase, self.dli_fbase);
 }
 
-Test(room, has_been_written)
+/* Makes a file of this size. Returns unwritten_extents(). */
+static int make_file(off_t size)
 {
     int fd = new_file();
-    cr_assert_eq(posix_fallocate(fd, 0, FILE_BYTES), 0);
-    cr_assert_eq(size_of(fd), FILE_BYTES);
-    cr_assert_leq(unwritten_extents(fd), 0);
+    cr_assert_eq(posix_fallocate(fd, 0, size), 0);
+    cr_assert_eq(size_of(fd), size);
+    int unwritten = unwritten_extents(fd);
     close(fd);
+    return unwritten;
+}
+
+Test(room, has_been_written_unless_an_entry_waits_for_it)
+{
+    cr_assert_leq(make_file(4096), 0, "the library's probe");
+    cr_assert_neq(make_file(FILE_BYTES), 0, "the first file of the log");
+    cr_assert_leq(make_file(FILE_BYTES), 0);
 }
 
 Test(room, leaves_what_is_there)
 {
     static uint8_t bytes[FILE_BYTES];
+    make_file(FILE_BYTES);
     int fd = new_file();
     cr_assert_eq(pwrite(fd, "entries", 7, 10), 7);
     cr_assert_eq(posix_fallocate(fd, 5, FILE_BYTES - 5), 0);

@@ -1,0 +1,98 @@
+/* A failover does not wait for a tick, and loses no message to an old connection. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "raftlog/guard/guard_parts.h"
+#include "raftlog/internal.h"
+#include "raftlog/network.h"
+
+static struct raftlog node;
+
+static void on_received(struct raft_io *io, struct raft_message *message)
+{
+    (void)io;
+    (void)message;
+}
+
+/* Node 2 answers the leader. Returns whether the library may send to it at once. */
+static bool may_send_after(raft_index rejected, unsigned short state, raft_term serving_term)
+{
+    struct raft_server servers[] = {{.id = 1}, {.id = 2}};
+    struct raft_progress progress[] = {{.last_send = 99}, {.state = state, .last_send = 99}};
+    struct raft raft = {.data = &node.guard,
+                        .id = 1,
+                        .state = RAFT_LEADER,
+                        .current_term = 5,
+                        .configuration = {servers, 2}};
+    raft.leader_state.progress = progress;
+    node.io.data = &raft;
+    node.guard = (struct guard){.raft = &raft,
+                                .recv = on_received,
+                                .rules = GUARD_ALL,
+                                .leader_id = 1,
+                                .leading_term = 5,
+                                .barrier_term = 5,
+                                .serving_term = serving_term};
+    struct raft_message answer = {.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+                                  .server_id = 2,
+                                  .append_entries_result = {.term = 5, .rejected = rejected}};
+    guard_network_receive(&node.io, &answer);
+    node.io.data = NULL;
+    node.guard.raft = NULL;
+    cr_assert_eq(progress[0].last_send, 99);
+    return progress[1].last_send == 0;
+}
+
+Test(haste, a_new_leader_answers_a_refusal_at_once)
+{
+    cr_assert(may_send_after(7, 0, 0));
+    cr_assert_not(may_send_after(0, 0, 0), "no refusal");
+    cr_assert_not(may_send_after(7, 2, 0), "a snapshot is on its way");
+    cr_assert_not(may_send_after(7, 0, 5), "it serves already");
+}
+
+/* As the library does, this dials anew if the address is another one. Returns 1 if so. */
+static int on_send(struct raft_io *io,
+                   struct raft_io_send *request,
+                   const struct raft_message *message,
+                   raft_io_send_cb cb)
+{
+    static char address[24];
+    (void)io;
+    (void)request;
+    (void)cb;
+    bool is_other = strcmp(address, message->server_address) != 0;
+    snprintf(address, sizeof address, "%s", message->server_address);
+    return is_other;
+}
+
+static bool is_dialed(void)
+{
+    struct raft_message message = {.server_id = 2, .server_address = "2"};
+    return node.io.send(&node.io, NULL, &message, NULL) == 1;
+}
+
+static void connect_to(uint64_t boot_id)
+{
+    static uv_tcp_t tcp;
+    node.transport.dialed(&node, 2,
+                          &(struct handshake_result){.tcp = &tcp, .peer.boot_id = boot_id});
+}
+
+Test(haste, a_peer_that_was_restarted_is_dialed_anew)
+{
+    static struct peer peer = {.id = 2, .boot_id = 1};
+    node.peers = (struct peers){&peer, 1};
+    node.io.send = on_send;
+    node.is_closing = true; /* so that a hello has no other effect */
+    raftlog_network_init(&node);
+    raftlog_network_attach(&node);
+    for (; peer.boot_id < 4; peer.boot_id++) {
+        cr_assert(is_dialed());
+        cr_assert_not(is_dialed());
+        connect_to(peer.boot_id);
+        cr_assert_not(is_dialed());
+    }
+    node.transport.find(&node, 2, &(struct dial_target){0});
+    cr_assert_not(is_dialed(), "the library has noticed it by itself");
+}
