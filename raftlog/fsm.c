@@ -69,6 +69,15 @@ static void apply_batch(struct fsm *fsm, struct batch *batch)
     }
 }
 
+/* A snapshot is due before the threshold if a start would have more to read in the log than in the
+ * snapshot. Unpacked bytes count for that, since entries may be compressed many times over. */
+static bool is_snapshot_due(const struct fsm *fsm)
+{
+    return fsm->log_bytes >= fsm->threshold_bytes ||
+           (fsm->replay_bytes >= FSM_REPLAY_BYTES_MIN &&
+            fsm->replay_bytes >= fsm->threshold_bytes / 4 && fsm->replay_bytes >= fsm->state_bytes);
+}
+
 static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
 {
     struct fsm *fsm = fsm_of(raft);
@@ -87,8 +96,9 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
     apply_batch(fsm, &batch);
     size_t cost = buf->len + FSM_ENTRY_OVERHEAD;
     fsm->log_bytes += cost;
+    fsm->replay_bytes += batch.body.len;
     trail_add(&fsm->trail, cost, fsm->trailing_bytes);
-    if (fsm->log_bytes >= fsm->threshold_bytes) {
+    if (is_snapshot_due(fsm)) {
         raft_set_snapshot_threshold(fsm->library, 1); /* takes one when this call returns */
     }
     return 0;
@@ -141,6 +151,7 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
                                 .out = BUF_EMPTY};
     fsm->job.frozen = events->freeze(fsm->report->ctx, fsm->snapshot_bytes_max);
     fsm->log_bytes = 0;
+    fsm->replay_bytes = 0;
     if (fsm->job.frozen == NULL) {
         fsm->job.is_running = false;
         log_too_large(fsm);
@@ -174,6 +185,7 @@ static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
     *bufs = NULL;
     *n_bufs = 0;
     fsm->report->events->release(fsm->report->ctx, job->frozen);
+    fsm->state_bytes = job->header.raw_len;
     if (job->is_too_large) {
         log_too_large(fsm);
     } else {
@@ -210,6 +222,8 @@ static bool restore(struct fsm *fsm, struct span snapshot, const char **why)
         fsm->index = header.index;
         fsm->stamp_ms = header.stamp_ms;
         fsm->log_bytes = 0;
+        fsm->replay_bytes = 0;
+        fsm->state_bytes = header.raw_len;
         fsm->trail.count = 0;
         fsm->trail.bytes = 0;
         raft_set_snapshot_threshold(fsm->library, UINT_MAX);

@@ -15,6 +15,9 @@
 /* What an entry costs in memory beyond its bytes. */
 enum { FSM_ENTRY_OVERHEAD = 160 };
 
+/* No snapshot is taken early for fewer bytes of proposals than this. */
+enum { FSM_REPLAY_BYTES_MIN = 16 << 20 };
+
 /* The sizes of the latest entries: as many entries as the log should keep behind a snapshot. */
 struct fsm_trail {
     uint32_t *sizes; /* a ring of [cap], a power of two */
@@ -47,10 +50,12 @@ struct fsm {
     bool is_started;                   /* raft_start() has returned */
     char failure[REPORT_LINE_MAX / 2]; /* why a restore before that failed */
 
-    uint64_t session;   /* of this leadership; 0: this node does not lead */
-    uint64_t index;     /* batches applied, ours */
-    int64_t stamp_ms;   /* of the last one */
-    uint64_t log_bytes; /* of the batches since the last snapshot */
+    uint64_t session;      /* of this leadership; 0: this node does not lead */
+    uint64_t index;        /* batches applied, ours */
+    int64_t stamp_ms;      /* of the last one */
+    uint64_t log_bytes;    /* of the batches since the last snapshot */
+    uint64_t replay_bytes; /* of their proposals, unpacked: what a start has to apply */
+    uint64_t state_bytes;  /* of the last snapshot, unpacked */
     uint64_t snapshots_taken;
     uint64_t snapshots_installed;
     struct fsm_trail trail;

@@ -5,6 +5,9 @@
 #include "rpc/limits.h"
 #include "rpc/value.h"
 
+/* For what runs once per field: a call would cost more than reading the field. */
+#define PER_FIELD static inline __attribute__((always_inline))
+
 struct decoder {
     struct reader *reader;
     struct arena *arena;
@@ -43,13 +46,14 @@ static void fail(struct decoder *d, enum codec_error error)
     reader_fail(d->reader);
 }
 
+/* fail() makes the reader fail, too. */
 static bool is_failed(const struct decoder *d)
 {
-    return reader_is_failed(d->reader) || d->error != CODEC_OK;
+    return reader_is_failed(d->reader);
 }
 
 /* Checks a count or length: -1 means null, which the version must allow. */
-static int64_t read_length(struct decoder *d, const struct kafka_field *f, bool is_short)
+PER_FIELD int64_t read_length(struct decoder *d, const struct kafka_field *f, bool is_short)
 {
     int64_t n;
     if (d->is_flexible) {
@@ -66,10 +70,10 @@ static int64_t read_length(struct decoder *d, const struct kafka_field *f, bool 
     return n;
 }
 
-static void decode_span(struct decoder *d,
-                        const struct kafka_field *f,
-                        enum kafka_kind kind,
-                        struct span *out)
+PER_FIELD void decode_span(struct decoder *d,
+                           const struct kafka_field *f,
+                           enum kafka_kind kind,
+                           struct span *out)
 {
     int64_t n = read_length(d, f, kind == KIND_string);
     if (n > RPC_STRING_BYTES_MAX && kind == KIND_string) {
@@ -93,10 +97,10 @@ static void decode_uuid(struct decoder *d, uint8_t *out)
 }
 
 /* Reads a value of a kind that a list can have. */
-static void decode_simple(struct decoder *d,
-                          const struct kafka_field *f,
-                          enum kafka_kind kind,
-                          uint8_t *out)
+PER_FIELD void decode_simple(struct decoder *d,
+                             const struct kafka_field *f,
+                             enum kafka_kind kind,
+                             uint8_t *out)
 {
     void *at = out;
     switch (kind) {
@@ -227,7 +231,7 @@ static void decode_optional(struct decoder *d, const struct kafka_field *f, uint
     *at = part;
 }
 
-static void decode_value(struct decoder *d, const struct kafka_field *f, uint8_t *out)
+PER_FIELD void decode_value(struct decoder *d, const struct kafka_field *f, uint8_t *out)
 {
     switch (f->kind) {
         case KIND_array:

@@ -43,28 +43,23 @@ uint64_t reader_be64(struct reader *r)
 uint64_t reader_leb128_long(struct reader *r, unsigned bits)
 {
     uint64_t v = 0;
-    for (unsigned shift = 0; shift < bits; shift += 7) {
-        uint8_t byte = reader_u8(r);
-        bool is_last = (byte & 0x80) == 0;
-        uint64_t part = byte & 0x7f;
-        bool does_overflow = bits - shift < 7 && part >> (bits - shift) != 0;
-        bool is_overlong = is_last && part == 0 && shift > 0;
-        if (r->failed || does_overflow || is_overlong) {
+    const uint8_t *at = r->at;
+    for (unsigned shift = 0; shift < bits && at < r->end; shift += 7) {
+        uint64_t byte = *at++;
+        v |= (byte & 0x7f) << shift;
+        if (byte >= 0x80) {
+            continue;
+        }
+        bool does_overflow = bits - shift < 7 && byte >> (bits - shift) != 0;
+        bool is_overlong = byte == 0 && shift > 0;
+        if (does_overflow || is_overlong) {
             break;
         }
-        v |= part << shift;
-        if (is_last) {
-            return v;
-        }
+        r->at = at;
+        return v;
     }
     reader_fail(r);
     return 0;
-}
-
-int64_t reader_varint(struct reader *r)
-{
-    uint64_t v = reader_leb128(r, 64);
-    return (int64_t)(v >> 1 ^ (~(v & 1) + 1));
 }
 
 struct span reader_span(struct reader *r)

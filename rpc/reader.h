@@ -71,7 +71,12 @@ static inline uint32_t reader_uvarint32(struct reader *r)
     return (uint32_t)reader_leb128(r, 32);
 }
 
-int64_t reader_varint(struct reader *r);
+static inline int64_t reader_varint(struct reader *r)
+{
+    uint64_t v = reader_leb128(r, 64);
+    return (int64_t)(v >> 1 ^ (~(v & 1) + 1));
+}
+
 struct span reader_span(struct reader *r);
 
 /* Reads the count of elements that take at least [min_bytes] each. Fails if the remaining bytes

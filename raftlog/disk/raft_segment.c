@@ -1,25 +1,40 @@
 #include "raftlog/disk/raft_segment.h"
 
+#include <string.h>
+
 #include "raftlog/bytes.h"
 
 enum { SUMS_LEN = 8, ENTRIES_MAX = 1 << 18, SECTOR_LEN = 512 };
 
+/* table[k][b] is the checksum of the byte b with k zeros behind it. */
+static uint32_t table[8][256];
+
+static void fill_table(void)
+{
+    for (uint32_t b = 0; b < 256; b++) {
+        uint32_t crc = b << 24;
+        for (int bit = 0; bit < 64; bit++) {
+            crc = (crc & 0x80000000U) != 0 ? crc << 1 ^ 0x04c11db7U : crc << 1;
+            table[bit / 8][b] = crc;
+        }
+    }
+}
+
 /* The library's checksum: CRC-32 with the polynomial 0x04c11db7, not reflected, from zero. */
 static uint32_t sum_of(const uint8_t *at, size_t len)
 {
-    static uint32_t table[256];
-    if (table[1] == 0) {
-        for (uint32_t i = 0; i < 256; i++) {
-            uint32_t crc = i << 24;
-            for (int bit = 0; bit < 8; bit++) {
-                crc = (crc & 0x80000000U) != 0 ? crc << 1 ^ 0x04c11db7U : crc << 1;
-            }
-            table[i] = crc;
-        }
+    if (table[0][1] == 0) {
+        fill_table();
     }
     uint32_t crc = 0;
-    for (size_t i = 0; i < len; i++) {
-        crc = crc << 8 ^ table[(crc >> 24 ^ at[i]) & 255];
+    for (; len >= 8; at += 8, len -= 8) {
+        crc ^= bytes_be32(at);
+        crc = table[7][crc >> 24] ^ table[6][crc >> 16 & 255] ^ table[5][crc >> 8 & 255] ^
+              table[4][crc & 255] ^ table[3][at[4]] ^ table[2][at[5]] ^ table[1][at[6]] ^
+              table[0][at[7]];
+    }
+    for (; len > 0; at++, len--) {
+        crc = crc << 8 ^ table[0][crc >> 24 ^ *at];
     }
     return crc;
 }
@@ -67,12 +82,7 @@ size_t raft_segment_batch_len(const uint8_t *at, size_t left)
 
 static bool is_zero(const uint8_t *at, size_t len)
 {
-    for (size_t i = 0; i < len; i++) {
-        if (at[i] != 0) {
-            return false;
-        }
-    }
-    return true;
+    return len == 0 || (at[0] == 0 && memcmp(at, at + 1, len - 1) == 0);
 }
 
 /* Whether the bad batch at [at] would go on beyond the end of the file. */

@@ -109,6 +109,35 @@ Test(fsm, an_entry_is_not_our_own_any_more)
     fsm_close(&machine);
 }
 
+/* Whether a snapshot is due when an entry has brought the proposals to [replay_bytes]. */
+static bool is_due(uint64_t replay_bytes, uint64_t state_bytes, size_t threshold_bytes)
+{
+    static const struct raftlog_events events = {.apply = on_apply, .state_hash = on_state_hash};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    static struct guard guard = {.raft = &library};
+    machine = (struct fsm){.library = &library,
+                           .guard = &guard,
+                           .report = &report,
+                           .threshold_bytes = threshold_bytes,
+                           .replay_bytes = replay_bytes - BATCH_ITEM_LEN - 1,
+                           .state_bytes = state_bytes};
+    fsm_init(&machine);
+    fsm_set_thresholds(&machine);
+    apply(1);
+    fsm_close(&machine);
+    return library.snapshot.threshold == 1;
+}
+
+Test(fsm, a_start_replays_no_more_than_it_restores)
+{
+    for (uint64_t less = 0; less <= 1; less++) {
+        cr_assert_eq(is_due(FSM_REPLAY_BYTES_MIN - less, 0, 1 << 20), less == 0);
+        cr_assert_eq(is_due((30 << 20) - less, 30 << 20, 64 << 20), less == 0);
+        cr_assert_eq(is_due((50 << 20) - less, 30 << 20, 200 << 20), less == 0);
+    }
+}
+
 /* ---- Restoring ---- */
 
 static int on_restore(void *ctx, struct span snapshot)

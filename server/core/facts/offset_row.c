@@ -74,6 +74,7 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
     hash = hash_word(hash, (uint64_t)row->commit_ms);
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
     hash = hash_word(hash, offset_row_version(row));
-    hash = hash_span(hash, offset_row_metadata(row));
-    return hash_end(hash);
+    /* hash_span() makes the same of empty metadata. */
+    return hash_end(annex_of(row) == NULL ? hash_word(hash, 0)
+                                          : hash_span(hash, offset_row_metadata(row)));
 }
