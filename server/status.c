@@ -3,6 +3,7 @@
 
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
+#include "server/core/facts/weight.h"
 #include "server/server.h"
 #include "server/system/log.h"
 
@@ -52,7 +53,7 @@ static void add_facts(struct line *line, const struct server *server)
     add(line, "offsets", totals->offsets);
     add(line, "topics", totals->topics);
     add(line, "partitions", totals->partitions);
-    add(line, "state_bytes", (uint64_t)(totals->stored_weight + totals->members_weight));
+    add(line, "state_bytes", weight_of_state(totals));
     add(line, "state_bytes_max", (uint64_t)server->config->state_bytes_max);
     add(line, "log_applied_index", stats.applied_index);
     add(line, "log_bytes", stats.log_bytes);

@@ -7,6 +7,7 @@
 #include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
+#include "server/core/facts/weight.h"
 #include "server/server.h"
 
 static json_t *endpoint(struct span host, int32_t port)
@@ -47,7 +48,7 @@ static json_t *show_node(const struct driver *driver, const struct node *node)
     return json;
 }
 
-static json_t *show_totals(const struct state_totals *totals)
+static json_t *show_totals(const struct state_totals *totals, const struct config *config)
 {
     json_t *json = shape_object();
     shape_set(json, "groups", shape_number(totals->groups));
@@ -55,6 +56,8 @@ static json_t *show_totals(const struct state_totals *totals)
     shape_set(json, "offsets", shape_number(totals->offsets));
     shape_set(json, "topics", shape_number(totals->topics));
     shape_set(json, "partitions", shape_number(totals->partitions));
+    shape_set(json, "state_bytes", shape_number(weight_of_state(totals)));
+    shape_set(json, "state_bytes_max", shape_number((uint64_t)config->state_bytes_max));
     return json;
 }
 
@@ -82,6 +85,6 @@ void cluster_show(struct exchange *exchange, const void *response)
     shape_set(json, "state_hash", json_string(hash));
     shape_set(json, "feature_level", json_integer(totals->feature_level));
     shape_set(json, "nodes", nodes);
-    shape_set(json, "totals", show_totals(totals));
+    shape_set(json, "totals", show_totals(totals, server->config));
     answer_json(exchange, 200, json);
 }

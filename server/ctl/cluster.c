@@ -20,9 +20,10 @@ static void print(const json_t *cluster)
     printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s  FEATURE-LEVEL %s\n",
            ctl_text(cluster, "cluster_id"), ctl_text(cluster, "leader"), ctl_text(cluster, "term"),
            ctl_text(cluster, "index"), ctl_text(cluster, "feature_level"));
-    printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s\n\n",
+    printf("GROUPS %s  MEMBERS %s  OFFSETS %s  TOPICS %s  PARTITIONS %s  BYTES %s of %s\n\n",
            ctl_text(totals, "groups"), ctl_text(totals, "members"), ctl_text(totals, "offsets"),
-           ctl_text(totals, "topics"), ctl_text(totals, "partitions"));
+           ctl_text(totals, "topics"), ctl_text(totals, "partitions"),
+           ctl_text(totals, "state_bytes"), ctl_text(totals, "state_bytes_max"));
     table_open(&table, "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK");
     json_array_foreach(json_object_get(cluster, "nodes"), i, node)
     {

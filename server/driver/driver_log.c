@@ -4,6 +4,7 @@
 
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
+#include "server/core/facts/weight.h"
 #include "server/system/log.h"
 
 /* EX_SOFTWARE of <sysexits.h>: the service manager starts the node again. */
@@ -75,7 +76,7 @@ static void *on_freeze(void *ctx, uint64_t bytes_max)
 {
     struct driver *driver = ctx;
     const struct state_totals *totals = state_totals(driver_state(driver));
-    bool fits = (uint64_t)(totals->stored_weight + totals->members_weight) <= bytes_max;
+    bool fits = weight_of_state(totals) <= bytes_max;
     return fits ? coordinator_freeze(driver->coordinator) : NULL;
 }
 

@@ -35,7 +35,8 @@ class Reads(ask.AdminTest):
         self.assertGreater(found["term"], 0)
         self.assertGreater(found["index"], 0)
         self.assertEqual(found["totals"], {"groups": 1, "members": 0, "offsets": 2, "topics": 1,
-                                           "partitions": 6})
+                                           "partitions": 6, "state_bytes": 1061,
+                                           "state_bytes_max": 512 << 20})
         for node in found["nodes"]:
             i = node["id"]
             self.assertEqual((node["is_leader"], node["is_up"], node["may_vote"]),

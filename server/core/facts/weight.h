@@ -7,7 +7,7 @@
 #ifndef SERVER_CORE_FACTS_WEIGHT_H
 #define SERVER_CORE_FACTS_WEIGHT_H
 
-#include "server/core/facts/group.h"
+#include "server/core/facts/state.h"
 
 enum {
     WEIGHT_TOPIC = 256,
@@ -25,6 +25,12 @@ enum {
 static inline int64_t weight_of_topic(struct span name, int64_t partitions)
 {
     return WEIGHT_TOPIC + (int64_t)name.len + partitions * WEIGHT_PARTITION;
+}
+
+/* All facts together. */
+static inline uint64_t weight_of_state(const struct state_totals *totals)
+{
+    return (uint64_t)(totals->stored_weight + totals->members_weight);
 }
 
 /* A group without members and offsets. */
