@@ -14,6 +14,7 @@
 #include "server/core/live/gate.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
+#include "server/core/store/editions.h"
 
 /* Give up on a call after its records had no effect this many times. */
 enum { ATTEMPTS_MAX = 8 };
@@ -108,6 +109,8 @@ bool batch_add(struct coordinator *c,
     if (seat != NULL) {
         ensure(!batch_has_seat(live, seat));
         seat->share.batch = own->batch.number;
+        own->batch.seats =
+            memory_grow(own->batch.seats, own->batch.seats_count, sizeof(struct seat *));
         own->batch.seats[own->batch.seats_count++] = seat;
     }
     call->attempts++;
@@ -202,6 +205,8 @@ void batch_close(struct batch *batch)
     }
     batch->claims = NULL;
     batch->number++;
+    free(batch->seats);
+    batch->seats = NULL;
     batch->seats_count = 0;
     batch->calls = 0;
     batch->joins = 0;

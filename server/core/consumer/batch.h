@@ -14,9 +14,9 @@ struct batch {
     uint64_t number; /* seats with a record in this batch keep it in seat->share.batch */
     struct buf records;
     int32_t calls;
-    int32_t joins;                         /* members that it adds to the group */
-    bool is_raised;                        /* it raises the group epoch */
-    struct seat *seats[LIMIT_BATCH_CALLS]; /* those with a record in it */
+    int32_t joins;       /* members that it adds to the group */
+    bool is_raised;      /* it raises the group epoch */
+    struct seat **seats; /* those with a record in it */
     int32_t seats_count;
     struct batch_claim *claims;
 };

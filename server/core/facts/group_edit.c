@@ -160,6 +160,10 @@ bool group_remove_pending(struct editions *editions, struct group *group, struct
     } else {
         group->pending_count--;
     }
+    if (group->pending_count == 0) {
+        free(group->pending);
+        group->pending = NULL;
+    }
     return true;
 }
 

@@ -32,8 +32,8 @@ void cause_blame(struct live_group *live,
 void cause_forgive(struct live_group *live)
 {
     live->cause = CAUSE_NONE;
-    live->cause_member.len = 0;
-    live->cause_client.len = 0;
+    buf_close(&live->cause_member);
+    buf_close(&live->cause_client);
 }
 
 void cause_log_empty(struct coordinator *c, struct live_group *live)

@@ -109,7 +109,6 @@ static void live_free(struct coordinator *c, struct live_group *live)
     table_close(&live->by_id);
     table_close(&live->by_instance);
     free(live->common);
-    buf_close(&live->common_text);
     buf_close(&live->candidates_type);
     buf_close(&live->vote);
     buf_close(&live->cause_member);

@@ -80,9 +80,8 @@ struct live_group {
 
     /* The members' protocols (live/protocols.h). */
     struct buf candidates_type; /* the protocol type of the candidates */
-    struct span *common;        /* names that all support; their text is in common_text */
+    struct span *common;        /* names that all support; their text stands behind them */
     int32_t common_count;
-    struct buf common_text;
     bool common_is_known;
     struct buf vote; /* the protocol that the members vote for */
     bool vote_is_known;

@@ -54,18 +54,17 @@ static void find_common(struct coordinator *c, struct live_group *live)
     int32_t count;
     struct seat_view *views = seat_views(c, live, &count);
     int32_t n = count == 0 ? 0 : in_common(views, count, names);
-    if (live->common == NULL) {
-        live->common = calloc(LIMIT_PROTOCOLS, sizeof *live->common);
-        ensure(live->common != NULL);
-    }
-    live->common_text.len = 0;
+    size_t bytes = (size_t)n * sizeof *live->common;
     for (int32_t i = 0; i < n; i++) {
-        buf_append(&live->common_text, names[i].data, names[i].len);
+        bytes += names[i].len;
     }
-    size_t at = 0;
+    free(live->common);
+    live->common = malloc(bytes + 1);
+    ensure(live->common != NULL);
+    uint8_t *text = (uint8_t *)(live->common + n);
     for (int32_t i = 0; i < n; i++) {
-        live->common[i] = span_of(live->common_text.data + at, names[i].len);
-        at += names[i].len;
+        live->common[i] = span_of(memcpy(text, names[i].data, names[i].len), names[i].len);
+        text += names[i].len;
     }
     live->common_count = n;
     live->common_is_known = true;
