@@ -43,10 +43,7 @@ static int16_t judge(const struct state *state,
     if (group->consumer != NULL) {
         return judge_consumer(state, group, member, record);
     }
-    if (record->generation != group->generation) {
-        return KAFKA_ILLEGAL_GENERATION;
-    }
-    return group->has_assignment ? KAFKA_NONE : KAFKA_REBALANCE_IN_PROGRESS;
+    return record->generation == group->generation ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
 }
 
 /* Raises the highest offset that any group has committed. Returns the topic's newest version. */

@@ -85,7 +85,8 @@ static void fill_member(struct reading *reading,
     out->subscribed_topic_names =
         arena_alloc_raw(arena, (size_t)consumer->topics_count * sizeof *consumer->topics);
     out->subscribed_topic_names_count = consumer->topics_count;
-    out->subscribed_topic_regex = reading_copy(reading, consumer->regex);
+    out->subscribed_topic_regex =
+        span_is_null(consumer->regex) ? SPAN_EMPTY : reading_copy(reading, consumer->regex);
     out->member_type = consumer->is_classic ? MEMBER_CLASSIC : MEMBER_CONSUMER;
     const struct group_slot *slot;
     for (int32_t i = 0;

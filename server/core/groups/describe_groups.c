@@ -4,7 +4,8 @@
  * Version notes: v3 authorized operations; v4 instance ids; v6 an error and a text for a missing
  * group, which is "Dead" without an error before that.
  *
- * The members are those of the facts: a new member appears when its first generation begins. */
+ * During a rebalance the members are those of the last generation, with what they were assigned,
+ * and the clients that wait for their first one. */
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
@@ -15,11 +16,12 @@
 #include "server/core/groups/group_state.h"
 #include "server/core/groups/reading.h"
 #include "server/core/live/live.h"
+#include "server/core/live/protocols.h"
 
 /* Roughly what each takes in the reply, without its texts. */
 enum { GROUP_BYTES = 64, MEMBER_BYTES = 64 };
 
-/* Metadata and assignment belong to a generation, so only a Stable group shows them. */
+/* Metadata belongs to the chosen protocol, so only a Stable group shows it. */
 static void fill_member(struct reading *reading,
                         const struct group *group,
                         const struct member *member,
@@ -32,7 +34,31 @@ static void fill_member(struct reading *reading,
     out->client_host = reading_copy(reading, member->client_host);
     if (is_stable) {
         out->member_metadata = reading_copy(reading, group_member_metadata(group, member));
+    }
+    if (group->has_assignment) {
         out->member_assignment = reading_copy(reading, member->assignment);
+    }
+}
+
+/* Adds at most [room] clients that wait to become members. Seats do not outlast a pause. */
+static void add_candidates(struct reading *reading,
+                           const struct live_group *live,
+                           int32_t room,
+                           struct describe_groups_response_group *out)
+{
+    out->protocol_type = reading_copy(reading, protocols_type(live));
+    for (const struct seat *seat = live->seats; seat != NULL && room > 0; seat = seat->next) {
+        if (seat->kind != SEAT_CANDIDATE || seat->join == NULL) {
+            continue;
+        }
+        const struct join_group_request *join = seat->join->request;
+        struct describe_groups_response_member *member = &out->members[out->members_count++];
+        member->member_id = reading_copy(reading, seat_id(seat));
+        member->group_instance_id = reading_copy(reading, join->group_instance_id);
+        member->client_id = reading_copy(reading, seat->join->client_id);
+        member->client_host = reading_copy(reading, seat->join->client_host);
+        reading->bytes += MEMBER_BYTES;
+        room--;
     }
 }
 
@@ -47,12 +73,16 @@ static void fill_group(struct reading *reading,
     if (is_stable) {
         out->protocol_data = reading_copy(reading, group->protocol_name);
     }
+    int32_t candidates = slot->live == NULL ? 0 : slot->live->candidates_joined;
     out->members_count = group->members_count;
     out->members = codec_new_paced(reading->call->arena, describe_groups_response_member_schema(),
-                                   out->members_count, reading->pace);
+                                   out->members_count + candidates, reading->pace);
     for (int32_t i = 0;
          i < out->members_count && (slot = reading_step(reading, MEMBER_BYTES)) != NULL; i++) {
         fill_member(reading, slot->facts, slot->facts->members[i], is_stable, &out->members[i]);
+    }
+    if (candidates > 0 && (slot = reading_step(reading, 0)) != NULL && slot->live != NULL) {
+        add_candidates(reading, slot->live, candidates, out);
     }
 }
 

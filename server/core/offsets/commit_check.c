@@ -9,18 +9,17 @@ static int16_t check_member(struct coordinator *c,
                             const struct offset_commit_request *request,
                             const struct member **member)
 {
-    const struct group *group = slot->facts;
-    if (!span_is_null(request->group_instance_id)) {
-        const struct member *holder = group_member_by_instance(group, request->group_instance_id);
-        if (holder == NULL) {
-            return KAFKA_UNKNOWN_MEMBER_ID;
-        }
-        if (!span_equal(holder->member_id, request->member_id)) {
-            return seat_check_instance(c, slot, request->group_instance_id, request->member_id);
-        }
+    struct span instance_id = request->group_instance_id;
+    const struct member *found = group_find_member(slot->facts, request->member_id);
+    if (found != NULL &&
+        (span_is_null(instance_id) || span_equal(instance_id, found->instance_id))) {
+        *member = found;
+        return KAFKA_NONE;
     }
-    *member = group_find_member(group, request->member_id);
-    return *member == NULL ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE;
+    /* A client that waits for its first generation is known. It must not give up its member id. */
+    struct seat *candidate;
+    int16_t error = seat_identify(c, slot, instance_id, request->member_id, &candidate);
+    return error == KAFKA_NONE ? KAFKA_ILLEGAL_GENERATION : error;
 }
 
 int16_t commit_check_group(struct coordinator *c,
@@ -47,10 +46,9 @@ int16_t commit_check_group(struct coordinator *c,
     if (generation != group->generation) {
         return KAFKA_ILLEGAL_GENERATION;
     }
-    /* While a rebalance is being prepared, members still commit for the generation that ends. But
-     * if it never got an assignment, they have nothing to commit. */
-    return phase == GROUP_COMPLETING || !group->has_assignment ? KAFKA_REBALANCE_IN_PROGRESS
-                                                               : KAFKA_NONE;
+    /* While a rebalance is being prepared, members still commit for the generation that ends. It
+     * may never have got an assignment: cooperative members keep their partitions meanwhile. */
+    return phase == GROUP_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
 void commit_check_log(struct coordinator *c, const struct call *call, const char *limit)

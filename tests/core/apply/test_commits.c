@@ -34,7 +34,7 @@ Test(commits, are_judged_by_the_group_as_it_is)
     uint64_t a = trial_member(&t, g, "a")->id;
     cr_assert_eq(trial_commit(&t, g, 0, -1, topic, 0, 2, "").error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(trial_commit(&t, g, a + 9, 1, topic, 0, 2, "").error, KAFKA_UNKNOWN_MEMBER_ID);
-    cr_assert_eq(trial_commit(&t, g, a, 1, topic, 0, 2, "").error, KAFKA_REBALANCE_IN_PROGRESS);
+    cr_assert_eq(trial_commit(&t, g, a, 1, topic, 0, 1, "").error, 0, "without an assignment");
     trial_assign(&t, g, 1);
     cr_assert_eq(trial_commit(&t, g, a, 0, topic, 0, 2, "").error, KAFKA_ILLEGAL_GENERATION);
     cr_assert_eq(trial_commit(&t, g, a, 2, topic, 0, 2, "").error, KAFKA_ILLEGAL_GENERATION);

@@ -65,7 +65,7 @@ static void check_fence(struct life *life, const struct op *op, const struct gro
     if (op->generation < 0 && group->members_count == 0) {
         return;
     }
-    if (member == NULL || op->generation != group->generation || !group->has_assignment) {
+    if (member == NULL || op->generation != group->generation) {
         life_fail(life, "commit %" PRIu64 " of %s at generation %d was accepted in generation %d",
                   op->id, op->member_id, op->generation, group->generation);
     }
