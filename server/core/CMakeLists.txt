@@ -36,6 +36,7 @@ add_library(core STATIC
     classic/join_new.c
     classic/join_reply.c
     classic/join_static.c
+    classic/lateness.c
     classic/leave_group.c
     classic/lineup.c
     classic/rebalance.c

@@ -87,6 +87,10 @@ enum {
     /* After a takeover, a rebalance waits this long for members that may not know their ids: R3
      * (unlearned member ids). Clients send a heartbeat every 3 s. */
     LIMIT_UNHEARD_MS = 5000,
+    /* A rebalance writes down who is late after each quarter of its timeout, within these bounds.
+     */
+    LIMIT_LATE_STEP_MIN_MS = 1000,
+    LIMIT_LATE_STEP_MAX_MS = 5000,
     /* A new member whose first JoinGroup waits longer than this is removed. */
     LIMIT_NEW_MEMBER_JOIN_MS = 300000,
 

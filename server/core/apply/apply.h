@@ -24,12 +24,12 @@ struct apply {
 
 typedef void apply_fn(struct apply *apply, const void *body);
 apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply_members_removed,
-    apply_member_replaced, apply_group_deleted, apply_generation, apply_assignment,
-    apply_members_staged, apply_assignments_staged, apply_offsets, apply_offsets_deleted,
-    apply_offsets_expired, apply_topic_created, apply_topic_grown, apply_topic_deleted, apply_node,
-    apply_feature_level, apply_shards_sealed, apply_ends_reported, apply_shards_retired,
-    apply_shards_handed_out, apply_group_start, apply_shards_passed, apply_consumer_begun,
-    apply_consumer_member, apply_consumer_removed, apply_consumer_target,
+    apply_members_late, apply_member_replaced, apply_group_deleted, apply_generation,
+    apply_assignment, apply_members_staged, apply_assignments_staged, apply_offsets,
+    apply_offsets_deleted, apply_offsets_expired, apply_topic_created, apply_topic_grown,
+    apply_topic_deleted, apply_node, apply_feature_level, apply_shards_sealed, apply_ends_reported,
+    apply_shards_retired, apply_shards_handed_out, apply_group_start, apply_shards_passed,
+    apply_consumer_begun, apply_consumer_member, apply_consumer_removed, apply_consumer_target,
     apply_consumer_target_staged, apply_consumer_current, apply_consumer_patterns,
     apply_consumer_ended, apply_forward_only;
 

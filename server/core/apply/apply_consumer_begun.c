@@ -126,6 +126,7 @@ static void convert_member(struct apply *apply,
     };
     consumer.topics = names_sort(arena, brought->subscription.topics, &consumer.topics_count);
     struct member facts = *old;
+    facts.late_ms = 0;
     facts.assignment = SPAN_NULL;
     facts.consumer = &consumer;
     struct member *member = member_new(&facts, group->id, editions->current);

@@ -31,6 +31,7 @@ static void add_members(struct apply *apply,
         }
         facts.place = (uint32_t)next->members_count;
         facts.assignment = SPAN_NULL;
+        facts.late_ms = 0;
         group_add_member(next, member_new(&facts, group->id, state->editions.current));
     }
 }

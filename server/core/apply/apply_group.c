@@ -89,6 +89,33 @@ void apply_members_removed(struct apply *apply, const void *body)
     state_update_group(state, group, before);
 }
 
+void apply_members_late(struct apply *apply, const void *body)
+{
+    const struct record_members_late *record = body;
+    struct group_slot *slot = apply_find_classic(apply, record->group);
+    if (slot == NULL) {
+        return;
+    }
+    bool is_empty = slot->facts->members_count == 0;
+    if (is_empty || record->generation != slot->facts->generation) {
+        apply->verdict.error = is_empty ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_ILLEGAL_GENERATION;
+        return;
+    }
+    struct editions *editions = &apply->state->editions;
+    struct group *group = state_edit_group(apply->state, slot);
+    for (int32_t i = 0; i < record->members_count; i++) {
+        const struct member *old = group_member_by_id(group, record->members[i]);
+        if (old != NULL) {
+            struct member facts = *old;
+            facts.late_ms += (uint32_t)record->waited_ms;
+            group_replace_member(editions, group, old,
+                                 member_new(&facts, group->id, editions->current));
+        }
+    }
+    group->is_changed = true;
+    state_update_group(apply->state, group, group->members_count);
+}
+
 /* Whether the member of [record] can replace [old]: no other member has its ids. */
 static bool can_replace(const struct group *group,
                         const struct member *old,

@@ -15,6 +15,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_PART] = apply_part,
     [RECORD_ASSIGNMENTS_STAGED] = apply_assignments_staged,
     [RECORD_MEMBERS_REMOVED] = apply_members_removed,
+    [RECORD_MEMBERS_LATE] = apply_members_late,
     [RECORD_MEMBER_REPLACED] = apply_member_replaced,
     [RECORD_OFFSETS] = apply_offsets,
     [RECORD_OFFSETS_DELETED] = apply_offsets_deleted,

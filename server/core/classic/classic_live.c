@@ -22,6 +22,7 @@ void classic_live_arm(struct coordinator *c, struct live_group *live)
         arm_member(c, seat, group->members[i]);
     }
     for (int32_t i = 0; i < group->pending_count; i++, seat = seat->next) {
+        seat->is_inherited = true;
         deadline_set(&c->deadlines, &seat->session,
                      c->now_ms + group->pending[i].session_timeout_ms);
     }

@@ -41,10 +41,12 @@ static void seat_pending(struct coordinator *c,
 {
     struct span member_id = span_of(hand_out->member_id, hand_out->member_id_len);
     struct live_group *live = live_of(c, slot);
-    if (seat_find(live, member_id) == NULL) { /* else the live group was made from these facts */
-        struct seat *seat = seat_add(live, member_id, SEAT_PENDING);
+    struct seat *seat = seat_find(live, member_id);
+    if (seat == NULL) { /* else the live group was made from these facts */
+        seat = seat_add(live, member_id, SEAT_PENDING);
         seat_touch(c, seat, hand_out->session_timeout_ms);
     }
+    seat->is_inherited = false;
 }
 
 static void log_created(struct coordinator *c, const struct verdict *verdict)

@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/classic/lateness.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/seat_view.h"
@@ -86,7 +87,9 @@ void rebalance_restart(struct coordinator *c, struct live_group *live)
         await_quiet(c, live);
     } else {
         live->stage = REBALANCE_JOINING;
-        rebalance_expect_joins(c, live, rebalance_timeout_ms(c, live));
+        live->timeout_ms = rebalance_timeout_ms(c, live);
+        rebalance_expect_joins(c, live, live->timeout_ms);
+        lateness_watch(c, live);
     }
     live_mark(c, live);
 }

@@ -223,6 +223,7 @@ static void dismiss_excess(struct coordinator *c, struct live_group *live)
 
 void rebalance_end(struct coordinator *c, struct live_group *live)
 {
+    deadline_clear(&c->deadlines, &live->late_due);
     dismiss_excess(c, live);
     struct lineup lineup = lineup_make(c, live);
     if (!wait_for_static(c, live, &lineup)) {

@@ -7,7 +7,7 @@
  *
  *   members_count == 0                  Empty
  *   is_changed                          PreparingRebalance: a member was removed since the
- *                                       generation began
+ *                                       generation began, or is late to join again
  *   !is_changed && !has_assignment      CompletingRebalance
  *   !is_changed &&  has_assignment      Stable, unless the leader has begun a rebalance
  *
@@ -37,6 +37,8 @@ struct member {
     int32_t rebalance_timeout_ms;
     /* Its first JoinGroup (v0 to v3) had no id, R3 (unlearned member ids). */
     bool joined_without_id;
+    /* How long a rebalance has waited for it in this generation, under all leaders together. */
+    uint32_t late_ms;
     /* In the member's order of preference, R2 (whole generation record). */
     struct record_member_protocol *protocols;
     int32_t protocols_count;

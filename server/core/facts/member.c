@@ -65,7 +65,7 @@ uint64_t member_hash(const struct member *member, uint64_t group)
     hash = hash_span(hash, member->client_host);
     hash = hash_word(hash, (uint64_t)(uint32_t)member->session_timeout_ms << 32 |
                                (uint32_t)member->rebalance_timeout_ms);
-    hash = hash_word(hash, member->joined_without_id);
+    hash = hash_word(hash, (uint64_t)member->late_ms << 1 | member->joined_without_id);
     hash = hash_word(hash, (uint64_t)member->protocols_count);
     for (int32_t i = 0; i < member->protocols_count; i++) {
         hash = hash_span(hash, member->protocols[i].name);

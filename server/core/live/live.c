@@ -36,6 +36,7 @@ static struct live_group *live_new(struct coordinator *c, struct group_slot *slo
     live->removals_last = &live->removals;
     call_list_init(&live->waiting);
     deadline_init(&live->join_due, NULL);
+    deadline_init(&live->late_due, NULL);
     deadline_init(&live->sync_due, NULL);
     deadline_init(&live->waiting_due, gate_waiting_due);
     deadline_init(&live->retry, retry_due);
@@ -102,6 +103,7 @@ static void live_free(struct coordinator *c, struct live_group *live)
         unmark(c, live);
     }
     deadline_clear(&c->deadlines, &live->join_due);
+    deadline_clear(&c->deadlines, &live->late_due);
     deadline_clear(&c->deadlines, &live->sync_due);
     deadline_clear(&c->deadlines, &live->waiting_due);
     deadline_clear(&c->deadlines, &live->retry);

@@ -67,6 +67,8 @@ struct live_group {
     struct deadline join_due; /* the end of the delay (DELAYED) or of the rebalance timeout */
     bool is_overdue;          /* join_due has passed */
     int64_t delay_end_ms;     /* DELAYED: no join extends the delay beyond this */
+    int32_t timeout_ms;       /* JOINING: the rebalance timeout */
+    struct deadline late_due; /* JOINING: the next look at who is late (classic/lateness.h) */
     struct deadline sync_due; /* members that have sent no SyncGroup by then are removed */
     struct deadline grace;    /* until then members_unheard are waited for */
     int32_t generation_tried; /* chunks of this generation may be in the log, so its number cannot

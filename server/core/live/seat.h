@@ -47,6 +47,7 @@ struct seat {
     bool was_pending;  /* CANDIDATE: the facts have its id as one that was handed out */
     bool is_unheard;   /* the client has not called since the takeover, and may not know its id (R3,
                         * unlearned member ids) */
+    bool is_inherited; /* PENDING: an earlier leader has handed out the id */
     bool is_replaced;  /* another client is taking over this static member's place */
 
     enum rebalance_cause removal; /* why it is to be removed; CAUSE_NONE: it stays */

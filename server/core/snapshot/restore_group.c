@@ -95,6 +95,7 @@ bool restore_member(struct restoring *r, const void *body)
         .session_timeout_ms = row->session_timeout_ms,
         .rebalance_timeout_ms = row->rebalance_timeout_ms,
         .joined_without_id = row->joined_without_id,
+        .late_ms = (uint32_t)row->late_ms,
         .protocols = row->protocols,
         .protocols_count = row->protocols_count,
         .assignment = row->assignment,

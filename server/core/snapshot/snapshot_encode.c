@@ -102,6 +102,7 @@ static void put_member(struct encoding *e, const struct member *member)
         .session_timeout_ms = member->session_timeout_ms,
         .rebalance_timeout_ms = member->rebalance_timeout_ms,
         .joined_without_id = member->joined_without_id,
+        .late_ms = member->late_ms,
         .protocols = member->protocols,
         .protocols_count = member->protocols_count,
         .assignment = member->assignment,

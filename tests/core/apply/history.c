@@ -166,6 +166,9 @@ static void put_member_change(struct history *h, const struct group *group, stru
         uint64_t ids[2] = {chosen, history_random(h, 50)};
         struct record_members_removed record = {group->id, ids, 2, CAUSE_LEAVE};
         record_append(out, RECORD_MEMBERS_REMOVED, &record);
+        ids[0] = group->members[0]->id;
+        struct record_members_late late = {group->id, group->generation, ids, 2, 5000};
+        record_append(out, RECORD_MEMBERS_LATE, &late);
     } else {
         struct record_member_protocol protocol = {SPAN_LITERAL("range"), SPAN_LITERAL("m")};
         struct record_member member = new_member(h, &texts, &protocol);

@@ -257,6 +257,28 @@ static void note_time(struct life *life,
     book_set_number(life->oracle->book, key, machine_group_ms(machine));
 }
 
+/* Notes how late each member was already when this node began its rebalance. */
+static void note_lateness(struct life *life,
+                          const struct machine *machine,
+                          const struct group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        char key[KEY];
+        member_key(key, "late", machine, group->id, group->members[i]->id);
+        book_set_number(life->oracle->book, key, group->members[i]->late_ms);
+    }
+}
+
+static int64_t earlier_late_ms(const struct life *life,
+                               const struct machine *machine,
+                               const struct group *group,
+                               const struct member *member)
+{
+    char key[KEY];
+    member_key(key, "late", machine, group->id, member->id);
+    return book_number(life->oracle->book, key, 0);
+}
+
 static void check_sync_expired(struct life *life,
                                const struct machine *machine,
                                const struct group *group,
@@ -290,6 +312,7 @@ void oracle_logged(struct life *life, const struct machine *machine, const char 
     const struct member *member = group_find_member(group, span_from_cstr(id));
     if (strcmp(event, "rebalance_started") == 0) {
         note_time(life, machine, group, "rebalance");
+        note_lateness(life, machine, group);
     } else if (strcmp(event, "rebalance_storm") == 0) {
         int64_t end_ms =
             life->now_ms + strtol(strstr(line, "held_ms=") + strlen("held_ms="), NULL, 10);
@@ -319,8 +342,9 @@ void oracle_check_removal(struct life *life,
     }
     bool is_unheard =
         member->joined_without_id && silent_ms(life, machine, group, member) >= LIMIT_UNHEARD_MS;
-    bool is_late = span_is_null(member->instance_id) &&
-                   since(life, machine, group, "rebalance") >= member->rebalance_timeout_ms;
+    int64_t waited_ms =
+        since(life, machine, group, "rebalance") + earlier_late_ms(life, machine, group, member);
+    bool is_late = span_is_null(member->instance_id) && waited_ms >= member->rebalance_timeout_ms;
     if (!is_rejoin || (!is_late && !is_unheard) || parked_calls(life, machine, group, member) > 0) {
         life_fail(life, "n%d drops %.*s without a reason (%lld ms into the rebalance)",
                   machine->at + 1, (int)member->member_id.len, (const char *)member->member_id.data,
