@@ -119,6 +119,7 @@ static void set_consumer(struct exchange *exchange,
         [CONSUMER_STABLE] = "stable",
         [CONSUMER_UNREVOKED] = "revoking",
         [CONSUMER_UNRELEASED] = "waiting",
+        [CONSUMER_DISMISSED] = "dismissed",
     };
     const struct consumer_member *consumer = member->consumer;
     shape_set(json, "protocol", json_string(consumer->is_classic ? "classic" : "consumer"));

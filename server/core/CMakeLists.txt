@@ -57,6 +57,7 @@ add_library(core STATIC
     consumer/consumer_report.c
     consumer/consumer_seat.c
     consumer/consumer_shards.c
+    consumer/dismissal.c
     consumer/job.c
     consumer/job_assign.c
     consumer/job_subscriptions.c

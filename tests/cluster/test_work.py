@@ -12,6 +12,7 @@ lost, and no shard is left alone for longer than
 
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -83,13 +84,14 @@ class Copies:
         script.write_text(SCRIPT)
         script.chmod(0o755)
 
-    def start_copy(self):
+    def start_copy(self, *options):
         self.number += 1
         name = f"w{self.number}"
         with open(self.place / f"{name}.err", "wb") as err:
             self.copies[name] = subprocess.Popen(
                 [ROSTERCTL, "work", "--bootstrap", self.cluster.bootstrap(), "--group", "g",
-                 "--topic", "jobs", "--commit-interval", "0", "--", str(self.place / "shard")],
+                 "--topic", "jobs", "--commit-interval", "0", *options,
+                 "--", str(self.place / "shard")],
                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=err,
                 env={**os.environ, "NAME": name, "J": str(self.place)})
         return name
@@ -208,6 +210,25 @@ class Work(Copies, base.ClusterTest):
             self.wait_shared()
         self.judge()
         self.end()
+
+    def test_an_operator_removes_a_copy(self):
+        """An operator removes a copy whose commands run and which does not hear of it: first by its
+        instance id, then by its member id with a failover. No command finds its shard locked."""
+        self.cluster = self.start(3, SETTINGS)
+        self.prepare(SHARDS)
+        removed, other = self.start_copy("--instance-id", "i"), self.start_copy()
+        for has_failover in (False, True):
+            self.wait_shared()
+            with groups.Coordinator(self.cluster) as coordinator:
+                log = (self.place / f"{removed}.err").read_text()
+                who = (re.search(r" member=(\S+)", log)[1], None) if has_failover else ("", "i")
+                self.copies[removed].send_signal(signal.SIGSTOP)
+                self.assertEqual(coordinator.ask(lambda client: client.leave("g", [who])), (0, [0]))
+            leader = self.kill_leader() if has_failover else None
+            self.wait(lambda: self.shares()[other] == SHARDS, 20, "the shards have not moved")
+            self.assertEqual(journal.read(self.text())[1], [], self.logs())
+            self.copies[removed].send_signal(signal.SIGCONT)
+        self.cluster.restart(leader)
 
 
 if __name__ == "__main__":

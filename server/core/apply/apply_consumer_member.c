@@ -1,5 +1,4 @@
-/* Records 33 and 34: members of a server-assigned group join, change their subscription and leave.
- */
+/* Records 33, 34 and 40: members of a server-assigned group join, change and leave. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/store/names.h"
@@ -99,26 +98,63 @@ void apply_consumer_member(struct apply *apply, const void *body)
     state_update_group(state, group, count);
 }
 
+/* The group that these members are to leave at [epoch]; NULL: the verdict says why not. */
+static struct group *edit_for_leaving(struct apply *apply,
+                                      uint64_t id,
+                                      const uint64_t *members,
+                                      int32_t count,
+                                      int32_t epoch)
+{
+    struct group_slot *slot = apply_find_consumer(apply, id);
+    if (slot == NULL) {
+        return NULL;
+    }
+    bool has_some = false;
+    for (int32_t i = 0; i < count && !has_some; i++) {
+        has_some = group_member_by_id(slot->facts, members[i]) != NULL;
+    }
+    if (!has_some) {
+        apply->verdict.error = KAFKA_UNKNOWN_MEMBER_ID;
+        return NULL;
+    }
+    if (!apply_consumer_can_raise(apply, slot->facts, epoch, true)) {
+        return NULL;
+    }
+    return state_edit_group(apply->state, slot);
+}
+
+void apply_consumer_dismissed(struct apply *apply, const void *body)
+{
+    const struct record_consumer_dismissed *record = body;
+    struct group *group = edit_for_leaving(apply, record->group, record->members,
+                                           record->members_count, record->epoch);
+    if (group == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < record->members_count; i++) {
+        const struct member *old = group_member_by_id(group, record->members[i]);
+        if (old == NULL) {
+            continue;
+        }
+        struct member facts = *old;
+        facts.instance_id = SPAN_NULL;
+        facts.protocols_count = 0;
+        facts.consumer = &(struct consumer_member){.state = CONSUMER_DISMISSED};
+        consumer_replace_member(&apply->state->editions, group, old, &facts, true);
+    }
+    apply_consumer_raise(apply, group, record->epoch);
+    state_update_group(apply->state, group, group->members_count);
+}
+
 void apply_consumer_removed(struct apply *apply, const void *body)
 {
     const struct record_consumer_removed *record = body;
     struct state *state = apply->state;
-    struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL) {
+    struct group *group = edit_for_leaving(apply, record->group, record->members,
+                                           record->members_count, record->epoch);
+    if (group == NULL) {
         return;
     }
-    bool has_some = false;
-    for (int32_t i = 0; i < record->members_count && !has_some; i++) {
-        has_some = group_member_by_id(slot->facts, record->members[i]) != NULL;
-    }
-    if (!has_some) {
-        apply->verdict.error = KAFKA_UNKNOWN_MEMBER_ID;
-        return;
-    }
-    if (!apply_consumer_can_raise(apply, slot->facts, record->epoch, true)) {
-        return;
-    }
-    struct group *group = state_edit_group(state, slot);
     int32_t before = group->members_count;
     consumer_remove_members(&state->editions, group, record->members, record->members_count);
     if (group->members_count == 0) {

@@ -36,6 +36,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_CONSUMER_BEGUN] = apply_consumer_begun,
     [RECORD_CONSUMER_MEMBER] = apply_consumer_member,
     [RECORD_CONSUMER_REMOVED] = apply_consumer_removed,
+    [RECORD_CONSUMER_DISMISSED] = apply_consumer_dismissed,
     [RECORD_CONSUMER_TARGET] = apply_consumer_target,
     [RECORD_CONSUMER_TARGET_STAGED] = apply_consumer_target_staged,
     [RECORD_CONSUMER_CURRENT] = apply_consumer_current,

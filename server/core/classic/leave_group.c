@@ -144,7 +144,14 @@ static bool dismiss(struct coordinator *c,
                     const struct call *call,
                     const struct departure *departure)
 {
-    bool is_operator = departure->member_id.len == 0;
+    const struct member *member = seat_member(seat);
+    if (member != NULL && consumer_is_dismissed(member)) {
+        return false;
+    }
+    /* Members of the new protocol leave with a heartbeat. */
+    bool is_operator =
+        departure->member_id.len == 0 ||
+        (member != NULL && member->consumer != NULL && !member->consumer->is_classic);
     enum rebalance_cause cause = is_operator ? CAUSE_OPERATOR : CAUSE_LEAVE;
     log_left(c, seat, call, departure->reason);
     if (seat->kind == SEAT_CANDIDATE) {

@@ -11,6 +11,7 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
+#include "server/core/consumer/dismissal.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
@@ -58,28 +59,16 @@ static void refuse_epoch(struct coordinator *c, const struct member *member, str
 
 /* ---- A member leaves ---- */
 
-static void log_left(struct coordinator *c,
-                     const struct group *group,
-                     const struct member *member,
-                     bool is_away)
-{
-    effects_log(&c->effects, EFFECT_INFO,
-                "member_left group=%s member=%s client_id=%s comes_back=%s",
-                effect_text(&c->effects, group->name), effect_text(&c->effects, member->member_id),
-                effect_text(&c->effects, member->client_id), is_away ? "yes" : "no");
-}
-
 static void leave(struct coordinator *c,
                   struct live_group *live,
                   struct seat *seat,
-                  const struct member *member,
                   struct call *call)
 {
     if (!batch_may_raise(live)) {
         wait_for_epoch(c, live, call);
         return;
     }
-    log_left(c, live->slot->facts, member, false);
+    consumer_seat_log_left(c, seat, false);
     seat_flag(c, seat, CAUSE_LEAVE);
     wait_for_removal(c, live, call);
 }
@@ -115,7 +104,7 @@ static void go_away(struct coordinator *c,
         };
     }
     if (batch_add(c, live, call, seat, RECORD_CONSUMER_CURRENT, &record)) {
-        log_left(c, live->slot->facts, member, true);
+        consumer_seat_log_left(c, seat, true);
         call->done |= STEP_LEFT;
     }
 }
@@ -225,7 +214,7 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
     } else if (request->member_epoch == -1) {
-        leave(c, live, seat, member, call);
+        leave(c, live, seat, call);
     } else if (request->member_epoch == -2) {
         go_away(c, live, seat, member, call);
     } else {
@@ -237,7 +226,11 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct c
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     consumer_live_look(c, live_of(c, slot));
-    if (request->member_epoch == 0) {
+    const struct member *named =
+        request->member_epoch > 0 ? NULL : group_find_member(slot->facts, consumer_member_id(call));
+    if (named != NULL && consumer_is_dismissed(named)) {
+        dismissal_hear(c, seat_find(slot->live, named->member_id), call);
+    } else if (request->member_epoch == 0) {
         consumer_join(c, slot, call);
     } else {
         as_member(c, slot, call);

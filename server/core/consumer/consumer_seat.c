@@ -5,6 +5,7 @@
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
+#include "server/core/consumer/dismissal.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
@@ -23,7 +24,8 @@ int16_t consumer_seat_identify(struct coordinator *c,
             return error;
         }
     }
-    bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic;
+    bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic &&
+                  (*member)->consumer->state != CONSUMER_DISMISSED;
     return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 
@@ -85,10 +87,22 @@ void consumer_seat_arm_revoke(struct coordinator *c, struct seat *seat, const st
 void consumer_seat_arm(struct coordinator *c, struct seat *seat, const struct member *member)
 {
     consumer_seat_touch(c, seat, member);
+    if (consumer_is_dismissed(member) && member->session_timeout_ms > session_ms(c, member)) {
+        seat_touch(c, seat, member->session_timeout_ms); /* a classic client chose its own */
+    }
     consumer_seat_arm_revoke(c, seat, member);
 }
 
 /* ---- Removal ---- */
+
+void consumer_seat_log_left(struct coordinator *c, const struct seat *seat, bool comes_back)
+{
+    effects_log(&c->effects, EFFECT_INFO,
+                "member_left group=%s member=%s client_id=%s comes_back=%s",
+                effect_text(&c->effects, seat->live->slot->facts->name),
+                effect_text(&c->effects, seat_id(seat)),
+                effect_text(&c->effects, seat_member(seat)->client_id), comes_back ? "yes" : "no");
+}
 
 void consumer_seat_remove(struct coordinator *c, struct live_group *live)
 {
@@ -99,13 +113,23 @@ void consumer_seat_remove(struct coordinator *c, struct live_group *live)
         .cause = (int8_t)live->removals->removal, /* the first one's stands for all */
     };
     record.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof *record.members);
+    struct record_consumer_dismissed dismissed = {.group = record.group, .epoch = record.epoch};
+    dismissed.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof(uint64_t));
     const struct seat *seat = live->removals;
-    for (; seat != NULL && record.members_count < LIMIT_REMOVED_MEMBERS;
-         seat = seat->next_removal) {
-        record.members[record.members_count++] = seat->member;
+    for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++, seat = seat->next_removal) {
+        if (dismissal_is_needed(seat)) {
+            dismissed.members[dismissed.members_count++] = seat->member;
+        } else {
+            record.members[record.members_count++] = seat->member;
+        }
     }
     own->batch.is_raised = true;
-    record_append(&own->batch.records, RECORD_CONSUMER_REMOVED, &record);
+    if (dismissed.members_count > 0) {
+        record_append(&own->batch.records, RECORD_CONSUMER_DISMISSED, &dismissed);
+    }
+    if (record.members_count > 0) {
+        record_append(&own->batch.records, RECORD_CONSUMER_REMOVED, &record);
+    }
     if (seat == NULL) { /* else LeaveGroups wait for the rest, too */
         leavers_propose(live);
     }
@@ -130,8 +154,11 @@ void consumer_seat_removed(struct coordinator *c, struct live_group *live)
     const struct group *group = live->slot->facts;
     for (struct seat *seat = live->removals, *next; seat != NULL; seat = next) {
         next = seat->next_removal;
-        if (group_member_by_id(group, seat->member) == NULL) {
+        const struct member *member = group_member_by_id(group, seat->member);
+        if (member == NULL) {
             seat_free(c, seat);
+        } else if (seat->removal == CAUSE_OPERATOR && consumer_is_dismissed(member)) {
+            dismissal_begin(c, seat);
         }
     }
     answer_left(c, live);

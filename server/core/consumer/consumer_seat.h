@@ -34,5 +34,7 @@ void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_m
 void consumer_seat_remove(struct coordinator *c, struct live_group *live);
 /* The batch has been applied: frees the seats of members that are gone, and answers their calls. */
 void consumer_seat_removed(struct coordinator *c, struct live_group *live);
+/* Logs that the member's client has gone. */
+void consumer_seat_log_left(struct coordinator *c, const struct seat *seat, bool comes_back);
 
 #endif

@@ -30,6 +30,11 @@ struct runs consumer_target_of(const struct group *group, const struct member *m
     return target == NULL ? (struct runs){NULL, 0} : (struct runs){target->runs, target->count};
 }
 
+bool consumer_is_dismissed(const struct member *member)
+{
+    return member->consumer != NULL && member->consumer->state == CONSUMER_DISMISSED;
+}
+
 bool consumer_is_settled(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;

@@ -35,6 +35,7 @@ enum consumer_state {
     CONSUMER_STABLE,     /* it has all that its epoch gives it */
     CONSUMER_UNREVOKED,  /* it was told to give up partitions and has not confirmed that */
     CONSUMER_UNRELEASED, /* it waits for partitions that other members still hold */
+    CONSUMER_DISMISSED,  /* an operator has removed it, and its client may not have stopped yet */
     CONSUMER_STATES      /* how many */
 };
 
@@ -133,6 +134,9 @@ struct runs consumer_target_of(const struct group *group, const struct member *m
 
 /* The member is at the assignment epoch, is not away, and has all that its target gives it. */
 bool consumer_is_settled(const struct group *group, const struct member *member);
+
+/* Whether the member, of either kind of group, is CONSUMER_DISMISSED. */
+bool consumer_is_dismissed(const struct member *member);
 
 /* The member names the topic, or its regular expression matched the topic when it was last
  * resolved. */

@@ -79,7 +79,9 @@ static void fill_member(struct reading *reading,
     out->member_id = reading_copy(reading, member->member_id);
     out->instance_id = reading_copy(reading, member->instance_id);
     out->rack_id = reading_copy(reading, consumer->rack_id);
-    out->member_epoch = consumer->is_away ? -2 : consumer->epoch;
+    out->member_epoch = consumer->is_away               ? -2
+                        : consumer_is_dismissed(member) ? -1
+                                                        : consumer->epoch;
     out->client_id = reading_copy(reading, member->client_id);
     out->client_host = reading_copy(reading, member->client_host);
     out->subscribed_topic_names =

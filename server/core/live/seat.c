@@ -78,7 +78,7 @@ struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_
     return seat;
 }
 
-static void unflag(struct seat *seat)
+void seat_unflag(struct seat *seat)
 {
     if (seat->removal == CAUSE_NONE) {
         return;
@@ -97,7 +97,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
     struct live_group *live = seat->live;
     ensure(seat->join == NULL && seat->sync == NULL);
     brake_count_leave(c, seat);
-    unflag(seat);
+    seat_unflag(seat);
     deadline_clear(&c->deadlines, &seat->session);
     deadline_clear(&c->deadlines, &seat->share.revoke_due);
     table_remove(&live->by_id, hash_of_span(seat_id(seat)), seat);

@@ -108,6 +108,8 @@ deadline_fn seat_session_due;
 /* A member or a pending id is to be removed. The next turn proposes that, with all others that are
  * flagged. Until it has been applied, the member's calls wait (R6, removal in flight). */
 void seat_flag(struct coordinator *c, struct seat *seat, enum rebalance_cause cause);
+/* The seat is not to be removed any more. */
+void seat_unflag(struct seat *seat);
 /* A candidate has to go: answers its JoinGroup with [error] and frees the seat. If the facts have
  * its id, it becomes PENDING again, and is flagged for removal unless [cause] is CAUSE_NONE. */
 void seat_reject(struct coordinator *c,

@@ -14,7 +14,7 @@ static int16_t check_member(struct coordinator *c,
     if (found != NULL &&
         (span_is_null(instance_id) || span_equal(instance_id, found->instance_id))) {
         *member = found;
-        return KAFKA_NONE;
+        return consumer_is_dismissed(found) ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE;
     }
     /* A client that waits for its first generation is known. It must not give up its member id. */
     struct seat *candidate;

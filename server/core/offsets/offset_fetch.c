@@ -210,7 +210,7 @@ static int16_t check_member(const struct fetch *fetch,
         return KAFKA_NONE;
     }
     const struct member *member = group_find_member(slot->facts, asked->member_id);
-    if (member == NULL) {
+    if (member == NULL || consumer_is_dismissed(member)) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     if (member->consumer->epoch != asked->member_epoch) {

@@ -38,7 +38,7 @@ enum rebalance_cause {
     CAUSE_SESSION,  /* a session ended */
     CAUSE_REJOIN,   /* a member did not rejoin in time */
     CAUSE_SYNC,     /* a member's SyncGroup did not come in time */
-    CAUSE_OPERATOR, /* removed by instance id from outside the group */
+    CAUSE_OPERATOR, /* removed from outside the group */
     CAUSE_TAKEOVER, /* a new leader found that the group needs it: R1 (state implies action) */
     CAUSE_SIZE,     /* the group is larger than group.max.size */
 };

@@ -75,7 +75,12 @@ static void put_removed(struct history *h, const struct group *group, struct buf
                                              .members_count = 3,
                                              .epoch = group->generation + (below(h, 8) != 0),
                                              .cause = CAUSE_LEAVE};
-    record_append(out, RECORD_CONSUMER_REMOVED, &record);
+    if (ids[1] % 4 == 0) {
+        struct record_consumer_dismissed dismissed = {group->id, ids, 3, record.epoch};
+        record_append(out, RECORD_CONSUMER_DISMISSED, &dismissed);
+    } else {
+        record_append(out, RECORD_CONSUMER_REMOVED, &record);
+    }
 }
 
 /* Some partitions of a few topics, in order. */
