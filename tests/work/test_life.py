@@ -39,7 +39,7 @@ class Life(rig.WorkTest):
         self.assertEqual(self.coordinator.metadata["jobs", 3], "ts=5 and more")
         join = self.coordinator.of("join")[0].request
         self.assertEqual((join["names"], join["rebalance_timeout_ms"], join["owner_epochs"]),
-                         (["jobs"], 25000, True))
+                         (["jobs"], 25000 + self.session_ms, True))
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets["jobs", 3], 41,

@@ -192,7 +192,11 @@ static void beat(struct worker *worker)
     struct consumer_group_heartbeat_request request;
     fill_identity(worker, member->epoch, &request);
     request.rack_id = span_from_cstr(options->rack);
-    request.rebalance_timeout_ms = (int32_t)(options->stop_timeout_ms + TASK_REVOCATION_SPARE_MS);
+    /* At this timeout the coordinator frees all our partitions. If we are cut off while we give one
+     * up, the commands of the others run until their lease ends, so it must cover a session. */
+    int64_t timeout_ms =
+        options->stop_timeout_ms + TASK_REVOCATION_SPARE_MS + worker->contact.session_ms;
+    request.rebalance_timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms;
     request.subscribed_topic_names_count = (int32_t)options->topics_count;
     request.subscribed_topic_names =
         arena_alloc(&worker->arena, options->topics_count * sizeof(struct span));

@@ -60,7 +60,7 @@ struct task {
 };
 
 /* After COMMIT_PATIENCE the partition is given back even if the last report is not committed. The
- * rebalance timeout that we ask the coordinator for is --stop-timeout plus REVOCATION_SPARE. */
+ * rebalance timeout that we ask for is --stop-timeout, REVOCATION_SPARE and one session. */
 enum { TASK_COMMIT_PATIENCE_MS = 10000, TASK_REVOCATION_SPARE_MS = 15000 };
 
 struct task *task_new(struct worker *worker, struct uuid topic_id, int32_t partition);
