@@ -1,5 +1,6 @@
 #include "server/net/conn_pipeline.h"
 
+#include "rpc/api.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_reply.h"
 #include "server/net/conn_requests.h"
@@ -27,13 +28,22 @@ bool conn_pipeline_has_time(struct conn *conn)
     return conn->begun < CONN_TURN_REQUESTS && turn_has_time(turn, TURN_REQUEST);
 }
 
+static bool is_join(const struct call *call)
+{
+    if (call->api_key == API_ConsumerGroupHeartbeat) {
+        const struct consumer_group_heartbeat_request *heartbeat = call->request;
+        return heartbeat->member_epoch == 0;
+    }
+    return call->api_key == API_JoinGroup || call->api_key == API_SyncGroup;
+}
+
 /* A client that has closed its side does not wait for other members, so its join counts as
  * abandoned. */
 static void abandon_join(struct conn *conn)
 {
     const struct request *first = conn->first;
     if (conn->is_shut && !conn->is_held && first != NULL && first->state == REQUEST_RUNNING &&
-        (first->call.api_key == API_JoinGroup || first->call.api_key == API_SyncGroup)) {
+        is_join(&first->call)) {
         conn_requests_abandon(conn, conn_requests_take_first(conn));
     }
 }

@@ -227,7 +227,8 @@ static void seat_put(struct coordinator *c,
         return;
     }
     struct seat *seat = seat_find(live, member->member_id);
-    if (seat == NULL) {
+    bool is_new = seat == NULL;
+    if (is_new) {
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
         brake_note_join(c, seat, member->client_host);
     }
@@ -238,6 +239,7 @@ static void seat_put(struct coordinator *c,
     seat->has_synced = true;
     consumer_seat_arm(c, seat, member);
     consumer_seat_hear(c, seat, member); /* its call goes on waiting, for a target */
+    seat->share.is_unanswered = is_new;
 }
 
 static void applied(struct coordinator *c, struct live_group *live, const struct decision *decision)

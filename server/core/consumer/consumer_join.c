@@ -168,24 +168,43 @@ static void join_again(struct coordinator *c,
     }
 }
 
+/* Whether the client has closed its connection, has sent no newer join, and was never told of a
+ * partition. Its member would hold partitions for a session, and nobody would work on them. */
+static bool is_abandoned(const struct seat *seat, const struct call *call)
+{
+    return call->gone && seat->share.is_unanswered && call->sequence >= seat->share.joined;
+}
+
+static void abandon(struct coordinator *c, struct seat *seat, struct call *call)
+{
+    consumer_seat_log_left(c, seat, false);
+    seat_flag(c, seat, CAUSE_LEAVE);
+    reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+
 /* The join is a fact: waits for a target, then advances the member. */
 static void go_on(struct coordinator *c, struct live_group *live, struct call *call)
 {
     const struct group *group = live->slot->facts;
     const struct member *member = group_find_member(group, consumer_member_id(call));
+    struct seat *seat = member == NULL ? NULL : seat_find(live, member->member_id);
     if (member == NULL) {
         /* It was removed meanwhile. */
         consumer_reply_error(c, call, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
+    } else if (seat->removal != CAUSE_NONE) {
+        gate_wait(c, live, call); /* R6 (removal in flight) */
     } else if (group->consumer->assignment_epoch < call->epoch &&
                (call->done & STEP_AWAITED) == 0) {
         wait_for_target(c, live, call);
+    } else if (is_abandoned(seat, call)) {
+        abandon(c, seat, call);
     } else if (member->consumer->epoch != 0 && (call->done & STEP_ADVANCED) == 0) {
         /* Another join of this client has been answered. It gets the same answer again, since the
          * first may be lost: R13 (lost replies). */
-        consumer_seat_touch(c, seat_find(live, member->member_id), member);
+        consumer_seat_touch(c, seat, member);
         consumer_reply(c, call, member, true);
     } else {
-        consumer_advance(c, live, seat_find(live, member->member_id), member, call);
+        consumer_advance(c, live, seat, member, call);
     }
 }
 
@@ -207,9 +226,14 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
     struct seat *seat = old == NULL ? NULL : seat_find(live, old->member_id);
     if (seat != NULL && span_equal(old->member_id, record.member_id)) {
         consumer_seat_hear(c, seat, old);
+        if (call->sequence > seat->share.joined) {
+            seat->share.joined = call->sequence;
+        }
     }
     if (seat != NULL && seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
+    } else if (old == NULL && call->gone) {
+        consumer_reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
     } else if (old == NULL) {
         join_as_new(c, live, call, &record);
     } else if (old->consumer->epoch != 0 && call->sequence < seat->share.born &&

@@ -37,6 +37,7 @@ static int32_t session_ms(const struct coordinator *c, const struct member *memb
 
 void consumer_seat_touch(struct coordinator *c, struct seat *seat, const struct member *member)
 {
+    seat->share.is_unanswered = false;
     deadline_set(&c->deadlines, &seat->session, c->now_ms + session_ms(c, member));
 }
 

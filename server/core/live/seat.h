@@ -27,6 +27,8 @@ struct share_report {
     int32_t doubted_epoch;         /* the member's epoch, if what it revokes at that epoch may never
                                     * have reached the client; 0: no such doubt */
     int32_t named_epoch; /* the last one that a client of the classic protocol has named */
+    bool is_unanswered;  /* no call of this member id has been answered, so nothing was promised */
+    uint64_t joined;     /* call->sequence of the newest join */
     uint64_t born;       /* call->sequence when this incarnation became a fact */
     uint64_t heard;      /* call->sequence of the newest heartbeat that is no join; of a
                           * client of the classic protocol: of the newest JoinGroup */
