@@ -7,6 +7,8 @@ Another test puts classic members into such a group (row 48).
 import itertools
 import os
 import random
+import signal
+import socket
 import threading
 import time
 import unittest
@@ -89,6 +91,18 @@ class ConsumerGroupsTest(base.ClusterTest):
 
 
 class ConsumerGroups(ConsumerGroupsTest):
+    def test_a_join_whose_connection_closes_holds_nothing(self):
+        """The node stands still until the connection is closed, so it cannot answer before."""
+        self.begin(1, **{"group.consumer.session.timeout.ms": 60000})
+        self.cluster.kill(1, signal.SIGSTOP)
+        with consumers.Client("127.0.0.1", self.cluster.ports[1]) as client:
+            client.beat_begin("g", "gone", 0, rebalance_ms=60000, names=["jobs"], owned=set())
+            client.socket.shutdown(socket.SHUT_WR)
+            self.cluster.kill(1, signal.SIGCONT)
+            client.socket.settimeout(60)
+            self.assertEqual(client.socket.recv(1), b"")
+        consumers.settle([self.join("m")], PARTITIONS)
+
     def test_join_hand_over_and_leave(self):
         self.begin()
         one, two, three = (self.join(f"m{n}") for n in range(3))

@@ -52,7 +52,8 @@ static struct seat *find_leaving(struct coordinator *c,
     struct live_group *live = slot->live;
     *error = KAFKA_NONE;
     struct span member_id = departure->member_id;
-    if (!span_is_null(departure->instance_id)) {
+    const struct seat *named = seat_find(live, member_id);
+    if (!span_is_null(departure->instance_id) && (named == NULL || named->kind != SEAT_PENDING)) {
         if (member_id.len > 0) {
             *error = seat_check_instance(c, slot, departure->instance_id, member_id);
         } else {

@@ -321,7 +321,11 @@ static void lie(struct loner *loner)
     some_member(loner, member);
     struct span instance = some_instance(loner, own);
     if (life->options.subscribers > 0 && chance_in(&life->chance, 200)) {
-        odd_heartbeat(life, &loner->lane, answered, loner);
+        if (chance_in(&life->chance, 500)) {
+            odd_removal(life, &loner->lane, answered, loner);
+        } else {
+            odd_heartbeat(life, &loner->lane, answered, loner);
+        }
         return;
     }
     if (chance_in(&life->chance, 50)) {

@@ -250,3 +250,20 @@ void odd_heartbeat(struct life *life, struct lane *lane, message_fn *done, void 
     }
     message_send(life, message, &request, done, owner, 0);
 }
+
+void odd_removal(struct life *life, struct lane *lane, message_fn *done, void *owner)
+{
+    struct message *message = new_message(life, lane, API_LeaveGroup);
+    const struct subscriber *victim =
+        &life->subscribers[chance_below(&life->chance, life->options.subscribers)];
+    struct leave_group_request_member member = {
+        .member_id = span_from_cstr(victim->is_classic ? "nobody" : victim->member_id),
+    };
+    struct leave_group_request request = {
+        .group_id = SPAN_LITERAL("c0"),
+        .member_id = member.member_id,
+        .members = &member,
+        .members_count = 1,
+    };
+    message_send(life, message, &request, done, owner, 0);
+}

@@ -11,5 +11,7 @@ void odd_administer(struct life *life, struct lane *lane, message_fn *done, void
 void odd_join(struct life *life, struct lane *lane, message_fn *done, void *owner);
 /* A ConsumerGroupHeartbeat that must be refused. The life must have subscribers. */
 void odd_heartbeat(struct life *life, struct lane *lane, message_fn *done, void *owner);
+/* An operator removes a subscriber of the new protocol. The life must have subscribers. */
+void odd_removal(struct life *life, struct lane *lane, message_fn *done, void *owner);
 
 #endif

@@ -76,8 +76,7 @@ static const struct group *facts_of(const struct machine *machine, struct span n
 /* The member that sends the call; NULL if it is not one, or its ids do not match. */
 static const struct member *member_of(const struct group *group, const struct caller *caller)
 {
-    const struct member *member =
-        group == NULL ? NULL : group_find_member(group, caller->member_id);
+    const struct member *member = group == NULL ? NULL : owners_member(group, caller->member_id);
     bool is_other = member != NULL && !span_is_null(caller->instance_id) &&
                     !span_equal(member->instance_id, caller->instance_id);
     return is_other ? NULL : member;
@@ -377,7 +376,7 @@ static void check_leave(struct life *life,
          i++) {
         struct span id = is_one ? request->member_id : response->members[i].member_id;
         int16_t error = is_one ? response->error_code : response->members[i].error_code;
-        if (error == KAFKA_NONE && id.len > 0 && group_find_member(group, id) != NULL) {
+        if (error == KAFKA_NONE && id.len > 0 && owners_member(group, id) != NULL) {
             life_fail(life, "LeaveGroup was answered, but %.*s is still a member", (int)id.len,
                       (const char *)id.data);
         }

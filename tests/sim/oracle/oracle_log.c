@@ -264,6 +264,15 @@ static void look_before(struct life *life, void *ctx, const struct record *recor
         if (group != NULL) {
             owners_apply(life, group, removed);
         }
+    } else if (record->type == RECORD_CONSUMER_DISMISSED) {
+        const struct record_consumer_dismissed *dismissed = record->body;
+        const struct group *group = group_of(life, applying, dismissed->group);
+        struct record_consumer_removed removed = {.members = dismissed->members,
+                                                  .members_count = dismissed->members_count,
+                                                  .cause = CAUSE_OPERATOR};
+        if (group != NULL) {
+            owners_apply(life, group, &removed);
+        }
     } else if (record->type == RECORD_GROUP_DELETED) {
         const struct record_group_deleted *deleted = record->body;
         const struct group *group = group_of(life, applying, deleted->group);

@@ -425,7 +425,9 @@ static void scan(struct life *life, const struct group *group)
                    (int)held_runs_partitions(lists[1].at, lists[1].count),
                    member->consumer->is_away ? ", away" : "");
         check_named(life, group, member);
-        check_rises(life, "member epoch", group->id, member->id, member->consumer->epoch);
+        if (!consumer_is_dismissed(member)) {
+            check_rises(life, "member epoch", group->id, member->id, member->consumer->epoch);
+        }
         if (member->consumer->epoch > facts->assignment_epoch) {
             life_fail(life, "a member's epoch is ahead of the assignment's");
         }
@@ -448,6 +450,12 @@ void owners_applied(struct life *life)
     for (struct claim *claim = owners->claims; claim != NULL; claim = claim->next) {
         check_claim(life, claim);
     }
+}
+
+const struct member *owners_member(const struct group *group, struct span member_id)
+{
+    const struct member *member = group_find_member(group, member_id);
+    return member == NULL || consumer_is_dismissed(member) ? NULL : member;
 }
 
 void owners_apply(struct life *life,
@@ -539,7 +547,7 @@ bool owners_may_commit(const struct state *state,
 static const struct member *caller_in(const struct group *group, struct span member_id)
 {
     bool is_consumer = group != NULL && group->consumer != NULL;
-    return is_consumer ? group_find_member(group, member_id) : NULL;
+    return is_consumer ? owners_member(group, member_id) : NULL;
 }
 
 static const struct group *group_at(const struct machine *machine, struct span name)

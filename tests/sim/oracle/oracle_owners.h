@@ -12,7 +12,7 @@
  * - Epochs never decrease, and the target of an epoch never changes (promise 2).
  * - A commit is accepted only from the member that holds the partition, or if nobody holds it.
  * - A member goes because it left, because it was silent for its session timeout, or because it did
- *   not give up a partition within its rebalance timeout. */
+ *   not give up a partition within its rebalance timeout. Or an operator removes it. */
 #ifndef TESTS_SIM_ORACLE_ORACLE_OWNERS_H
 #define TESTS_SIM_ORACLE_ORACLE_OWNERS_H
 
@@ -48,6 +48,8 @@ void owners_crossed(struct life *life, struct span member_id);
 
 /* ---- What the facts say ---- */
 
+/* The member as its client sees it; NULL: there is none, or an operator has removed it. */
+const struct member *owners_member(const struct group *group, struct span member_id);
 /* Call this when members are about to be removed, and when a proposal about such groups was
  * applied. */
 void owners_apply(struct life *life,
