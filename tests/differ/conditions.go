@@ -1,0 +1,148 @@
+package main
+
+// The situations in which a deviation is allowed. In any other, the same difference is a fault.
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type member = kmsg.ConsumerGroupDescribeResponseGroupMember
+
+func wasAssigned(q *sequence, _ *call) bool { return q.wasAssigned }
+func hasWaited(q *sequence, c *call) bool   { return c.step < q.step }
+
+// lastAccepted returns Roster's newest answer without an error to such a call; nil: there is none.
+func (q *sequence) lastAccepted(key kmsg.Key, but *call) fields {
+	for _, c := range slices.Backward(q.answered) {
+		if c != but && c.key == key && c.answers[roster]["ErrorCode"] == "0" {
+			return c.answers[roster]
+		}
+	}
+	return nil
+}
+
+func hasNewLeader(q *sequence, c *call) bool {
+	last := q.lastAccepted(kmsg.JoinGroup, c)
+	return q.wasAssigned || last != nil && last["LeaderID"] != c.answers[kafka]["LeaderID"]
+}
+
+// lacksAssignment says that no SyncGroup has been accepted in the newest generation.
+func lacksAssignment(q *sequence, _ *call) bool {
+	generation, lacks := "", false
+	for _, c := range q.answered {
+		answer := c.answers[roster]
+		switch {
+		case c.key == kmsg.DeleteGroups && answer["Groups[g].ErrorCode"] == "0":
+			generation = ""
+		case answer["ErrorCode"] != "0":
+		case c.key == kmsg.JoinGroup && answer["Generation"] != generation:
+			generation, lacks = answer["Generation"], true
+		case c.key == kmsg.SyncGroup:
+			lacks = false
+		}
+	}
+	return lacks
+}
+
+func hasDroppedUnusedID(q *sequence, c *call) bool {
+	return q.sides[kafka].clients[c.who].epoch < 0
+}
+
+func hasOnlyClassicMembers(q *sequence, _ *call) bool {
+	return !slices.ContainsFunc(q.sides[roster].describeAssigned().Members,
+		func(m member) bool { return m.MemberType != 0 })
+}
+
+func commitsOthers(q *sequence, c *call) bool {
+	s := q.sides[roster]
+	for _, m := range s.describeAssigned().Members {
+		for _, topic := range m.Assignment.TopicPartitions {
+			for _, partition := range topic.Partitions {
+				path := fmt.Sprintf("Topics[%s].Partitions[%d].ErrorCode", topic.Topic, partition)
+				if m.MemberID != s.clients[c.who].memberID && c.answers[roster][path] != "" {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+func hasWrongInstance(q *sequence, c *call) bool {
+	r := c.request.(*kmsg.OffsetCommitRequest)
+	return q.wasAssigned && r.InstanceID != nil &&
+		!slices.ContainsFunc(q.sides[kafka].describeAssigned().Members, func(m member) bool {
+			return m.MemberID == r.MemberID && m.InstanceID != nil && *m.InstanceID == *r.InstanceID
+		})
+}
+
+// hasAllOwned says that a member has no topics, and that Roster's clients have each partition
+// that they subscribe to exactly once.
+func hasAllOwned(q *sequence, _ *call) bool {
+	var all []string
+	hasIdle := false
+	for _, m := range q.sides[kafka].describeAssigned().Members {
+		hasIdle = hasIdle || len(m.SubscribedTopics) == 0
+		for _, name := range m.SubscribedTopics {
+			for partition := range topics[name] {
+				all = append(all, fmt.Sprint(name, partition))
+			}
+		}
+	}
+	slices.Sort(all)
+	return hasIdle && slices.Equal(slices.Compact(all), q.sides[roster].partitionsOf(q.present()))
+}
+
+func isAssigned(q *sequence, _ *call) bool { return q.sides[kafka].describeAssigned().ErrorCode == 0 }
+
+func hasNoMembers(q *sequence, _ *call) bool {
+	return len(q.sides[kafka].describeClassic().Members) == 0
+}
+
+func isPreparing(q *sequence, _ *call) bool {
+	return q.sides[kafka].describeClassic().State == "PreparingRebalance"
+}
+
+func isRefusedOutOfLine(q *sequence, c *call) bool {
+	return c.answers[kafka]["Generation"] == "-1" && c.answers[kafka]["ErrorCode"] != "79" &&
+		(hasWaited(q, c) || q.wasAssigned)
+}
+
+func hasSentJoinsBack(q *sequence, c *call) bool {
+	last := q.answered[len(q.answered)-1]
+	return last != c && last.key == kmsg.JoinGroup
+}
+
+func joinsAgain(q *sequence, c *call) bool {
+	r := c.request.(*kmsg.ConsumerGroupHeartbeatRequest)
+	name := q.sides[kafka].names[r.MemberID]
+	return r.MemberEpoch == 0 && r.InstanceID != nil && name != "" && name[1:] != fmt.Sprint(c.step)
+}
+
+func lacksMemberID(_ *sequence, c *call) bool {
+	r := c.request.(*kmsg.ConsumerGroupHeartbeatRequest)
+	return r.MemberID == "" && r.MemberEpoch != 0
+}
+
+func hasChangedProtocols(q *sequence, c *call) bool {
+	r := c.request.(*kmsg.JoinGroupRequest)
+	return r.ProtocolType == "consumer" && (r.MemberID != "" || r.InstanceID != nil) && isAssigned(q, c)
+}
+
+// All entries of a LeaveGroup are about its own client. The first one has removed it.
+func namesTwo(q *sequence, c *call) bool {
+	a := c.responses[kafka].(*kmsg.LeaveGroupResponse).Members
+	b := c.responses[roster].(*kmsg.LeaveGroupResponse).Members
+	return len(a) == 2 && len(b) == 2 && a[0].ErrorCode == 0 && b[0].ErrorCode == 0
+}
+
+// A static member that restarts can change its topics without a rebalance.
+func haveMembersChanged(q *sequence, c *call) bool {
+	return isPreparing(q, c) || slices.ContainsFunc(q.answered, func(earlier *call) bool {
+		r, isJoin := earlier.request.(*kmsg.JoinGroupRequest)
+		return isJoin && r.InstanceID != nil && r.MemberID == "" && earlier.wasMember
+	})
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"encoding/binary"
+	"io"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An answer that is due and has not come after this time never will.
+const patience = 10 * time.Second
+
+// A link is a connection with at most one call under way.
+type link struct {
+	conn    *net.TCPConn
+	request kmsg.Request // nil: no call is under way
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// dial returns when the server reads from the new connection.
+func dial(address string) *link {
+	l := &link{conn: must(net.Dial("tcp", address)).(*net.TCPConn)}
+	l.ask(kmsg.NewPtrApiVersionsRequest())
+	return l
+}
+
+func (l *link) send(clientID string, request kmsg.Request) {
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
+	must(l.conn.Write(formatter.AppendRequest(nil, request, 1)))
+	l.request = request
+}
+
+// hasAnswer does not wait.
+func (l *link) hasAnswer() (has bool) {
+	must(l.conn.SyscallConn()).Control(func(fd uintptr) {
+		_, _, err := syscall.Recvfrom(int(fd), []byte{0}, syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		has = err != syscall.EAGAIN
+	})
+	return has
+}
+
+// receive returns nil if the server has closed the connection, or does not answer.
+func (l *link) receive() kmsg.Response {
+	var size uint32
+	l.conn.SetReadDeadline(time.Now().Add(patience))
+	if binary.Read(l.conn, binary.BigEndian, &size) != nil {
+		return nil
+	}
+	frame := make([]byte, size)
+	must(io.ReadFull(l.conn, frame))
+	header := 4
+	if l.request.IsFlexible() {
+		header++
+	}
+	response := l.request.ResponseKind()
+	l.request = nil
+	return must(response, response.ReadFrom(frame[header:]))
+}
+
+func (l *link) ask(request kmsg.Request) kmsg.Response {
+	l.send("differ", request)
+	response := l.receive()
+	if response == nil {
+		panic(l.conn.RemoteAddr().String() + " does not answer " + kmsg.NameForKey(request.Key()))
+	}
+	return response
+}
