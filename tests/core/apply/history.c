@@ -370,7 +370,8 @@ static void put_one(struct history *h, const struct state *state, struct buf *ou
     const struct group *group = pick_group(h, state);
     uint64_t kind = history_random(h, 100);
     if (group == NULL || kind < 6) {
-        struct record_group_created record = {say(&texts, "group", history_random(h, GROUPS))};
+        struct record_group_created record = {.name =
+                                                  say(&texts, "group", history_random(h, GROUPS))};
         record_append(out, RECORD_GROUP_CREATED, &record);
     } else if (kind < 16) {
         put_topic_change(h, state, out);

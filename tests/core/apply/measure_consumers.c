@@ -321,7 +321,7 @@ static void measure_migration(void)
     struct buf metadata = BUF_EMPTY;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    struct record_group_created created = {SPAN_LITERAL("classic")};
+    struct record_group_created created = {.name = SPAN_LITERAL("classic")};
     uint64_t group = apply(&other, RECORD_GROUP_CREATED, &created).id;
     struct record_member_protocol protocol = {SPAN_LITERAL("range"), subscription(&metadata)};
     struct record_member *list = calloc((size_t)members, sizeof *list);
@@ -371,7 +371,7 @@ int main(int argc, char **argv)
         record.uuid.bytes[0] = (uint8_t)(i + 1);
         topics[i] = apply(&other, RECORD_TOPIC_CREATED, &record).id;
     }
-    struct record_group_created record = {SPAN_LITERAL("group")};
+    struct record_group_created record = {.name = SPAN_LITERAL("group")};
     uint64_t group = apply(&other, RECORD_GROUP_CREATED, &record).id;
     measure_new(group);
     measure_one(group);

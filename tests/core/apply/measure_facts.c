@@ -52,7 +52,7 @@ static struct span name_of(char *buffer, size_t size, const char *kind, uint64_t
 static uint64_t make_group(struct state *state, const char *kind, uint64_t n)
 {
     char name[64];
-    struct record_group_created record = {name_of(name, sizeof name, kind, n)};
+    struct record_group_created record = {.name = name_of(name, sizeof name, kind, n)};
     return apply(state, RECORD_GROUP_CREATED, &record).id;
 }
 

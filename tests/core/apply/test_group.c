@@ -25,7 +25,7 @@ TestSuite(group, .init = begin, .fini = end);
 
 Test(group, is_made_once)
 {
-    struct record_group_created record = {text("g")};
+    struct record_group_created record = {.name = text("g")};
     struct verdict made = trial_put(&t, RECORD_GROUP_CREATED, &record);
     cr_assert_eq(made.error, 0);
     cr_assert_neq(made.id, 0);
@@ -42,7 +42,7 @@ Test(group, is_made_once)
 
 Test(group, zero_is_the_group_of_this_proposal)
 {
-    struct record_group_created created = {text("g")};
+    struct record_group_created created = {.name = text("g")};
     struct record_member_pending pending = {0, text("m"), 6000};
     record_append(&t.records, RECORD_GROUP_CREATED, &created);
     struct verdict verdict = trial_put(&t, RECORD_MEMBER_PENDING, &pending);

@@ -113,7 +113,7 @@ static bool vary_staged(struct trial *t, int n)
     trial_group(t, "g");
     trial_group(t, "h");
     /* Group 0 shows that the chunk itself does not name its group. */
-    struct record_group_created found = {text(n == 2 ? "h" : "g")};
+    struct record_group_created found = {.name = text(n == 2 ? "h" : "g")};
     struct record_member member = {.member_id = text(n == 1 ? "x" : "m")};
     struct record_members_staged record = {0, n == 3 ? 2 : 1, &member, 1};
     record_append(&t->records, RECORD_GROUP_CREATED, &found);
@@ -124,7 +124,7 @@ static bool vary_staged(struct trial *t, int n)
 /* The states differ only in a used id, or in a number of the last batch. */
 static bool vary_numbers(struct trial *t, int n)
 {
-    struct record_group_created created = {text("g")};
+    struct record_group_created created = {.name = text("g")};
     struct record_feature_level level = {1};
     t->term += n == 1;
     t->index += n == 2;
