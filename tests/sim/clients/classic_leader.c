@@ -7,7 +7,7 @@
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/facts/state.h"
 #include "tests/sim/oracle/machine.h"
-#include "tests/sim/oracle/oracle.h"
+#include "tests/sim/oracle/oracle_owners.h"
 
 /* A member of the group: the subscription that it has sent, and its share. */
 struct classic_share {
@@ -143,6 +143,24 @@ static void even_out(struct classic_plan *plan, struct classic_share *share)
     }
 }
 
+/* A static member that has missed a generation may claim what another member has got meanwhile. As
+ * with Kafka's sticky assignor, the newer owner keeps it. */
+static void drop_forfeited(struct life *life,
+                           struct classic_plan *plan,
+                           struct classic_share *share)
+{
+    for (int k = share->claimed.count - 1; k >= 0; k--) {
+        struct holding at = share->claimed.all[k];
+        if (!owners_has_forfeited(life, share->member_id, at.topic, at.partition)) {
+            continue;
+        }
+        holdings_remove(&share->claimed, k);
+        if (!is_claimed(plan, at.topic, at.partition)) {
+            holdings_add(&share->claimed, at.topic, at.partition);
+        }
+    }
+}
+
 /* Promise 3 in a classic group: if two members claim a partition, a leader has given it to both. */
 static void check_claims(struct life *life, struct classic_plan *plan)
 {
@@ -174,6 +192,9 @@ void classic_leader_plan(struct subscriber *subscriber, const struct join_group_
     plan->count = joined->members_count;
     for (int i = 0; i < plan->count; i++) {
         read_share(plan, &joined->members[i], &plan->shares[i]);
+    }
+    for (int i = 0; i < plan->count; i++) {
+        drop_forfeited(subscriber->life, plan, &plan->shares[i]);
         keep(plan, &plan->shares[i]);
     }
     check_claims(subscriber->life, plan);

@@ -218,6 +218,23 @@ static bool said_it_has(const struct life *life,
     return has;
 }
 
+static void forfeit_key(char key[KEY], const char *member_id, struct uuid topic, int32_t partition)
+{
+    char text[UUID_TEXT_LEN + 1];
+    uuid_format(topic, text);
+    snprintf(key, KEY, "forfeit/%s/%s/%d", member_id, text, partition);
+}
+
+bool owners_has_forfeited(const struct life *life,
+                          const char *member_id,
+                          struct uuid topic,
+                          int32_t partition)
+{
+    char key[KEY];
+    forfeit_key(key, member_id, topic, partition);
+    return book_get(life->oracle->book, key) != NULL;
+}
+
 void owners_began(struct life *life, const struct group *group)
 {
     for (struct claim *claim = owners_of(life)->claims; claim != NULL; claim = claim->next) {
@@ -225,6 +242,9 @@ void owners_began(struct life *life, const struct group *group)
             facts_of(life, claim->group) == group ? group_member_by_id(group, claim->member) : NULL;
         if (member != NULL && !span_is_null(member->instance_id) &&
             !said_it_has(life, group, member, claim)) {
+            char key[KEY];
+            forfeit_key(key, claim->holder->member_id, claim->topic, claim->partition);
+            book_set_number(life->oracle->book, key, 1);
             claim->is_void = true;
         }
     }
@@ -596,7 +616,8 @@ void owners_called(struct life *life, const struct machine *machine, struct mess
     if (request->member_epoch == -1) {
         left_key(key, group, member);
         book_set_number(life->oracle->book, key, 1);
-    } else if (request->member_epoch == member->consumer->epoch) {
+    } else if (request->member_epoch == member->consumer->epoch &&
+               !oracle_has_reason(life, machine, group, member)) { /* a removal ends the renewals */
         oracle_heard(life, machine, group, member, 0);
         message->parked_term = machine->term;
         message->parked_group = group->id;

@@ -62,6 +62,11 @@ void owners_proposed(struct life *life,
 /* A classic generation began. A static member that belongs to it and did not join has lost its
  * partitions. */
 void owners_began(struct life *life, const struct group *group);
+/* Whether the member has lost the partition in that way. Its client may still claim it. */
+bool owners_has_forfeited(const struct life *life,
+                          const char *member_id,
+                          struct uuid topic,
+                          int32_t partition);
 /* Whether the facts say that the member owns the partition, or is giving it up. */
 bool owners_holds(const struct member *member, uint64_t topic, int32_t partition);
 /* A commit took effect. */
