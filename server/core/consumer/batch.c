@@ -232,6 +232,9 @@ static void seat_put(struct coordinator *c,
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
         brake_note_join(c, seat, member->client_host);
     }
+    if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {
+        seat_unflag(seat); /* its join has given up everything in time; only the record was late */
+    }
     seat->member = member->id;
     seat->share.born = c->next_sequence;
     seat->share.acknowledged = 0;
