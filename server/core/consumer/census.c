@@ -18,6 +18,10 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
     }
     /* One that is out of date ends with this turn, so that members get in before the next. */
     bool is_current = census->version == group->version && census->topics_version == topics_version;
+    if (is_current && census->holds_epoch && deadline_is_set(&live->consumer->slice)) {
+        census->is_awaited = true; /* it goes on with a tick, not with each call of the group */
+        return NULL;
+    }
     if (is_current && !census->is_awaited && census->subscriptions->survey != NULL) {
         int64_t left = LIMIT_SLICE_NAMES - c->live.named;
         c->live.named += job_subscriptions_work(census->subscriptions, c->state, group,

@@ -168,14 +168,18 @@ void consumer_live_look(struct coordinator *c, struct live_group *live)
     }
 }
 
+/* A call with very many topics counts as one more for so many bytes of its arena. */
+enum { CALL_BYTES = 2048 };
+
 static void decide_some(struct coordinator *c,
                         struct live_group *live,
                         struct call_list *list,
                         int32_t *left)
 {
     for (size_t n = list->count; n > 0 && *left > 0 && batch_is_open(live); n--) {
-        (*left)--;
-        call_decide(c, call_list_pop(list));
+        struct call *call = call_list_pop(list);
+        *left -= 1 + (call->is_large ? (int32_t)(call->arena->used / CALL_BYTES) : 0);
+        call_decide(c, call);
     }
 }
 
@@ -187,7 +191,7 @@ static void admit(struct coordinator *c, struct live_group *live)
     int32_t left = LIMIT_BATCH_CALLS;
     decide_some(c, live, &own->ready, &left);
     decide_some(c, live, &live->waiting, &left);
-    if (left == 0 && !deadline_is_set(&own->slice)) {
+    if (left <= 0 && !deadline_is_set(&own->slice)) {
         deadline_set(&c->deadlines, &own->slice, c->now_ms);
     }
 }

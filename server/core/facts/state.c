@@ -163,7 +163,7 @@ const struct topic *state_topic(const struct state *state, struct span name)
 
 const struct topic *state_topic_by_id(const struct state *state, uint64_t id)
 {
-    return table_find(&state->topics_by_id, hash_of_id(id), topic_has_id, &id);
+    return table_find(&state->topics_by_id, hash_of_ordered_id(id), topic_has_id, &id);
 }
 
 const struct topic *state_topic_by_uuid(const struct state *state, const struct uuid *uuid)
@@ -261,7 +261,7 @@ void state_add_topic(struct state *state, struct topic *topic)
 {
     roll_put(&state->topics, topic->id, topic);
     table_put(&state->topics_by_name, hash_of_span(topic->name), topic);
-    table_put(&state->topics_by_id, hash_of_id(topic->id), topic);
+    table_put(&state->topics_by_id, hash_of_ordered_id(topic->id), topic);
     table_put(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
@@ -273,7 +273,7 @@ void state_remove_topic(struct state *state, struct topic *topic)
 {
     roll_remove(&state->topics, topic->id);
     table_remove(&state->topics_by_name, hash_of_span(topic->name), topic);
-    table_remove(&state->topics_by_id, hash_of_id(topic->id), topic);
+    table_remove(&state->topics_by_id, hash_of_ordered_id(topic->id), topic);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
@@ -296,8 +296,8 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
     roll_replace(&state->topics, copy->id, copy);
     table_remove(&state->topics_by_name, hash_of_span(old->name), old);
     table_put(&state->topics_by_name, hash_of_span(copy->name), copy);
-    table_remove(&state->topics_by_id, hash_of_id(old->id), old);
-    table_put(&state->topics_by_id, hash_of_id(copy->id), copy);
+    table_remove(&state->topics_by_id, hash_of_ordered_id(old->id), old);
+    table_put(&state->topics_by_id, hash_of_ordered_id(copy->id), copy);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&old->uuid), old);
     table_put(&state->topics_by_uuid, hash_of_uuid(&copy->uuid), copy);
     topic_drop(&state->editions, old);

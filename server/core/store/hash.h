@@ -36,6 +36,13 @@ static inline uint64_t hash_of_id(uint64_t id)
     return hash_end(hash_word(hash_begin(0), id));
 }
 
+/* For ids that are mostly looked up in order, as those of topics are. Eight neighbours lie side by
+ * side in a table, so only the first of them has to wait for memory. */
+static inline uint64_t hash_of_ordered_id(uint64_t id)
+{
+    return hash_of_id(id / 8) * 8 + id % 8;
+}
+
 static inline uint64_t hash_of_span(struct span bytes)
 {
     return hash_end(hash_span(hash_begin(0), bytes));
