@@ -129,8 +129,9 @@ class Estate:
     def add_rich_group(self, name):
         """A group with an offset for each partition of the wide topics."""
         rows = offsets(self.width)
-        self.add("offsets", self.width * len(self.wide), groups.OFFSET_COMMIT, 2,
-                 [commit(name, [(topic, rows)]) for topic in self.wide])
+        for topic in self.wide:
+            self.add("offsets", self.width, groups.OFFSET_COMMIT, 2,
+                     [commit(name, [(topic, rows)])])
 
     def gather(self, group, count, metadata):
         """Lets [count] static members join a classic group. Returns the reply of the leader of the
