@@ -68,6 +68,12 @@ add_executable(check_reads check_reads.c)
 target_link_libraries(check_reads PRIVATE core_rig core)
 add_test(NAME core.reads COMMAND check_reads)
 
+add_executable(check_memory check_memory.c)
+target_link_libraries(check_memory PRIVATE core_rig core)
+if(NOT ROSTER_SANITIZE) # a sanitizer has an allocator of its own
+    add_test(NAME core.memory COMMAND check_memory)
+endif()
+
 add_executable(check_heartbeats classic/check_heartbeats.c)
 target_link_libraries(check_heartbeats PRIVATE core_rig core core_allocations)
 add_test(NAME core.classic.heartbeats COMMAND check_heartbeats)

@@ -45,7 +45,7 @@ bool batch_may_raise(const struct live_group *live)
 
 bool batch_has_seat(const struct live_group *live, const struct seat *seat)
 {
-    return seat->share.batch == live->consumer->batch.number;
+    return seat->share->batch == live->consumer->batch.number;
 }
 
 int32_t batch_next_epoch(const struct live_group *live)
@@ -108,7 +108,7 @@ bool batch_add(struct coordinator *c,
     own->batch.calls++;
     if (seat != NULL) {
         ensure(!batch_has_seat(live, seat));
-        seat->share.batch = own->batch.number;
+        seat->share->batch = own->batch.number;
         own->batch.seats =
             memory_grow(own->batch.seats, own->batch.seats_count, sizeof(struct seat *));
         own->batch.seats[own->batch.seats_count++] = seat;
@@ -236,13 +236,13 @@ static void seat_put(struct coordinator *c,
         seat_unflag(seat); /* its join has given up everything in time; only the record was late */
     }
     seat->member = member->id;
-    seat->share.born = c->next_sequence;
-    seat->share.acknowledged = 0;
-    seat->share.doubted_epoch = 0;
+    seat->share->born = c->next_sequence;
+    seat->share->acknowledged = 0;
+    seat->share->doubted_epoch = 0;
     seat->has_synced = true;
     consumer_seat_arm(c, seat, member);
     consumer_seat_hear(c, seat, member); /* its call goes on waiting, for a target */
-    seat->share.is_unanswered = is_new;
+    seat->share->is_unanswered = is_new;
 }
 
 static void applied(struct coordinator *c, struct live_group *live, const struct decision *decision)

@@ -11,7 +11,7 @@
 struct batch_claim;
 
 struct batch {
-    uint64_t number; /* seats with a record in this batch keep it in seat->share.batch */
+    uint64_t number; /* seats with a record in this batch keep it in seat->share->batch */
     struct buf records;
     int32_t calls;
     int32_t joins;       /* members that it adds to the group */

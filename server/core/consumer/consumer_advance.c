@@ -95,11 +95,11 @@ static bool has_heard(struct seat *seat,
                       const struct member *member,
                       const struct reconcile_input *input)
 {
-    if (seat->share.doubted_epoch != member->consumer->epoch) {
+    if (seat->share->doubted_epoch != member->consumer->epoch) {
         return false;
     }
     if (input->is_reported && !run_set_is_apart(&input->revoking, &input->reported)) {
-        seat->share.doubted_epoch = 0; /* it has them after all, and gives them up later */
+        seat->share->doubted_epoch = 0; /* it has them after all, and gives them up later */
         return false;
     }
     return true;
@@ -235,7 +235,7 @@ void consumer_advance(struct coordinator *c,
     struct record_consumer_current record =
         consumer_advance_record(group, member, &outcome, call->arena);
     if (batch_add(c, live, call, seat, RECORD_CONSUMER_CURRENT, &record)) {
-        seat->share.doubted_epoch = outcome.has_doubts ? outcome.epoch : 0;
+        seat->share->doubted_epoch = outcome.has_doubts ? outcome.epoch : 0;
         call->done |= STEP_ADVANCED | (owns_other(member, &outcome) ? STEP_ASSIGNED : 0);
     }
 }

@@ -148,7 +148,7 @@ static bool is_overtaken(const struct seat *seat,
                          const struct member *member,
                          const struct call *call)
 {
-    return call->sequence < seat->share.heard && (call->done & STEP_ADVANCED) == 0 &&
+    return call->sequence < seat->share->heard && (call->done & STEP_ADVANCED) == 0 &&
            member->consumer->epoch != 0;
 }
 
@@ -170,7 +170,7 @@ static void beat(struct coordinator *c,
     }
     if (is_undecided) {
         consumer_seat_hear(c, seat, member);
-        seat->share.heard = call->sequence;
+        seat->share->heard = call->sequence;
     }
     if ((call->done & STEP_CHANGED) == 0) {
         struct record_consumer_member record =

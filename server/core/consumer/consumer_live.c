@@ -61,6 +61,8 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live)
         next = seat->next;
         if (seat->kind != SEAT_MEMBER) {
             seat_free(c, seat);
+        } else {
+            seat_add_share(seat);
         }
     }
     if (live->consumer == NULL) {

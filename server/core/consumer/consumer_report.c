@@ -56,8 +56,8 @@ static void acknowledge(struct seat *seat, struct held_runs held, const struct r
         const struct held_run *run = &held.at[i];
         struct run one = {run->topic, run->first, run->count};
         struct run_set set = {.runs = &one, .count = 1};
-        if (run->position > seat->share.acknowledged && !run_set_is_apart(&set, reported)) {
-            seat->share.acknowledged = run->position;
+        if (run->position > seat->share->acknowledged && !run_set_is_apart(&set, reported)) {
+            seat->share->acknowledged = run->position;
         }
     }
 }
@@ -72,7 +72,7 @@ static struct run_set unacknowledged_of(const struct state *state,
     struct run_set set = {0};
     for (int32_t i = 0; i < held.count; i++) {
         const struct held_run *run = &held.at[i];
-        if (run->position > seat->share.acknowledged &&
+        if (run->position > seat->share->acknowledged &&
             state_topic_by_id(state, run->topic) != NULL) {
             run_set_push(&set, arena, (struct run){run->topic, run->first, run->count});
         }
@@ -114,7 +114,7 @@ bool consumer_report_is_told_again(struct coordinator *c,
     uint64_t newest = 0;
     for (int32_t i = 0; i < owned.count; i++) {
         const struct held_run *run = &owned.at[i];
-        if (run->position > seat->share.acknowledged && run->position > newest &&
+        if (run->position > seat->share->acknowledged && run->position > newest &&
             state_topic_by_id(c->state, run->topic) != NULL) {
             newest = run->position;
         }
@@ -122,14 +122,14 @@ bool consumer_report_is_told_again(struct coordinator *c,
     if (newest == 0) {
         return false;
     }
-    if (newest != seat->share.unacknowledged) {
-        seat->share.unacknowledged = newest;
-        seat->share.unacknowledged_beats = 0;
+    if (newest != seat->share->unacknowledged) {
+        seat->share->unacknowledged = newest;
+        seat->share->unacknowledged_beats = 0;
     }
-    uint32_t beats = seat->share.unacknowledged_beats + 1;
+    uint32_t beats = seat->share->unacknowledged_beats + 1;
     bool is_due = (beats & (beats - 1)) == 0;
     if (!is_due || !confirm_is_due(c)) { /* else this heartbeat is decided once more */
-        seat->share.unacknowledged_beats = beats;
+        seat->share->unacknowledged_beats = beats;
     }
     return is_due;
 }

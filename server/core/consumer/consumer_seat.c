@@ -37,7 +37,7 @@ static int32_t session_ms(const struct coordinator *c, const struct member *memb
 
 void consumer_seat_touch(struct coordinator *c, struct seat *seat, const struct member *member)
 {
-    seat->share.is_unanswered = false;
+    seat->share->is_unanswered = false;
     deadline_set(&c->deadlines, &seat->session, c->now_ms + session_ms(c, member));
 }
 
@@ -52,7 +52,7 @@ void consumer_seat_hear(struct coordinator *c, struct seat *seat, const struct m
 static void revoke_due(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
-    struct seat *seat = container_of(deadline, struct seat, share.revoke_due);
+    struct seat *seat = container_of(deadline, struct share_report, revoke_due)->seat;
     const struct group *group = seat->live->slot->facts;
     const struct member *member = group_member_by_id(group, seat->member);
     if (member == NULL || seat->removal != CAUSE_NONE || c->is_stopping) {
@@ -69,8 +69,8 @@ static void revoke_due(void *ctx, struct deadline *deadline)
 
 void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_ms)
 {
-    seat->share.revoke_due.fire = revoke_due;
-    deadline_set(&c->deadlines, &seat->share.revoke_due, at_ms);
+    seat->share->revoke_due.fire = revoke_due;
+    deadline_set(&c->deadlines, &seat->share->revoke_due, at_ms);
 }
 
 void consumer_seat_arm_revoke(struct coordinator *c, struct seat *seat, const struct member *member)
@@ -79,8 +79,8 @@ void consumer_seat_arm_revoke(struct coordinator *c, struct seat *seat, const st
         return; /* its time runs from when it is told (mixed/mixed_seat.c) */
     }
     if (member->consumer->state != CONSUMER_UNREVOKED || member->consumer->is_away) {
-        deadline_clear(&c->deadlines, &seat->share.revoke_due);
-    } else if (!deadline_is_set(&seat->share.revoke_due)) {
+        deadline_clear(&c->deadlines, &seat->share->revoke_due);
+    } else if (!deadline_is_set(&seat->share->revoke_due)) {
         consumer_seat_expect(c, seat, c->now_ms + member->rebalance_timeout_ms);
     }
 }

@@ -61,15 +61,27 @@ static void unlink_seat(struct seat *seat)
     }
 }
 
+void seat_add_share(struct seat *seat)
+{
+    if (seat->share == NULL) {
+        seat->share = calloc(1, sizeof *seat->share);
+        ensure(seat->share != NULL);
+        seat->share->seat = seat;
+        deadline_init(&seat->share->revoke_due, NULL);
+    }
+}
+
 struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_kind kind)
 {
     struct seat *seat = calloc(1, sizeof *seat + member_id.len);
     ensure(seat != NULL);
     deadline_init(&seat->session, seat_session_due);
-    deadline_init(&seat->share.revoke_due, NULL);
+    if (live->slot->facts->consumer != NULL) {
+        seat_add_share(seat);
+    }
     seat->live = live;
     seat->kind = kind;
-    seat->member_id_len = member_id.len;
+    seat->member_id_len = (uint32_t)member_id.len;
     memcpy(seat->member_id, member_id.data, member_id.len);
     table_put(&live->by_id, hash_of_span(seat_id(seat)), seat);
     link_last(live, seat);
@@ -99,7 +111,10 @@ void seat_free(struct coordinator *c, struct seat *seat)
     brake_count_leave(c, seat);
     seat_unflag(seat);
     deadline_clear(&c->deadlines, &seat->session);
-    deadline_clear(&c->deadlines, &seat->share.revoke_due);
+    if (seat->share != NULL) {
+        deadline_clear(&c->deadlines, &seat->share->revoke_due);
+        free(seat->share);
+    }
     table_remove(&live->by_id, hash_of_span(seat_id(seat)), seat);
     unlink_seat(seat);
     live->pending -= seat->kind == SEAT_PENDING;

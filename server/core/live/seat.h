@@ -19,6 +19,7 @@ enum seat_kind { SEAT_PENDING, SEAT_CANDIDATE, SEAT_MEMBER };
 /* What the leader has heard from a member about its share of the partitions. Only server-assigned
  * groups use it (consumer/, mixed/). */
 struct share_report {
+    struct seat *seat;
     struct deadline revoke_due;    /* until then the client may give up what the member revokes */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     uint64_t acknowledged;         /* highest ownership epoch that the client has said it owns */
@@ -60,8 +61,8 @@ struct seat {
     uint32_t joined_from; /* stands for the client's address; 0: it joined under another leader */
     uint32_t joined_s;
 
-    struct share_report share;
-    size_t member_id_len;
+    struct share_report *share; /* NULL: the seat has never been in a server-assigned group */
+    uint32_t member_id_len;
     uint8_t member_id[];
 };
 
@@ -79,6 +80,9 @@ const struct member *seat_member(const struct seat *seat);
 
 /* Adds a seat behind all others. */
 struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_kind kind);
+/* Gives the seat a share_report, unless it has one. seat_add() does so in a server-assigned group.
+ */
+void seat_add_share(struct seat *seat);
 /* No call may be parked with it. */
 void seat_free(struct coordinator *c, struct seat *seat);
 /* Parks the JoinGroup of a client that is no member yet. */

@@ -42,9 +42,9 @@ static void downgraded(struct coordinator *c,
     live->common_is_known = false;
     live->vote_is_known = false;
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
-        deadline_clear(&c->deadlines, &seat->share.revoke_due);
+        deadline_clear(&c->deadlines, &seat->share->revoke_due);
         seat->has_synced = true;
-        seat->share.batch = 0; /* the next server-assigned group counts its batches anew */
+        seat->share->batch = 0; /* the next server-assigned group counts its batches anew */
     }
 }
 

@@ -58,7 +58,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct call
     }
     c->counters.heartbeats++;
     consumer_seat_touch(c, seat, member);
-    seat->share.named_epoch = member->consumer->epoch;
+    seat->share->named_epoch = member->consumer->epoch;
     if (must_rejoin(group, member)) {
         mixed_seat_expect(c, seat, member);
         refuse(c, call, KAFKA_REBALANCE_IN_PROGRESS);

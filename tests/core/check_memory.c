@@ -1,0 +1,120 @@
+/* What offsets and members take of a leader's heap, with their groups. The allocator counts, so the
+ * figures are the same in each run. The weight of the facts must not fall far behind them. */
+#include <malloc.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "rpc/api.h"
+#include "rpc/ensure.h"
+#include "rpc/schema.h"
+#include "server/core/facts/state.h"
+#include "tests/core/rig.h"
+
+enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 20000 };
+
+static struct rig rig;
+static struct arena arena;
+
+static void on_reply(struct call *call, const void *response)
+{
+    (void)call;
+    (void)response;
+}
+
+static void ask(int16_t api_key, int16_t version, const void *request)
+{
+    static uint64_t number;
+    struct call *call = arena_alloc(&arena, sizeof *call);
+    *call = (struct call){.api_key = api_key,
+                          .api_version = version,
+                          .request = request,
+                          .client_id = SPAN_LITERAL("rdkafka"),
+                          .client_host = SPAN_LITERAL("/10.20.30.40"),
+                          .arena = &arena};
+    number++;
+    memcpy(call->entropy, &number, sizeof number);
+    rig_request(&rig, call);
+    rig_commit(&rig);
+}
+
+static void add_offsets(struct span group, int32_t count)
+{
+    static struct offset_commit_request_partition partitions[GROUP_MAX];
+    for (int32_t i = 0; i < count; i++) {
+        partitions[i].partition_index = i;
+    }
+    struct offset_commit_request_topic topic = {
+        .name = SPAN_LITERAL("jobs"), .partitions = partitions, .partitions_count = count};
+    struct offset_commit_request request = {.group_id = group,
+                                            .generation_id_or_member_epoch = -1,
+                                            .retention_time_ms = -1,
+                                            .topics = &topic,
+                                            .topics_count = 1};
+    ask(API_OffsetCommit, 8, &request);
+}
+
+/* A member has 88 bytes of texts: its id, client id, host, protocol and subscription. */
+static void add_members(struct span group, int32_t count)
+{
+    struct join_group_request_protocol protocol = {SPAN_LITERAL("range"),
+                                                   SPAN_LITERAL("twenty bytes of data")};
+    struct join_group_request request = {.group_id = group,
+                                         .session_timeout_ms = 1800000,
+                                         .rebalance_timeout_ms = 1800000,
+                                         .member_id = SPAN_EMPTY,
+                                         .protocol_type = SPAN_LITERAL("consumer"),
+                                         .protocols = &protocol,
+                                         .protocols_count = 1};
+    for (int32_t i = 0; i < count; i++) {
+        ask(API_JoinGroup, 3, &request);
+    }
+    while (coordinator_parked_calls(rig.core) > 0) {
+        rig_tick(&rig, rig.now_ms + 100);
+        rig_commit(&rig);
+    }
+}
+
+static int64_t heap_bytes(void)
+{
+    struct mallinfo2 heap = mallinfo2();
+    return (int64_t)(heap.uordblks + heap.hblkhd);
+}
+
+static bool measure(const char *what,
+                    void (*add)(struct span, int32_t),
+                    int32_t count,
+                    int32_t per_group,
+                    int64_t most)
+{
+    struct create_topics_request_topic topic = {
+        .name = SPAN_LITERAL("jobs"), .num_partitions = GROUP_MAX, .replication_factor = -1};
+    rig_init(&rig, on_reply);
+    arena_init(&arena, SIZE_MAX);
+    ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    int64_t before = 0;
+    for (int32_t i = 0; i <= count / per_group; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "group-%d", i);
+        add(span_from_cstr(name), per_group);
+        arena_reset(&arena, 0);
+        before = i == 0 ? heap_bytes() : before; /* the first group gives buffers their sizes */
+    }
+    int64_t bytes = (heap_bytes() - before) / count;
+    const struct state_totals *totals = state_totals(coordinator_state(rig.core));
+    int64_t weight = (totals->stored_weight + totals->members_weight) / (count + per_group);
+    ensure(totals->offsets + totals->members == (uint64_t)(count + per_group));
+    printf("%s in groups of %d: %d bytes each (at most %d), weight %d\n", what, per_group,
+           (int)bytes, (int)most, (int)weight);
+    rig_close(&rig);
+    arena_close(&arena);
+    return bytes > 0 && bytes <= most && bytes <= weight + weight / 8;
+}
+
+int main(void)
+{
+    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 77);
+    is_good &= measure("offsets", add_offsets, OFFSETS, 100, 56);
+    is_good &= measure("members", add_members, MEMBERS / 4, 10, 700);
+    is_good &= measure("members", add_members, MEMBERS, GROUP_MAX, 640);
+    return is_good ? 0 : 1;
+}
