@@ -17,6 +17,7 @@ enum { BUDGET_ALLOWANCE_BYTES = 16384 };
 
 struct budget {
     size_t used;
+    size_t abandoned; /* the part of [used] that requests of closed connections hold */
     size_t max;
     size_t peak; /* the highest value of [used] since budget_init() */
 };

@@ -181,8 +181,7 @@ static void on_written(uv_write_t *write, int status)
         return;
     }
     size_t left = outbox_written(&conn->outbox, &conns->outbufs);
-    conn->unsent -= left;
-    conn_account_give(conn, left);
+    conn_account_sent(conn, left);
     conn->active_ms = (int64_t)uv_now(conns->loop);
     if (status < 0 && !conn->is_shut) {
         conn_close(conn);
@@ -218,8 +217,7 @@ void conn_flush(struct conn *conn)
         return;
     }
     if (sent > 0) {
-        conn->unsent -= (size_t)sent;
-        conn_account_give(conn, (size_t)sent);
+        conn_account_sent(conn, (size_t)sent);
         conn->active_ms = (int64_t)uv_now(conn->conns->loop);
     }
     if (outbox_can_flush(&conn->outbox)) {

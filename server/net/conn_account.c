@@ -22,3 +22,11 @@ void conn_account_charge(struct request *request)
     conn_account_take(request->conn, bytes - request->charged);
     request->charged = bytes;
 }
+
+void conn_account_sent(struct conn *conn, size_t bytes)
+{
+    size_t kept = outbox_sent_kept(&conn->outbox);
+    conn->unsent -= bytes;
+    conn_account_give(conn, conn->sent_kept + bytes - kept);
+    conn->sent_kept = kept;
+}

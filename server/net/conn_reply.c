@@ -83,8 +83,7 @@ static void crowd_out(struct conn *conn, size_t bytes)
     struct conns *conns = conn->conns;
     if (bytes > BUDGET_ALLOWANCE_BYTES && budget_is_far_over(&conns->budget)) {
         size_t dropped = outbox_drop(&conn->outbox, &conns->outbufs);
-        conn->unsent -= dropped;
-        conn_account_give(conn, dropped);
+        conn_account_sent(conn, dropped);
         conn->is_crowded = true;
     }
 }

@@ -22,6 +22,7 @@ void conn_requests_give_back(struct conns *conns, struct conn *conn, struct requ
     if (conn != NULL) {
         conn_account_give(conn, request->charged);
     } else {
+        conns->budget.abandoned -= request->charged;
         budget_give(&conns->budget, request->charged);
     }
     request->charged = 0;
@@ -44,6 +45,7 @@ void conn_requests_abandon(struct conn *conn, struct request *request)
 {
     /* The budget still counts the memory, but no longer as the connection's. */
     conn->charged -= request->charged;
+    conn->conns->budget.abandoned += request->charged;
     request->next = NULL;
     request->conn = NULL;
     conn->conns->events.gone(conn->conns->events_ctx, request);

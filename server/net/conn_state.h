@@ -146,8 +146,9 @@ struct conn {
     int32_t begun;                 /* how many requests began in turn [begun_in] */
     uint32_t begun_in;
     struct outbox outbox;
-    size_t unsent;  /* bytes of replies that the socket has not taken yet */
-    size_t charged; /* bytes that the connection holds of the budget */
+    size_t unsent;    /* bytes of replies that the socket has not taken yet */
+    size_t sent_kept; /* bytes that it has taken, of a buffer that is not freed yet */
+    size_t charged;   /* bytes that the connection holds of the budget */
 
     int64_t active_ms; /* when the last byte passed in either direction */
     struct span listener;

@@ -51,9 +51,10 @@ static struct conn *find_largest(const struct conns *conns)
     return largest;
 }
 
+/* Requests of closed connections give their memory back later. Nobody else is closed for that. */
 static void close_largest(struct conns *conns)
 {
-    while (budget_is_over(&conns->budget)) {
+    while (conns->budget.used - conns->budget.abandoned > conns->budget.max) {
         struct conn *conn = find_largest(conns);
         if (conn == NULL) {
             return;

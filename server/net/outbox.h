@@ -67,6 +67,15 @@ static inline bool outbox_is_empty(const struct outbox *outbox)
     return outbox->first == NULL && outbox->writing == NULL;
 }
 
+/* Bytes that the socket has taken, of the buffer whose end it has not taken yet. */
+static inline size_t outbox_sent_kept(const struct outbox *outbox)
+{
+    if (outbox->writing != NULL) {
+        return outbox->writing->sent - outbox->writing->left;
+    }
+    return outbox->first == NULL ? 0 : outbox->first->sent;
+}
+
 /* Writes a piece of the replies, unless a write is in progress. Returns the number of bytes that
  * the socket took at once. If that is negative, the connection is broken, and the replies are still
  * in the outbox.

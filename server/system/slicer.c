@@ -50,6 +50,7 @@ static bool run_slice(struct slicer *slicer, struct chore *chore)
 static void move(struct slicer *slicer, struct chore *chore, enum lane lane)
 {
     TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
+    slicer->short_count += (lane == LANE_SHORT) - (chore->lane == LANE_SHORT);
     chore->lane = lane;
     TAILQ_INSERT_TAIL(&slicer->lanes[lane], chore, link);
 }
@@ -58,6 +59,7 @@ static void end(struct slicer *slicer, struct chore *chore)
 {
     TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
     slicer->count--;
+    slicer->short_count -= chore->lane == LANE_SHORT;
     if (slicer->spare_stack == NULL) {
         slicer->spare_stack = chore->stack;
     } else {
@@ -88,7 +90,8 @@ static struct chore *next_chore(struct slicer *slicer)
 {
     do {
         slicer->lane = (slicer->lane + 1) % SLICER_LANES;
-    } while (TAILQ_EMPTY(&slicer->lanes[slicer->lane]));
+    } while (TAILQ_EMPTY(&slicer->lanes[slicer->lane]) ||
+             (slicer->lane == LANE_NEW && slicer->short_count >= SLICER_SHORT_CHORES));
     return TAILQ_FIRST(&slicer->lanes[slicer->lane]);
 }
 

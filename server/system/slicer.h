@@ -16,6 +16,7 @@ enum {
     SLICER_SLICE_STEPS = 2048,      /* after its first slice a chore is not new any more */
     SLICER_SHORT_STEPS = 128 << 10, /* after so many it is long */
     SLICER_TURN_US = 500,           /* after this time a turn begins no further slice */
+    SLICER_SHORT_CHORES = 64,       /* while so many wait with their memory, no new one begins */
     SLICER_LANES = 3
 };
 
@@ -34,6 +35,7 @@ struct slicer {
     TAILQ_HEAD(, chore) lanes[SLICER_LANES];
     int lane; /* the one whose chore ran last */
     size_t count;
+    int short_count; /* of these, in the short lane */
     int64_t (*monotonic_us)(void);
     uv_idle_t idle;    /* keeps the loop from waiting for events while there are chores */
     void *spare_stack; /* of a chore that is over; NULL: none */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/frame.h"
+#include "server/net/conns_sweep.h"
 #include "tests/server/stage.h"
 
 TestSuite(conns_budget, .init = stage_set_up);
@@ -197,5 +198,44 @@ Test(conns_budget, budget_is_given_back)
     cr_assert_gt(stage.conns.budget.used, 0, "a running request stays on the budget");
     stage_answer(0);
     cr_assert_eq(stage.conns.budget.used, 0);
+    stage_end();
+}
+
+Test(conns_budget, a_closed_connection_takes_no_other_with_it)
+{
+    stage_begin();
+    int large = stage_dial();
+    int larger = stage_dial();
+    send_padded(large, 1, 20000);
+    send_padded(larger, 1, 60000);
+    while (stage.started < 2) {
+        stage_turn();
+    }
+    stage.conns.budget.max = stage.conns.budget.used / 2;
+    conns_sweep_shed(&stage.conns);
+    cr_assert(budget_is_over(&stage.conns.budget), "its request still runs");
+    cr_assert_eq(stage_next_reply(larger), -2);
+    cr_assert_eq(stage.conns.count, 1);
+    close(large);
+    close(larger);
+    stage_end();
+    cr_assert_eq(stage.conns.budget.abandoned, 0);
+}
+
+Test(conns_budget, a_reply_counts_until_its_last_byte_is_sent)
+{
+    enum { BYTES = 32 << 20 }; /* more than a socket takes */
+    stage.limits.queued_bytes_max = 2 * BYTES;
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask_heartbeats(fd, 1, 1);
+    struct buf *encoded = &stage.running[0]->encoded;
+    memset(buf_reserve(encoded, BYTES), 0, BYTES);
+    encoded->len = BYTES;
+    stage_answer(0);
+    stage_turn();
+    cr_assert_lt(stage_only_conn()->unsent, BYTES);
+    cr_assert_eq(stage.conns.budget.used, BYTES);
+    close(fd);
     stage_end();
 }

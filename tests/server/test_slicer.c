@@ -130,3 +130,23 @@ Test(slicer, a_cancelled_chore_ends_soon_and_takes_no_further_step)
     cr_assert(fresh.place == 2 && !fresh.is_whole && fresh.taken == 0);
     finish();
 }
+
+Test(slicer, of_a_burst_only_so_many_have_begun)
+{
+    enum { COUNT = 3 * SLICER_SHORT_CHORES };
+    static struct work works[COUNT];
+    int most = 0;
+    for (int i = 0; i < COUNT; i++) {
+        add(&works[i], 5 * SLICER_SLICE_STEPS);
+    }
+    while (ended < COUNT) {
+        int begun = 0;
+        slicer_turn(&slicer);
+        for (int i = 0; i < COUNT; i++) {
+            begun += works[i].taken > 0 && works[i].place == 0;
+        }
+        most = begun > most ? begun : most;
+    }
+    cr_assert_eq(most, SLICER_SHORT_CHORES);
+    finish();
+}
