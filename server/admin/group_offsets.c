@@ -36,7 +36,7 @@ static void find_page(struct exchange *exchange, const struct group *group, stru
                                   .from = query->after[0],
                                   .at = found,
                                   .cap = query->limit + 2};
-    group_topics_find(&topics, group, &exchange->arena);
+    group_topics_find(&topics, group);
     page->count = 0;
     for (int32_t i = 0; i < topics.count; i++) {
         int32_t p = found[i]->id == query->after[0] ? (int32_t)(query->after[1] & INT32_MAX) : 0;

@@ -1,7 +1,6 @@
 #include "server/admin/group_topics.h"
 
-#include "rpc/schema.h"
-#include "server/core/facts/consumer_protocol.h"
+#include "rpc/reader.h"
 
 /* [topic] is NULL if it was deleted, or if a client has assigned one that does not exist. */
 static void add(struct group_topics *topics, const struct topic *topic)
@@ -34,18 +33,22 @@ static void add_held(struct group_topics *topics, struct held_runs held)
     }
 }
 
-static void add_assigned(struct group_topics *topics, struct span bytes, struct arena *arena)
+/* A client has written these bytes. To decode them could take thirty times their size. */
+static void add_assigned(struct group_topics *topics, struct span assignment)
 {
-    struct consumer_protocol_assignment assignment;
-    if (!consumer_protocol_read_assignment(bytes, arena, &assignment)) {
-        return;
-    }
-    for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
-        add(topics, state_topic(topics->state, assignment.assigned_partitions[i].topic));
+    struct reader r = reader_of(assignment);
+    reader_be16(&r); /* the version */
+    for (uint32_t left = reader_be32(&r); left > 0 && !reader_is_failed(&r); left--) {
+        uint16_t len = reader_be16(&r);
+        const uint8_t *name = reader_take(&r, len);
+        reader_take(&r, (size_t)reader_be32(&r) * sizeof(int32_t)); /* the partitions */
+        if (!reader_is_failed(&r)) {
+            add(topics, state_topic(topics->state, span_of(name, len)));
+        }
     }
 }
 
-void group_topics_find(struct group_topics *topics, const struct group *group, struct arena *arena)
+void group_topics_find(struct group_topics *topics, const struct group *group)
 {
     uint64_t last = 0;
     uint32_t at = 0;
@@ -61,7 +64,7 @@ void group_topics_find(struct group_topics *topics, const struct group *group, s
             add_held(topics, consumer_owned(member));
             add_held(topics, consumer_revoking(member));
         } else if (span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
-            add_assigned(topics, member->assignment, arena);
+            add_assigned(topics, member->assignment);
         }
     }
 }

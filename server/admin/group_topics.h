@@ -3,7 +3,6 @@
 #ifndef SERVER_ADMIN_GROUP_TOPICS_H
 #define SERVER_ADMIN_GROUP_TOPICS_H
 
-#include "rpc/arena.h"
 #include "server/core/facts/state.h"
 
 struct group_topics {
@@ -15,6 +14,6 @@ struct group_topics {
 };
 
 /* Fills [topics] with the first ones, in the order of their creation. */
-void group_topics_find(struct group_topics *topics, const struct group *group, struct arena *arena);
+void group_topics_find(struct group_topics *topics, const struct group *group);
 
 #endif

@@ -1,5 +1,6 @@
 /* GET /v1/groups: a page of groups, in the order of their creation. A group that is created between
  * two pages comes last. */
+#include "rpc/pace.h"
 #include "server/admin/group_head.h"
 
 #include <string.h>
@@ -85,8 +86,8 @@ static bool works_on_topic(struct exchange *exchange, const struct group *group,
     }
     struct group_topics topics = {
         .state = exchange_state(exchange), .from = wanted->id, .at = &found, .cap = 1};
-    group_topics_find(&topics, group, &exchange->arena);
-    *looked += (int64_t)group->offsets.count + group->members_count;
+    group_topics_find(&topics, group);
+    *looked += (int64_t)(group->offsets.count + group->bytes / PACE_STEP_BYTES);
     return found == wanted || group_subscribes(group, wanted);
 }
 

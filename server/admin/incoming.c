@@ -129,8 +129,9 @@ void incoming_body(struct exchange *exchange, const char *data, size_t len)
 static void read_json(struct exchange *exchange)
 {
     json_error_t error;
-    exchange->json = json_loadb(exchange->body.len == 0 ? "" : (const char *)exchange->body.data,
-                                exchange->body.len, JSON_REJECT_DUPLICATES, &error);
+    exchange->json =
+        json_loadb(exchange->body.len == 0 ? "" : (const char *)exchange->body.data,
+                   exchange->body.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (!json_is_object(exchange->json)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "The body is not a JSON object%s%s.", exchange->json == NULL ? ": " : "",

@@ -76,7 +76,7 @@ static bool read_csv(FILE *file, const char *name, const char *group, json_t *pl
 static bool read_json(FILE *file, const char *name, json_t *plan)
 {
     json_error_t error;
-    json_t *json = json_loadf(file, JSON_REJECT_DUPLICATES, &error);
+    json_t *json = json_loadf(file, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (json == NULL) {
         ctl_complain("%s:%d: %s", name, error.line, error.text);
         return false;

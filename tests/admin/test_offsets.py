@@ -92,7 +92,7 @@ class Offsets(ask.AdminTest):
         self.begin()
         self.cluster.create_topic("wide", 700)
         with self.connect() as client:
-            client.commit("g", {("wide", p): (p + 2**60, -1, "é" * 100) for p in range(1, 700)})
+            client.commit("g", {("wide", p): (p + 2**60, -1, "é\0" * 100) for p in range(1, 700)})
         text = self.ctl("group", "export", "g")
         full = self.ctl("group", "export", "g", "-o", "json")
         self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
@@ -103,7 +103,7 @@ class Offsets(ask.AdminTest):
         self.assertEqual(self.stored("csv"), self.stored())
         self.load("json", full)
         self.assertEqual(self.ctl("group", "export", "json", "-o", "json"), full)
-        self.assertEqual(json.loads(full)["offsets"][0]["metadata"], "é" * 100)
+        self.assertEqual(json.loads(full)["offsets"][0]["metadata"], "é\0" * 100)
         several = '\n"a,""b","jobs",0,5\r\nother,jobs,1,6\n\n'  # as Kafka exports several groups
         self.load('a,"b', several)
         self.assertEqual(self.stored('a,"b'), {0: 5})

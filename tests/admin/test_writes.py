@@ -69,7 +69,7 @@ class Writes(ask.AdminTest):
                              (b"[]", "not a JSON object"), (b"null", "not a JSON object"),
                              (b'{"topic": "a"} x', "not a JSON object"),
                              (b'{"topic": "a", "topic": "b"}', "duplicate"),
-                             (b'{"topic": "\xff"}', "0xff"), (b'{"topic": "\\u0000"}', "JSON"),
+                             (b'{"topic": "\xff"}', "0xff"), (b'{"\\u0000": "t"}', "JSON"),
                              (b"[" * 5000, "JSON"), ({}, '"topic" must be a text'),
                              ({"topic": 5}, "must be a text"),
                              ({"topic": "a", "x": 1}, 'no member "x"'),
