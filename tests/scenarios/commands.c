@@ -208,6 +208,14 @@ static void run_lose(struct command *cmd)
     world_lose(cmd->w);
 }
 
+static void run_batch(struct command *cmd)
+{
+    struct world *w = cmd->w;
+    w->batch_index = w->log_count + 1;
+    world_commit(w, w->held_count);
+    w->batch_index = 0;
+}
+
 static void run_flow(struct command *cmd)
 {
     cmd->w->is_holding = false;
@@ -489,6 +497,7 @@ static const struct {
     {"hold", run_hold},
     {"commit", run_commit},
     {"lose", run_lose},
+    {"batch", run_batch},
     {"flow", run_flow},
     {"compute", run_compute},
     {"refuse", run_refuse},

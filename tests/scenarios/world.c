@@ -236,7 +236,7 @@ static int64_t next_stamp(const struct world *w)
 
 static void apply_entry(struct world *w, struct world_entry entry)
 {
-    entry.applied.index = w->log_count + 1;
+    entry.applied.index = w->batch_index != 0 ? w->batch_index : w->log_count + 1;
     entry.applied.stamp_ms = next_stamp(w);
     entry.applied.records = entry.records.data == NULL ? SPAN_EMPTY : buf_span(&entry.records);
     push(&w->log, &w->log_count, entry);

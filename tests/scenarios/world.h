@@ -61,6 +61,7 @@ struct world {
     struct world_entry *held;
     size_t held_count;
     bool is_holding;
+    uint64_t batch_index; /* that the next proposals share; 0: each gets one of its own */
     struct world_job jobs[WORLD_JOBS_MAX];
     size_t jobs_count;
     bool is_holding_jobs;

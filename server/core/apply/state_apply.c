@@ -69,6 +69,7 @@ int state_apply(struct state *state,
     int count = 0;
     int result;
     begin(state, index, term, stamp_ms);
+    state->topics_version_before = state->totals.topics_version;
     while ((result = record_read(&reader, &state->arena, &record)) > 0) {
         apply.verdict = (struct verdict){.error = KAFKA_NONE};
         apply.version = record.version;

@@ -283,7 +283,8 @@ void state_remove_topic(struct state *state, struct topic *topic)
 
 void state_touch_topics(struct state *state)
 {
-    state->totals.topics_version = state->totals.index;
+    uint64_t least = state->topics_version_before + 1;
+    state->totals.topics_version = state->totals.index > least ? state->totals.index : least;
 }
 
 struct topic *state_edit_topic(struct state *state, const struct topic *topic)

@@ -50,8 +50,9 @@ struct state_totals {
     uint64_t topics;
     uint64_t partitions;
     uint64_t ended; /* partitions that are sealed or retired */
-    /* Index of the last batch that created, deleted or enlarged a topic, or changed which of its
-     * partitions may be handed out; 0: none did. */
+    /* Rises with each proposal that creates, deletes or enlarges a topic, or changes which of its
+     * partitions may be handed out, at least to the index of its batch. That index alone would not
+     * do, because the leader decides between two proposals of one batch. */
     uint64_t topics_version;
     /* The size of the facts is the sum of these two (weight.h). */
     int64_t stored_weight;  /* topics, groups and offsets */

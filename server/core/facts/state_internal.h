@@ -44,7 +44,8 @@ struct state {
     struct frozen *frozen;
     struct state_events events;
     void *events_ctx;
-    struct arena arena; /* for the record that is being applied */
+    uint64_t topics_version_before; /* the proposal that is being applied */
+    struct arena arena;             /* for the record that is being applied */
 };
 
 /* ---- offsets_edit.c ---- */
