@@ -17,13 +17,12 @@
 #include "server/core/live/live.h"
 #include "server/core/live/member_id.h"
 
-/* A member that joins a rebalance which has begun anyway does no harm. */
 static bool is_held_back(struct coordinator *c,
                          struct live_group *live,
                          const struct member *member,
                          struct call *call)
 {
-    return live->stage == REBALANCE_IDLE && brake_holds(c, live, member, call);
+    return rebalance_is_churn(live, member) && brake_holds(c, live, member, call);
 }
 
 static void join_as_new(struct coordinator *c,

@@ -104,6 +104,8 @@ void rebalance_begin(struct coordinator *c,
         return;
     }
     cause_blame(live, cause, member_id, client_id);
+    live->changer = 0;
+    live->is_second_round = false;
     answer_syncs(c, live);
     brake_release(c, live); /* the rebalance would wait for members that are held back */
     live->started_ms = c->now_ms;
@@ -142,6 +144,13 @@ void rebalance_arm_sync(struct coordinator *c, struct live_group *live)
     deadline_set(&c->deadlines, &live->sync_due, c->now_ms + rebalance_timeout_ms(c, live));
 }
 
+bool rebalance_is_churn(const struct live_group *live, const struct member *member)
+{
+    bool is_second_round =
+        live->slot->facts->has_assignment && !live->is_second_round && live->changer != member->id;
+    return live->stage == REBALANCE_IDLE && !is_second_round;
+}
+
 void rebalance_join(struct coordinator *c,
                     struct seat *seat,
                     struct call *call,
@@ -149,10 +158,12 @@ void rebalance_join(struct coordinator *c,
 {
     struct live_group *live = seat->live;
     const struct join_group_request *request = call->request;
+    bool is_changer = seat->kind == SEAT_MEMBER && live->stage == REBALANCE_IDLE;
+    bool is_churn = is_changer && rebalance_is_churn(live, seat_member(seat));
+    if (is_churn) {
+        brake_count_change(c, live, seat_member(seat));
+    }
     if (seat->kind == SEAT_MEMBER) {
-        if (live->stage == REBALANCE_IDLE) {
-            brake_count_change(c, live, seat_member(seat));
-        }
         seat_park_join(c, seat, call);
         seat_touch(c, seat, request->session_timeout_ms);
     } else {
@@ -163,5 +174,9 @@ void rebalance_join(struct coordinator *c,
         }
     }
     rebalance_begin(c, live, cause, seat_id(seat), call->client_id);
+    if (is_changer) {
+        live->changer = seat->member;
+        live->is_second_round = !is_churn;
+    }
     live_mark(c, live);
 }

@@ -16,6 +16,10 @@ void rebalance_begin(struct coordinator *c,
                      struct span client_id);
 /* The log had no room for the generation: members get the whole rebalance timeout again. */
 void rebalance_restart(struct coordinator *c, struct live_group *live);
+/* Whether a JoinGroup of the member would count against it (live/brake.h). It does not if a
+ * rebalance has begun anyway. Nor does one rebalance after an assignment that somebody else has
+ * caused, because cooperative members have to join again when they have given partitions up. */
+bool rebalance_is_churn(const struct live_group *live, const struct member *member);
 /* Parks the JoinGroup of a member or candidate until the end of the rebalance, which begins if none
  * is on. */
 void rebalance_join(struct coordinator *c,

@@ -242,7 +242,8 @@ static void seat_put(struct coordinator *c,
     seat->has_synced = true;
     consumer_seat_arm(c, seat, member);
     consumer_seat_hear(c, seat, member); /* its call goes on waiting, for a target */
-    seat->share->is_unanswered = is_new;
+    /* A static member that comes back keeps its place, even if it hears no answer. */
+    seat->share->is_unanswered = is_new && claim->replaced == NULL;
 }
 
 static void applied(struct coordinator *c, struct live_group *live, const struct decision *decision)

@@ -115,7 +115,7 @@ void target_propose(struct coordinator *c, struct live_group *live)
         own->target_job = 0;
         own->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
         job_free(job);
-        live_mark(c, live);
+        wait_end_all(c, live);
         return;
     }
     for (int32_t i = 0; i < job->chunks_count; i++) {

@@ -221,6 +221,13 @@ static void park(struct coordinator *c, struct brake *brake, struct call *call, 
     call_list_push(&brake->held, call);
 }
 
+static void put_off(struct coordinator *c, struct deadline *deadline, int64_t at_ms)
+{
+    if (deadline_is_set(deadline) && deadline->at_ms < at_ms) {
+        deadline_set(&c->deadlines, deadline, at_ms);
+    }
+}
+
 bool brake_holds(struct coordinator *c,
                  struct live_group *live,
                  const struct member *member,
@@ -240,10 +247,10 @@ bool brake_holds(struct coordinator *c,
         log_held(c, live, member, call, client->hold_ms);
     }
     if (member != NULL) {
-        struct deadline *session = &seat_find(live, member->member_id)->session;
-        int64_t end_ms = c->now_ms + LIMIT_BRAKE_WAIT_MS + member->session_timeout_ms;
-        if (session->at_ms < end_ms) {
-            deadline_set(&c->deadlines, session, end_ms);
+        struct seat *seat = seat_find(live, member->member_id);
+        put_off(c, &seat->session, c->now_ms + LIMIT_BRAKE_WAIT_MS + member->session_timeout_ms);
+        if (seat->share != NULL) {
+            put_off(c, &seat->share->revoke_due, client->free_ms + LIMIT_WAITS_MS);
         }
     }
     park(c, live->brake, call, client->free_ms);

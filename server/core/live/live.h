@@ -78,7 +78,9 @@ struct live_group {
     enum rebalance_cause cause;
     struct buf cause_member; /* member id and client id of the cause */
     struct buf cause_client;
-    struct brake *brake; /* live/brake.h; NULL: no client was counted in the last minute */
+    uint64_t changer;     /* the member whose JoinGroup began the last rebalance; 0: none did */
+    bool is_second_round; /* that rebalance only completed the one before it */
+    struct brake *brake;  /* live/brake.h; NULL: no client was counted in the last minute */
 
     /* The members' protocols (live/protocols.h). */
     struct buf candidates_type; /* the protocol type of the candidates */
