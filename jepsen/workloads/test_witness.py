@@ -342,7 +342,9 @@ class MemberTest(Scripted):
     async def test_killed_in_a_join(self):
         await self.begin({JOIN: [SILENCE]})
         member = Member(self.world, "w", Shape("g", {"t": 1}), self.world.place(0)).start()
-        await asyncio.sleep(0.1)
+        async with asyncio.timeout(60):
+            while JOIN not in self.node.keys():
+                await asyncio.sleep(0.01)
         await member.kill()
         self.assertEqual(self.book.told("join"), [("info", "join", "closed")])
         self.assertEqual(unpaired(self.book.events), [])
