@@ -122,8 +122,9 @@ static bool overlap(const struct run *a, int32_t a_count, const struct run *b, i
     int32_t k = 0;
     while (i < a_count && k < b_count) {
         if (a[i].topic != b[k].topic) {
-            i += a[i].topic < b[k].topic;
-            k += a[i].topic > b[k].topic;
+            bool is_lower = a[i].topic < b[k].topic;
+            i += is_lower;
+            k += !is_lower;
         } else if (a[i].first + a[i].count <= b[k].first) {
             i++;
         } else if (b[k].first + b[k].count <= a[i].first) {

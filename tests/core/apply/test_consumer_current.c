@@ -57,6 +57,13 @@ static int32_t next_epoch(void)
     return record.epoch;
 }
 
+Test(consumer_current, keeps_one_topic_and_revokes_a_later_one)
+{
+    struct part later = {trial_topic(&t, "u", 1), 0, 1};
+    cr_assert_eq(consumers_step(&t, g, a, 3, later, NOTHING).error, 0);
+    cr_assert_eq(consumers_step(&t, g, a, 3, part(0, 5), later).error, 0);
+}
+
 Test(consumer_current, gives_partitions_that_are_free)
 {
     uint64_t version = trial_facts(&t, g)->version;
