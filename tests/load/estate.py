@@ -8,6 +8,7 @@ import time
 import consumers
 import groups
 import status
+from cluster import ClusterError
 from groups import int64
 from wire import CREATE_TOPICS, Reader, WireError, array, int16, int32, string
 
@@ -68,6 +69,7 @@ class Estate:
         self.width = self.part(100_000)
         self.groups = [f"g{i}" for i in range(self.part(200_000))]  # with one offset each
         self.names = 0
+        self.turn_us = 0  # the longest turn that count() was told; a node tells each only once
         self.closed = 0  # connections that the node closed instead of answering
 
     def part(self, number):
@@ -77,7 +79,12 @@ class Estate:
         self.names += 1
         return f"new{self.names}"
 
+    def check_alive(self):
+        if self.cluster.alive() != self.cluster.ids:
+            raise ClusterError("a node has ended\n" + self.cluster.tails())
+
     def connect(self):
+        self.check_alive()
         port = self.cluster.ports[self.cluster.wait_leader()]
         return groups.Client("127.0.0.1", port, PATIENCE_S)
 
@@ -100,7 +107,9 @@ class Estate:
         return [reply for reply in replies if reply is not None]
 
     def count(self, what):
-        return status.ask(self.cluster, self.cluster.wait_leader(), PATIENCE_S)[what]
+        said = status.ask(self.cluster, self.cluster.wait_leader(), PATIENCE_S)
+        self.turn_us = max(self.turn_us, said["longest_turn_cpu_us"])
+        return said[what]
 
     def add(self, what, count, key, version, bodies, window=1):
         """Sends the requests until the state has [count] more of [what]."""
@@ -180,10 +189,10 @@ class Estate:
         self.send(consumers.HEARTBEAT, 1,
                   [consumers.heartbeat(group, member, -1) for member, _ in members], True)
 
-    @staticmethod
-    def until(holds, complaint):
+    def until(self, holds, complaint):
         deadline = time.monotonic() + PATIENCE_S
         while not holds():
+            self.check_alive()
             if time.monotonic() > deadline:
                 raise RuntimeError(complaint)
             time.sleep(0.05)
