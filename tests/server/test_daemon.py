@@ -230,7 +230,7 @@ class Signals(NodeTest):
             frame = struct.pack(">hhih", 3, 1, 1, -1) + topics
             for _ in range(60):
                 raw.put(struct.pack(">i", len(frame)) + frame)
-            time.sleep(0.5)
+            node.wait_for("key=connection.max.unsent.bytes")
             began = time.monotonic()
             node.process.send_signal(signal.SIGTERM)
             self.assertEqual(node.process.wait(SECONDS), 0)
@@ -245,7 +245,7 @@ class Signals(NodeTest):
             frame = struct.pack(">hhihi", 3, 1, 1, -1, -1)
             for _ in range(60):
                 raw.put(struct.pack(">i", len(frame)) + frame)
-            time.sleep(0.5)
+            node.wait_for("key=connection.max.unsent.bytes")
             began = time.monotonic()
             node.process.send_signal(signal.SIGTERM)
             node.wait_for("stopping connections=")
