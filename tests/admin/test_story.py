@@ -20,10 +20,10 @@ class Story(test_work.Copies, ask.AdminTest):
     def settle(self, *wanted):
         """Waits until the copies work on this many shards each, largest first. Returns the owner of
         each shard."""
-        def shares():
-            return sorted(map(len, self.owned().values()), reverse=True)
-        self.wait(lambda: shares() == list(wanted), 30, f"not {wanted}")
-        return self.owned()
+        def settled():
+            owned = self.owned()
+            return sorted(map(len, owned.values()), reverse=True) == list(wanted) and owned
+        return self.wait(settled, 30, f"not {wanted}")
 
     def split(self, shard):
         """Splits the shard at an end that is still ahead. Returns the end."""
@@ -53,6 +53,9 @@ class Story(test_work.Copies, ask.AdminTest):
         before = self.settle(4, 3, 3)
         parent = min(max(before.values(), key=len))
         end = self.split(parent)
+        # The parent counts as owned for a moment after its last item, and may pass for a child.
+        self.wait(lambda: parent not in set().union(*self.owned().values()) and
+                  {SHARDS, SHARDS + 1} <= journal.read(self.text())[0].keys(), 30, "no children")
         after = self.settle(4, 4, 3)
         self.check_children(parent, end)
         for name, shards in before.items():
@@ -65,7 +68,7 @@ class Story(test_work.Copies, ask.AdminTest):
         for name, shards in last.items():
             self.assertLessEqual(after[name], shards)
         found = journal.judge(self.text(), set(range(SHARDS + 2)) - {parent}, {}, now(),
-                              test_work.LIMIT_S, 0)
+                              test_work.ALONE_S, 0)
         self.assertEqual(found, [])
 
 

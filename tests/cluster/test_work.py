@@ -21,6 +21,7 @@ import unittest
 
 import base
 import groups
+import timing
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "work"))
@@ -32,7 +33,8 @@ SHARDS, COPIES = 12, 3
 SESSION_MS, BEAT_MS, ELECTION_MS = 3000, 500, 300
 LIMIT_S = (SESSION_MS + 2 * ELECTION_MS + 2 * BEAT_MS) / 1000
 # While there is a leader, a position is committed this long after the script has reported it.
-COMMITTED_S = 1.0
+COMMITTED_S = 1.0 * timing.PATIENCE
+ALONE_S = LIMIT_S * timing.PATIENCE
 
 SCRIPT = """#!/bin/sh
 note() {
@@ -129,7 +131,7 @@ class Work(Copies, base.ClusterTest):
         return leader
 
     def complaints(self):
-        return journal.judge(self.text(), range(SHARDS), self.kills, now(), LIMIT_S, COMMITTED_S)
+        return journal.judge(self.text(), range(SHARDS), self.kills, now(), ALONE_S, COMMITTED_S)
 
     def shares(self):
         """Returns {copy: the number of shards on which it works}."""
@@ -161,18 +163,21 @@ class Work(Copies, base.ClusterTest):
         self.begin()
         self.kill_copy()
         time.sleep(LIMIT_S)
+        self.wait_shared()
         self.judge()
         self.start_copy()
         self.wait_shared()
 
         leader = self.kill_leader()
         time.sleep(LIMIT_S)
+        self.wait_shared()
         self.judge()
         self.cluster.restart(leader)
 
         self.kill_copy()
         leader = self.kill_leader()
         time.sleep(LIMIT_S)
+        self.wait_shared()
         self.judge()
         self.cluster.restart(leader)
         self.start_copy()
@@ -190,7 +195,7 @@ class Work(Copies, base.ClusterTest):
         for name, process in self.copies.items():
             self.assertEqual(process.wait(20), 0, (self.place / f"{name}.err").read_text())
         ended = now()
-        found = journal.judge(self.text(), range(SHARDS), self.kills, ended, LIMIT_S, COMMITTED_S)
+        found = journal.judge(self.text(), range(SHARDS), self.kills, ended, ALONE_S, COMMITTED_S)
         self.assertEqual(found, [], self.logs())
         runs, _ = journal.read(self.text())
         done = {("jobs", shard): max(run.done for run in history if run.done is not None)

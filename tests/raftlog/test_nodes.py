@@ -105,7 +105,8 @@ class NodesTest(Case):
             away = nodes[leader.number % 3 + 1]
             away.kill()
             leader.send("load 50 500")
-            wait_until(lambda: leader.status()["taken"] >= 2, "two snapshots")
+            # The log loses its beginning only when the second snapshot is on the disk.
+            wait_until(lambda: leader.status()["taken"] >= 3, "three snapshots")
             away.start()
             wait_until(lambda: away.status()["installed"] >= 1, "an install")
             self.check_all_there(nodes)
