@@ -156,3 +156,17 @@ Test(handover, and_submissions)
     proposal_queue_close(&log_.submission.queue);
     buf_close(&log_.submission.scratch);
 }
+
+/* The loop is about to wait for events. A batch that is full waits for no further proposals. */
+Test(handover, what_a_timer_proposes_is_submitted_at_once)
+{
+    raftlog_submission_open(&log_);
+    log_.raft.id = log_.guard.leader_id = 1;
+    log_.guard.leading_term = log_.guard.barrier_term = 3;
+    log_.options.batch_bytes_max = proposal_queue_cost(SPAN_LITERAL("a"));
+    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_OK);
+    raftlog_submission_prepare(&log_);
+    cr_assert_eq(submitted, 1);
+    proposal_queue_close(&log_.submission.queue);
+    buf_close(&log_.submission.scratch);
+}

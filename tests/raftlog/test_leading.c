@@ -68,3 +68,19 @@ Test(leading, waits_for_the_barrier_of_its_own_term)
     cr_assert_eq(serving, 7);
     cr_assert(guard_is_serving(&guard));
 }
+
+static void on_fatal(void *ctx, const char *what)
+{
+    *(const char **)ctx = what;
+}
+
+/* G6 (fail-stop): the node would otherwise stay up, and take no part in the cluster. */
+Test(leading, the_node_ends_when_the_library_gives_up)
+{
+    static const struct guard_events events = {.fatal = on_fatal};
+    const char *what = NULL;
+    raft = (struct raft){.id = 1, .state = RAFT_UNAVAILABLE};
+    guard = (struct guard){.raft = &raft, .events = &events, .ctx = &what, .rules = GUARD_ALL};
+    guard_poll(&guard);
+    cr_assert_not_null(what);
+}

@@ -146,6 +146,20 @@ Test(conns, refusal_comes_after_earlier_replies)
     stage_end();
 }
 
+/* Commits do not wait for each other, so only the refusal keeps the third one from being begun. */
+Test(conns, no_commit_is_begun_behind_a_refused_one)
+{
+    static const int16_t keys[] = {API_OffsetCommit, API_OffsetCommit};
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask(fd, 1, 1, keys);
+    stage.refused_key = API_OffsetCommit;
+    stage_ask(fd, 2, 2, keys);
+    cr_assert_eq(stage.started, 2);
+    close(fd);
+    stage_end();
+}
+
 /* The client reads more slowly than its replies come. Replies that the socket does not take stay in
  * order and within the limit, and the node begins no further request meanwhile. */
 Test(conns, slow_reader)
