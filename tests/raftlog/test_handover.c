@@ -91,6 +91,15 @@ Test(handover, and_proposals_with_a_full_disk)
     cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_FULL);
 }
 
+Test(handover, only_a_leader_that_serves_takes_proposals)
+{
+    log_.guard.serving_term = 2;
+    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
+    log_.guard.serving_term = 3;
+    log_.is_closing = true;
+    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
+}
+
 /* A proposal that is taken could be submitted only if the handover failed. */
 Test(handover, takes_no_proposals)
 {

@@ -11,6 +11,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/classic/join.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/member_id.h"
@@ -47,6 +48,7 @@ static struct seat *reseat(struct coordinator *c,
     if (seat == NULL) { /* else the live group was made from these facts */
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
         seat->has_synced = has_synced;
+        brake_note_join(c, seat, member->client_host);
     }
     seat->member = member->id;
     seat_touch(c, seat, member->session_timeout_ms);

@@ -69,6 +69,7 @@ static void revoke_due(void *ctx, struct deadline *deadline)
 
 void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_ms)
 {
+    seat->share->is_put_off = false;
     seat->share->revoke_due.fire = revoke_due;
     deadline_set(&c->deadlines, &seat->share->revoke_due, at_ms);
 }

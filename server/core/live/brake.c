@@ -249,7 +249,8 @@ bool brake_holds(struct coordinator *c,
     if (member != NULL) {
         struct seat *seat = seat_find(live, member->member_id);
         put_off(c, &seat->session, c->now_ms + LIMIT_BRAKE_WAIT_MS + member->session_timeout_ms);
-        if (seat->share != NULL) {
+        if (seat->share != NULL && !seat->share->is_put_off) {
+            seat->share->is_put_off = true;
             put_off(c, &seat->share->revoke_due, client->free_ms + LIMIT_WAITS_MS);
         }
     }

@@ -36,8 +36,8 @@ void brake_count_leave(struct coordinator *c, const struct seat *seat);
 /* [call] would cause a new generation; [member] is NULL if its client is no member yet. True: the
  * client is held back, and the brake has taken the call. The call is decided again when the hold
  * ends. If that is more than LIMIT_BRAKE_WAIT_MS away, it gets COORDINATOR_NOT_AVAILABLE, which
- * every client repeats. The hold costs a member neither its session nor its time to give
- * partitions up, since the call may say that it has done so. */
+ * every client repeats. No hold costs a member its session. Its time to give partitions up
+ * outlasts one hold, since the call may say that it has done so. */
 bool brake_holds(struct coordinator *c,
                  struct live_group *live,
                  const struct member *member,

@@ -28,6 +28,7 @@ struct share_report {
     int32_t doubted_epoch;         /* the member's epoch, if what it revokes at that epoch may never
                                     * have reached the client; 0: no such doubt */
     int32_t named_epoch; /* the last one that a client of the classic protocol has named */
+    bool is_put_off;     /* the brake has moved revoke_due, which it does only once */
     bool is_unanswered;  /* no call of this member id has been answered, so nothing was promised */
     uint64_t joined;     /* call->sequence of the newest join */
     uint64_t born;       /* call->sequence when this incarnation became a fact */

@@ -3,6 +3,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/live/brake.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/leavers.h"
@@ -127,6 +128,18 @@ static void propose(struct coordinator *c,
     gate_propose(c, live, &records, on_applied, NULL)->call = call;
 }
 
+/* A join that is held back only after the upgrade would leave the group without a member of the new
+ * protocol. The group would become classic again, and the join would upgrade it again. */
+static bool is_held_back(struct coordinator *c, struct live_group *live, struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    const struct group *group = live->slot->facts;
+    const struct member *old = span_is_null(request->instance_id)
+                                   ? group_find_member(group, request->member_id)
+                                   : group_member_by_instance(group, request->instance_id);
+    return brake_holds(c, live, old, call);
+}
+
 void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct group *group = slot->facts;
@@ -138,6 +151,9 @@ void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *
         return;
     }
     struct live_group *live = live_of(c, slot);
+    if (is_held_back(c, live, call)) {
+        return;
+    }
     /* Between a generation and its assignment nobody knows which member owns what. A group of
      * another protocol type is refused without waiting for that. */
     bool is_between = group->members_count > 0 && !group->has_assignment &&
