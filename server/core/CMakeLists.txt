@@ -66,6 +66,7 @@ add_library(core STATIC
     consumer/target.c
     consumer/topic_changes.c
     consumer/wait.c
+    facts/combinations.c
     facts/consumer_assignment.c
     facts/consumer_check.c
     facts/consumer_edit.c

@@ -17,6 +17,8 @@ enum {
     LIMIT_PROTOCOLS = 32,           /* of a member: INCONSISTENT_GROUP_PROTOCOL */
     LIMIT_REGEX_BYTES = 4096,       /* INVALID_REGULAR_EXPRESSION */
     LIMIT_PATTERNS = 100,           /* regular expressions of a group: INVALID_REQUEST */
+    LIMIT_COMBINATIONS = 32,        /* different subscriptions of a group that have both a regular
+                                     * expression and names: INVALID_REQUEST */
     LIMIT_TOPIC_NAME_BYTES = 249,   /* INVALID_TOPIC_EXCEPTION */
     LIMIT_PARTITIONS = 100000,      /* of a topic: INVALID_PARTITIONS */
     LIMIT_CHANGES = 1000,           /* topics or groups that one request creates, enlarges or

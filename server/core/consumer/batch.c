@@ -12,9 +12,11 @@
 #include "server/core/consumer/wait.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
+#include "server/core/live/join_request.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
 #include "server/core/store/editions.h"
+#include "server/core/store/names.h"
 
 /* Give up on a call after its records had no effect this many times. */
 enum { ATTEMPTS_MAX = 8 };
@@ -84,6 +86,53 @@ static bool has_room(struct coordinator *c,
     return false;
 }
 
+static bool has_new_combination(const struct group *group,
+                                const struct record_consumer_member *record)
+{
+    if (record->regex.len == 0) {
+        return false;
+    }
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct consumer_member member = {.regex = record->regex, .topics_count = record->topics_count};
+    member.topics = names_sort(&arena, record->topics, &member.topics_count);
+    bool is_new = combinations_is_new(&group->consumer->combinations, &member);
+    arena_close(&arena);
+    return is_new;
+}
+
+/* Counts the record of a member against the limits. False: the call is refused, or waits. */
+static bool admit(struct coordinator *c,
+                  struct live_group *live,
+                  struct call *call,
+                  const struct seat *seat,
+                  const struct record_consumer_member *record)
+{
+    const struct group *group = live->slot->facts;
+    struct batch *batch = &live->consumer->batch;
+    int32_t count = group->consumer->combinations.count;
+    bool is_new = has_new_combination(group, record);
+    if (is_new && count >= LIMIT_COMBINATIONS) {
+        join_request_log_refused(c, &c->counters.limit_patterns, "combinations", group->name, call);
+        consumer_reply_error(c, call, KAFKA_INVALID_REQUEST,
+                             reply_text(call,
+                                        "The group has %d different subscriptions with both a "
+                                        "regular expression and topic names. Use one of them, or "
+                                        "only names, or only an expression.",
+                                        count));
+        return false;
+    }
+    if (is_new && count + batch->combinations >= LIMIT_COMBINATIONS) {
+        gate_wait(c, live, call); /* apply shows how many of those in the batch are different */
+        return false;
+    }
+    if (!has_room(c, live, call, seat, record)) {
+        return false;
+    }
+    batch->combinations += is_new;
+    return true;
+}
+
 bool batch_add(struct coordinator *c,
                struct live_group *live,
                struct call *call,
@@ -101,7 +150,7 @@ bool batch_add(struct coordinator *c,
         reply_timed_out(c, call);
         return false;
     }
-    if (type == RECORD_CONSUMER_MEMBER && !has_room(c, live, call, seat, record)) {
+    if (type == RECORD_CONSUMER_MEMBER && !admit(c, live, call, seat, record)) {
         return false;
     }
     record_append(&own->batch.records, type, record);
@@ -210,6 +259,7 @@ void batch_close(struct batch *batch)
     batch->seats_count = 0;
     batch->calls = 0;
     batch->joins = 0;
+    batch->combinations = 0;
     batch->is_raised = false;
 }
 

@@ -14,9 +14,10 @@ struct batch {
     uint64_t number; /* seats with a record in this batch keep it in seat->share->batch */
     struct buf records;
     int32_t calls;
-    int32_t joins;       /* members that it adds to the group */
-    bool is_raised;      /* it raises the group epoch */
-    struct seat **seats; /* those with a record in it */
+    int32_t joins;        /* members that it adds to the group */
+    int32_t combinations; /* its records with a combination that is new to the group */
+    bool is_raised;       /* it raises the group epoch */
+    struct seat **seats;  /* those with a record in it */
     int32_t seats_count;
     struct batch_claim *claims;
 };
@@ -32,7 +33,7 @@ int32_t batch_epoch(const struct live_group *live);
 
 /* Adds a record, for which the call waits from now on. [seat]: the member that the record is about;
  * NULL: a new one. False: the call has been answered instead, since its records had no effect too
- * often, or since its time is up. */
+ * often, its time is up, or a limit refuses its member; or it waits for the next batch. */
 bool batch_add(struct coordinator *c,
                struct live_group *live,
                struct call *call,

@@ -127,6 +127,7 @@ void consumer_check(const struct group *group)
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         check_member(group, member, &found);
+        ensure(!combinations_is_new(&consumer->combinations, member->consumer));
         struct held_runs owned = consumer_owned(member);
         struct held_runs revoking = consumer_revoking(member);
         held += held_runs_partitions(owned.at, owned.count);

@@ -138,6 +138,7 @@ static struct member *edit_member(struct editions *editions,
 void consumer_add_member(struct editions *editions, struct group *group, struct member *member)
 {
     group_add_member(group, member);
+    combinations_use(&group->consumer->combinations, member->consumer);
     consumer_use_pattern(editions, group, member->consumer->regex);
     put_in(group, member);
 }
@@ -201,6 +202,8 @@ void consumer_replace_member(struct editions *editions,
     struct member *member = member_new(&whole, group->id, editions->current);
     consumer_use_pattern(editions, group, member->consumer->regex);
     consumer_leave_pattern(editions, group, old->consumer->regex);
+    combinations_use(&group->consumer->combinations, member->consumer);
+    combinations_leave(&group->consumer->combinations, old->consumer);
     group_replace_member(editions, group, old, member);
     put_in(group, member);
     if (is_reborn) {
@@ -225,6 +228,7 @@ int32_t consumer_remove_members(struct editions *editions,
         }
         take_out(group, member);
         consumer_leave_pattern(editions, group, member->consumer->regex);
+        combinations_leave(&group->consumer->combinations, member->consumer);
         drop_parts(editions, member);
     }
     int32_t removed = group_remove_members(editions, group, sorted, count);
@@ -353,4 +357,5 @@ void consumer_drop(struct editions *editions, const struct group *group)
     consumer_drop_patterns(editions, consumer);
     blob_drop(editions, blob_of(consumer->assignor));
     consumer_owners_free(consumer->owners);
+    combinations_close(&group->consumer->combinations);
 }

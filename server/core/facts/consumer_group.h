@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 #include "rpc/span.h"
+#include "server/core/facts/combinations.h"
 #include "server/core/facts/runs.h"
 
 struct group;
@@ -114,6 +115,7 @@ struct consumer_group {
 
     /* Bookkeeping. */
     struct consumer_owners *owners;
+    struct combinations combinations;
     struct consumer_weights weights;
     int32_t settled_count;   /* members that are consumer_is_settled() */
     int32_t classic_count;   /* members on the classic protocol */

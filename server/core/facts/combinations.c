@@ -1,0 +1,90 @@
+#include "server/core/facts/combinations.h"
+
+#include <stdlib.h>
+
+#include "rpc/buf.h"
+#include "rpc/ensure.h"
+#include "server/core/facts/consumer_group.h"
+#include "server/core/store/editions.h"
+
+struct combination {
+    struct buf key; /* the expression and the names, each behind its length */
+    int32_t users;
+};
+
+static bool has_combination(const struct consumer_member *member)
+{
+    return member->regex.len > 0 && member->topics_count > 0;
+}
+
+static void put_text(struct buf *key, struct span text)
+{
+    buf_put_uvarint(key, text.len);
+    buf_append(key, text.data, text.len);
+}
+
+static struct buf key_of(const struct consumer_member *member)
+{
+    struct buf key = BUF_EMPTY;
+    put_text(&key, member->regex);
+    for (int32_t i = 0; i < member->topics_count; i++) {
+        put_text(&key, member->topics[i]);
+    }
+    return key;
+}
+
+static struct combination *find(const struct combinations *combinations,
+                                const struct consumer_member *member)
+{
+    struct buf key = key_of(member);
+    struct combination *found = NULL;
+    for (int32_t i = 0; i < combinations->count && found == NULL; i++) {
+        if (span_equal(buf_span(&combinations->at[i].key), buf_span(&key))) {
+            found = &combinations->at[i];
+        }
+    }
+    buf_close(&key);
+    return found;
+}
+
+void combinations_close(struct combinations *combinations)
+{
+    for (int32_t i = 0; i < combinations->count; i++) {
+        buf_close(&combinations->at[i].key);
+    }
+    free(combinations->at);
+    *combinations = (struct combinations){0};
+}
+
+void combinations_use(struct combinations *combinations, const struct consumer_member *member)
+{
+    if (!has_combination(member)) {
+        return;
+    }
+    struct combination *found = find(combinations, member);
+    if (found != NULL) {
+        found->users++;
+        return;
+    }
+    combinations->at = memory_grow(combinations->at, combinations->count, sizeof *found);
+    combinations->at[combinations->count++] = (struct combination){key_of(member), 1};
+}
+
+void combinations_leave(struct combinations *combinations, const struct consumer_member *member)
+{
+    if (!has_combination(member)) {
+        return;
+    }
+    struct combination *found = find(combinations, member);
+    ensure(found != NULL);
+    if (--found->users == 0) {
+        buf_close(&found->key);
+        *found = combinations->at[--combinations->count];
+    }
+}
+
+bool combinations_is_new(const struct combinations *combinations,
+                         const struct consumer_member *member)
+{
+    return has_combination(member) && find(combinations, member) == NULL;
+}
