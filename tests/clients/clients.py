@@ -59,6 +59,7 @@ class Client:
     source: str = ""  # its folder, if this does not have its package's name
     package: str = ""  # what is installed, if this does not have the client's name
     protocol: str = "classic"  # the group protocol that it speaks
+    reassigns: bool = False  # as a static leader that has restarted, it may ask for a rebalance
     both: tuple = ()  # stands for two clients that share a group, with old and new members
     notes: list = dataclasses.field(default_factory=list)  # for the table in docs/CLIENTS.md
 
@@ -127,6 +128,7 @@ KAFKAJS = Client(
            " to 60 s by default), then joins anew"])
 JAVA = _java("java")
 FRANZ_GO = Client("franz-go", [f"{CACHE}/franz-go/client"], ALL, ["go"], _go("franz-go"),
+                  reassigns=True,
                   notes=["in a failover, about 4 of 100 members ask only the dead node for the new"
                          " leader, and join again"])
 

@@ -50,10 +50,11 @@ class Member:
         self.record.add("started", member=self.name)
         with open(self.log, "ab") as log:
             # The program gets a process group of its own, so that signals also reach its children.
+            # It gets no session: Linux shares the processors among sessions, whatever `nice` says.
             self.process = await asyncio.create_subprocess_exec(
                 *self.command, env={**os.environ, **self.environment}, stderr=log,
                 stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE,
-                start_new_session=True)
+                process_group=0)
         self.reader = asyncio.create_task(self._read())
 
     async def _read(self):

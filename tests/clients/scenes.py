@@ -246,8 +246,10 @@ async def static(scene):
     """Static members restart. One was closed and one was killed, and the others notice nothing."""
     await scene.topic("jobs", 6)
     members = {}
-    for i in (1, 2, 3):
+    for i in (3, 1, 2) if scene.client.reassigns else (1, 2, 3):
         members[i] = await scene.start(f"s{i}", instance=f"i{i}", session_ms=STATIC_SESSION_MS)
+        if i == 3 and scene.client.reassigns:
+            await scene.settle("the member that never restarts leads the group")
     await scene.settle("three static members joined")
     await scene.commit()
     if scene.can("static-closed"):
