@@ -78,6 +78,27 @@ Test(snapshot, restore_and_later_entries_give_the_same_state_as_a_full_replay)
     }
 }
 
+/* R8 (large decisions). The random histories are only rarely cut between two chunks. */
+Test(snapshot, has_the_chunks_of_a_decision_that_is_not_complete)
+{
+    struct state *one = state_new();
+    struct state *other = state_new();
+    struct record_group_created created = {.name = SPAN_LITERAL("g")};
+    struct record_member member = {.member_id = SPAN_LITERAL("m")};
+    struct record_members_staged chunk = {.generation = 1, .members = &member, .members_count = 1};
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_GROUP_CREATED, &created);
+    record_append(&records, RECORD_MEMBERS_STAGED, &chunk);
+    cr_assert_eq(state_apply(one, 1, 1, 0, buf_span(&records), NULL, 0), 2);
+    struct buf snapshot = encode(one);
+    cr_assert_eq(state_restore(other, buf_span(&snapshot)), 0);
+    cr_assert_gt(state_totals(other)->members_weight, 0, "of the chunk");
+    buf_close(&records);
+    buf_close(&snapshot);
+    state_free(one);
+    state_free(other);
+}
+
 struct seen {
     bool has_members, has_pending, has_offsets, has_assignment, is_changed;
     bool has_nodes, has_high, has_merged, has_retired;
