@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "rpc/frame.h"
+#include "server/net/conn_pipeline.h"
+#include "server/net/conn_queue.h"
 #include "server/net/conns_sweep.h"
 #include "tests/server/stage.h"
 
@@ -236,6 +238,28 @@ Test(conns_budget, a_reply_counts_until_its_last_byte_is_sent)
     stage_turn();
     cr_assert_lt(stage_only_conn()->unsent, BYTES);
     cr_assert_eq(stage.conns.budget.used, BYTES);
+    close(fd);
+    stage_end();
+}
+
+/* The node begins one request of a connection while the budget is far exceeded, then makes room. It
+ * must come back for the others, though their client sends nothing more. */
+Test(conns_budget, requests_go_on_when_there_is_room_again)
+{
+    static const int16_t keys[] = {API_Heartbeat, API_OffsetCommit, API_OffsetCommit};
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask(fd, 1, 3, keys);
+    stage_answer(0);
+    struct conn *conn = stage_only_conn();
+    conn_queue_remove_ready(conn);
+    stage.conns.budget.max = 1;
+    conn_pipeline_run(conn);
+    cr_assert_eq(stage.started, 2);
+    cr_assert(conn->is_ready);
+    stage.conns.budget.max = stage.limits.queued_bytes_max;
+    stage_turn();
+    cr_assert_eq(stage.started, 3);
     close(fd);
     stage_end();
 }
