@@ -79,7 +79,8 @@ static void put_row(struct state *state,
                     struct group *group,
                     uint64_t topic,
                     const struct record_offsets *record,
-                    const struct record_offset *from)
+                    const struct record_offset *from,
+                    struct usage *more)
 {
     int64_t epoch = from->leader_epoch;
     int64_t commit_ms = from->commit_ms == -1 ? state->totals.stamp_ms : from->commit_ms;
@@ -91,7 +92,8 @@ static void put_row(struct state *state,
         .version = state->totals.index,
         .metadata = from->metadata,
     };
-    struct offset_row old = state_put_offset(state, group, topic, (int32_t)from->partition, &value);
+    struct offset_row old =
+        state_put_offset(state, group, topic, (int32_t)from->partition, &value, more);
     if (old.topic != 0 && state->events.offset_replaced != NULL) {
         struct overwrite overwrite = {
             .group = group,
@@ -118,6 +120,7 @@ static void put_topic(struct state *state,
     }
     uint64_t partitions = (uint64_t)topic->partitions_count;
     struct group *group = state_edit_group(state, slot);
+    struct usage more = {0};
     uint32_t count = (uint32_t)offsets->offsets_count;
     offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
@@ -131,9 +134,10 @@ static void put_topic(struct state *state,
             apply_shard_read(state, slot, topic->id, partition, before, from->offset);
             topic = state_topic_by_id(state, offsets->topic); /* that may have replaced it */
         }
-        put_row(state, group, topic->id, record, from);
+        put_row(state, group, topic->id, record, from, &more);
         topic = raise_high(state, topic, partition, from->offset);
     }
+    state_count_usage(state, group->creator, more, 1);
 }
 
 static const struct offset_row *find_row(const struct group_slot *slot,

@@ -82,12 +82,14 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row);
 /* ---- state_offsets.c: the caller edits a version of its own (state_edit_group()) ---- */
 
 /* Adds an offset, or replaces it. Returns the row that it has replaced, whose [rest] must not be
- * read any more; its topic is 0 if there was none. */
+ * read any more; its topic is 0 if there was none.
+ * Adds the change in weight to [more], which the caller gives to state_count_usage(). */
 struct offset_row state_put_offset(struct state *state,
                                    struct group *group,
                                    uint64_t topic,
                                    int32_t partition,
-                                   const struct offset_value *value);
+                                   const struct offset_value *value,
+                                   struct usage *more);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
 /* Adds a row to the number of offsets and the hash, or takes it away ([sign] -1). Returns the
  * change in weight, which the caller gives to state_count_usage(). */

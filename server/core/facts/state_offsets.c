@@ -17,22 +17,19 @@ struct offset_row state_put_offset(struct state *state,
                                    struct group *group,
                                    uint64_t topic,
                                    int32_t partition,
-                                   const struct offset_value *value)
+                                   const struct offset_value *value,
+                                   struct usage *more)
 {
     uint32_t before = group->offsets.count;
     struct offset_row *row = offsets_put(&group->offsets, topic, partition);
     struct offset_row old = {0};
-    int64_t weight = 0;
     if (group->offsets.count == before) {
         old = *row;
-        weight = state_count_offset(state, group->id, row, -1);
+        more->stored_weight += state_count_offset(state, group->id, row, -1);
         offset_row_drop(&state->editions, row);
     }
     offset_row_set(&state->editions, row, value);
-    weight += state_count_offset(state, group->id, row, 1);
-    if (weight != 0) {
-        state_count_usage(state, group->creator, (struct usage){.stored_weight = weight}, 1);
-    }
+    more->stored_weight += state_count_offset(state, group->id, row, 1);
     return old;
 }
 

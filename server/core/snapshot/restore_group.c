@@ -140,7 +140,10 @@ bool restore_pending(struct restoring *r, const void *body)
     return true;
 }
 
-static bool restore_offset(struct restoring *r, uint64_t topic, const struct snapshot_offset *from)
+static bool restore_offset(struct restoring *r,
+                           uint64_t topic,
+                           const struct snapshot_offset *from,
+                           struct usage *more)
 {
     struct group *group = r->group;
     if (group->offsets.count > 0) {
@@ -162,7 +165,7 @@ static bool restore_offset(struct restoring *r, uint64_t topic, const struct sna
         .version = from->version,
         .metadata = from->metadata,
     };
-    state_put_offset(r->state, group, topic, (int32_t)from->partition, &value);
+    state_put_offset(r->state, group, topic, (int32_t)from->partition, &value, more);
     return true;
 }
 
@@ -173,10 +176,12 @@ bool restore_offsets(struct restoring *r, const void *body)
         return false;
     }
     offsets_reserve(&r->group->offsets, r->group->offsets.count + (uint32_t)row->offsets_count);
+    struct usage more = {0};
     for (int32_t i = 0; i < row->offsets_count; i++) {
-        if (!restore_offset(r, row->topic, &row->offsets[i])) {
+        if (!restore_offset(r, row->topic, &row->offsets[i], &more)) {
             return false;
         }
     }
+    state_count_usage(r->state, r->group->creator, more, 1);
     return true;
 }
