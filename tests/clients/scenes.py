@@ -10,6 +10,7 @@ import contextlib
 import json
 import urllib.request
 
+import timing
 from member import Member, Record, until
 
 SESSION_MS = 10_000
@@ -25,7 +26,7 @@ SETTINGS = {
 }
 METADATA_MS = 3_000
 STEADY_S = 1.5             # a group counts as settled when it has not changed for this long
-SETTLE_S = 40.0            # enough for the start of a Java VM on a busy machine, and a rebalance
+SETTLE_S = 40.0            # enough for the start of a Java VM, and a rebalance
 SETTLE_EVICTED_S = 50.0    # the same, if a session has to end first
 SETTLE_CUT_S = 120.0       # enough for kafkajs to use up its retries and to join again
 CALM_AFTER_RESTART_S = 4.0
@@ -109,7 +110,7 @@ class Scene:
             return len(self.record.events) == seen and not lacks()
 
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + timeout_s
+        deadline = loop.time() + timeout_s * timing.PATIENCE
         while loop.time() < deadline:
             await until(lambda: not lacks(), deadline - loop.time())
             if await is_steady():

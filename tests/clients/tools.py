@@ -9,13 +9,14 @@ import asyncio
 import re
 
 from clients import KAFKA_TOOLS
+import timing
 from member import until
 from scenes import Scene, Unsettled
 
 TOPICS = "org.apache.kafka.tools.TopicCommand"
 GROUPS = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 QUIET = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
-TIMEOUT_S = 60
+TIMEOUT_S = 60 * timing.PATIENCE
 PARTITIONS = 3
 
 
