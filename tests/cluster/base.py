@@ -145,8 +145,9 @@ def status(cluster, i, timeout_s=5.0):
 
 
 def settled(cluster, nodes=None, timeout_s=20.0):
-    """Waits until all running nodes stand at the same index and nothing is under way. Returns
+    """Waits until all running nodes agree on a leader and stand at the same index. Returns
     {node: (index, hash)}. Use it only on a cluster without load."""
+    cluster.wait_agreed(nodes, timeout_s)
     deadline = time.monotonic() + timeout_s * timing.PATIENCE
     while True:
         found = {}

@@ -110,11 +110,11 @@ class Cluster:
     # Processes
 
     def start(self, timeout_s=20.0):
-        """Starts every node that is not running, and waits until a leader serves. Returns the
-        leader's id."""
+        """Starts every node that is not running, and waits until they agree on a leader. Returns
+        the leader's id."""
         for i in self.ids:
             self.spawn(i)
-        return self.wait_leader(timeout_s)
+        return self.wait_agreed(timeout_s=timeout_s)
 
     def spawn(self, i):
         """Starts one node without waiting."""
@@ -225,6 +225,24 @@ class Cluster:
     def _leader_but(self, other_than):
         found = self.leader()
         return None if found == other_than else found
+
+    def wait_agreed(self, nodes=None, timeout_s=20.0):
+        """Waits until all running nodes (or these) name each other and the same running leader.
+        Returns its id. A leader serves earlier than that: the addresses of the nodes reach the
+        followers through the log."""
+        return self._wait(lambda: self._agreed(nodes or self.alive()), timeout_s,
+                          "the nodes do not agree on a leader")
+
+    def _agreed(self, nodes):
+        named = set()
+        for i in nodes:
+            try:
+                with self.connect(i, timeout_s=1.0) as connection:
+                    found = connection.metadata([])
+            except OSError:
+                return None
+            named.add(found["controller"] if set(nodes) <= set(found["brokers"]) else None)
+        return named.pop() if len(named) == 1 and named <= set(self.alive()) else None
 
     def wait_serving(self, i, timeout_s=20.0):
         """Waits until node i answers a Metadata request."""
