@@ -229,7 +229,8 @@ static enum outcome attempt(struct client *client,
     return status == 503 || status == 307 ? TRY_NEXT : status == 504 ? LOST : REFUSED;
 }
 
-/* Finds the leader, then sends the change there. The leader may use all the time that is left. */
+/* Finds the leader, then sends the change there. The leader may use all the time that is left. A
+ * change that is sent at the last moment gets more, because its outcome would be unknown. */
 static enum outcome attempt_change(struct client *client,
                                    const struct request *request,
                                    int64_t most_ms,
@@ -245,7 +246,7 @@ static enum outcome attempt_change(struct client *client,
     curl_easy_getinfo(client->curl, CURLINFO_EFFECTIVE_URL, &url);
     char *leader = strndup(url, strlen("http://") + strcspn(url + strlen("http://"), "/"));
     ensure(leader != NULL);
-    outcome = attempt(client, request, leader, left_ms);
+    outcome = attempt(client, request, leader, left_ms > ATTEMPT_MS ? left_ms : ATTEMPT_MS);
     client->has_changed |= outcome == DONE;
     free(leader);
     return outcome;

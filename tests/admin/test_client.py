@@ -51,7 +51,7 @@ class Lost(unittest.TestCase):
 
     def create(self, change, *words, asked=("GET", "POST")):
         with Port(change) as port:
-            done = rosterctl("-b", port.address, "--timeout", "2", "topic", "create", "t", *words)
+            done = rosterctl("-b", port.address, "topic", "create", "t", *words)
             port.shutdown()
         self.assertEqual(port.asked, list(asked))
         return done
@@ -69,11 +69,11 @@ class Lost(unittest.TestCase):
 
     def test_it_is_sent_again_where_it_was_refused_by_who_does_not_lead(self):
         with Port((503, b'{"message": "nobody leads"}')) as port:
-            done = rosterctl("-b", f"{port.address},127.0.0.1:1", "--timeout", "1", "topic",
+            done = rosterctl("-b", f"{port.address},127.0.0.1:1", "--timeout", "3", "topic",
                              "delete", "t")
             port.shutdown()
         self.assertEqual(done.returncode, UNREACHABLE, done)
-        self.assertIn("gave up after 1 s: nobody leads", done.stderr)
+        self.assertIn("gave up after 3 s: nobody leads", done.stderr)
         self.assertGreater(port.asked.count("DELETE"), 1)
 
     def test_output_that_cannot_be_written(self):
@@ -89,7 +89,7 @@ class Nodes(ask.AdminTest):
     def setUp(self):
         super().setUp()
         self.cluster = self.start(3)
-        self.leader = self.cluster.leader()
+        self.leader = self.cluster.wait_leader()
         base.settled(self.cluster)
 
     def bootstrap(self, *first):
