@@ -8,6 +8,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import workloads  # noqa: E402, F401  (the paths)
+import timing  # noqa: E402
 from clients.program import Program, ending  # noqa: E402
 from workloads.clerk import Clerk  # noqa: E402
 from workloads.fake import Book, unpaired  # noqa: E402
@@ -32,7 +33,7 @@ class ProgramTest(unittest.TestCase):
         return program
 
     def ended(self, program):
-        program.reader.join(5)
+        program.reader.join(timing.REPLY_S)
         self.assertFalse(program.reader.is_alive())
         self.assertEqual(unpaired(self.book.events), [])
 
@@ -95,7 +96,7 @@ class ProgramTest(unittest.TestCase):
 
     def test_a_fault_of_ours_is_kept(self):
         program = self.run_program('say("no-such-event")\nwait()')
-        program.reader.join(5)
+        program.reader.join(timing.REPLY_S)
         self.assertIsInstance(program.failure, AttributeError)
 
 

@@ -85,7 +85,7 @@ class Logdump(base.ClusterTest):
         cluster = self.start(3)
         for topic in TOPICS:
             cluster.create_topic(topic, 4)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             both = {("jobs", 1): 10, ("mails", 2): 20}
             self.assertEqual(set(client.commit("g", both).values()), {0})
             for offset in range(5):
@@ -159,10 +159,11 @@ class Logdump(base.ClusterTest):
         cluster = self.start(1, {"raft.snapshot.threshold.bytes": 65536,
                                  "raft.snapshot.trailing.bytes": 16384})
         cluster.create_topic("jobs", 4)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             for offset in range(600):
                 where = "jobs", offset % 4
                 self.assertEqual(client.commit("g", {where: offset}), {where: 0})
+        self.wait_log(cluster, 1, "raftlog_snapshot_taken")
         stood = self.kill_all(cluster)
         lines = good(self.data(cluster, 1), "--facts")
         self.check_lines(1, lines)
@@ -194,9 +195,10 @@ class Logdump(base.ClusterTest):
         cluster = self.start(1, {"raft.snapshot.threshold.bytes": 65536,
                                  "raft.snapshot.trailing.bytes": 16384})
         cluster.create_topic("jobs", 1)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             for offset in range(400):
                 client.commit("g", {("jobs", 0): offset})
+        self.wait_log(cluster, 1, "raftlog_snapshot_taken")
         self.kill_all(cluster)
         data = self.data(cluster, 1)
         files = data / "raft/raft"
@@ -229,7 +231,7 @@ class Logdump(base.ClusterTest):
     def test_entries_that_a_node_would_drop_are_not_there(self):
         cluster = self.start(1)
         cluster.create_topic("jobs", 1)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             for offset in range(50):
                 client.commit("g", {("jobs", 0): offset})
         self.kill_all(cluster)

@@ -5,6 +5,7 @@ answers.
 import asyncio
 import pathlib
 import sys
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
@@ -27,6 +28,7 @@ COMMIT, JOIN, BEAT, LEAVE, SYNC = (groups.OFFSET_COMMIT, groups.JOIN_GROUP, grou
                                    groups.LEAVE_GROUP, groups.SYNC_GROUP)
 ROW = ("t", 0, 7, -1, "c-1")
 IDENTITY = (3, "m", None)
+TICK_S = 0.002
 
 
 class StandingTest(unittest.TestCase):
@@ -144,6 +146,24 @@ class PartsTest(unittest.TestCase):
 
 class Scripted(unittest.IsolatedAsyncioTestCase):
     """With a node that gives prepared answers."""
+
+    async def asyncSetUp(self):
+        """Gives the loop a clock that leaves out stalls of the machine. The node runs in the same
+        loop, so a request times out only if the node is silent."""
+        loop = asyncio.get_running_loop()
+        now = seen = time.monotonic()
+
+        def clock():
+            nonlocal now, seen
+            before, seen = seen, time.monotonic()
+            now += min(seen - before, 2 * TICK_S)
+            return now
+
+        def tick():
+            loop.call_later(TICK_S, tick)
+
+        loop.time = clock
+        tick()
 
     async def begin(self, script):
         self.node = await Node(script).start()

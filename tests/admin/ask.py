@@ -3,7 +3,7 @@
     class Reads(ask.AdminTest):
         def test_x(self):
             cluster = self.start(3)
-            answer = ask.get(cluster, cluster.leader(), "/v1/cluster")
+            answer = ask.get(cluster, cluster.wait_leader(), "/v1/cluster")
             answer.status, answer.json, answer.headers
 
 Requests follow a redirection only with follow=True.
@@ -20,6 +20,7 @@ sys.path.insert(0, str(HERE.parent / "cluster"))
 
 import base  # noqa: E402
 import groups  # noqa: E402,F401
+import timing  # noqa: E402
 
 ADMIN_PORTS = 30  # the admin ports follow the ports of a cluster's clients
 
@@ -40,7 +41,7 @@ class Answer:
         return f"{self.status} {dict(self.headers)} {self.body[:2000]!r}"
 
 
-def send(port, method, target, body=None, headers=None, timeout_s=10.0, follow=False):
+def send(port, method, target, body=None, headers=None, timeout_s=timing.REPLY_S, follow=False):
     """Sends one request on a connection of its own. [body]: bytes, or an object that becomes
     JSON. Bodies are declared as JSON unless [headers] say otherwise."""
     if body is not None:

@@ -13,7 +13,7 @@ import ask
 import base
 import timing
 
-TIMEOUT_MS = 1500
+TIMEOUT_MS = 3000
 CONNECTIONS = 8
 BODY_BYTES = 300
 
@@ -37,7 +37,7 @@ class Bad(ask.AdminTest):
         return int(base.status(self.cluster, 1)["admin_" + name])
 
     def dial(self):
-        one = socket.create_connection(("127.0.0.1", self.port), timeout=10)
+        one = socket.create_connection(("127.0.0.1", self.port), timeout=timing.REPLY_S)
         self.addCleanup(one.close)
         return one
 
@@ -148,7 +148,8 @@ class Bad(ask.AdminTest):
             text = bytearray(good if chance.random() < 0.7 else chance.randbytes(200))
             for _ in range(chance.randrange(6)):
                 text[chance.randrange(len(text))] = chance.randrange(256)
-            with socket.create_connection(("127.0.0.1", self.port), timeout=0.02) as one:
+            with socket.create_connection(("127.0.0.1", self.port)) as one:
+                one.settimeout(0.02)
                 try:
                     one.sendall(bytes(text[:chance.randrange(len(text) + 1)]))
                     one.recv(65536)
@@ -169,8 +170,8 @@ class Bad(ask.AdminTest):
     def test_slow_ones_are_closed(self):
         """admin.request.timeout.ms: a connection that sends its bytes too slowly, or nothing, is
         closed in time."""
-        silent, slow = self.dial(), self.dial()
         began = time.monotonic()
+        silent, slow = self.dial(), self.dial()
         slow.settimeout(0.1)
         while True:
             try:
@@ -185,10 +186,10 @@ class Bad(ask.AdminTest):
         self.assertEqual(silent.recv(1), b"")
         # A connection that sends a request now and then gets its full time again with every answer.
         busy = self.dial()
-        for _ in range(5):
+        for _ in range(15):
             busy.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
             self.assertIn(b"200 OK", busy.recv(4096))
-            time.sleep(TIMEOUT_MS / 2000)
+            time.sleep(TIMEOUT_MS / 10_000)
 
     def test_a_reader_that_does_not_read(self):
         """Bytes that the node has not read are dropped with their connection."""
@@ -200,7 +201,7 @@ class Bad(ask.AdminTest):
             one.sendall(b"GET /openapi.json HTTP/1.1\r\nHost: x\r\n\r\n" * 500)
         time.sleep(TIMEOUT_MS / 1000 + 0.7)
         for one in stuck:
-            one.settimeout(5)
+            one.settimeout(timing.REPLY_S)
             try:
                 while one.recv(65536):
                     pass

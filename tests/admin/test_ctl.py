@@ -114,7 +114,7 @@ class Ctl(ask.AdminTest):
     def setUp(self):
         super().setUp()
         self.cluster = self.start(3)
-        self.leader = self.cluster.leader()
+        self.leader = self.cluster.wait_leader()
         base.settled(self.cluster)
         self.bootstrap = ",".join(f"127.0.0.1:{p}" for p in self.cluster.admin_ports.values())
 

@@ -24,8 +24,8 @@ class Follow(ask.AdminTest):
 
     def test_a_follower_redirects(self):
         cluster = self.start(3)
-        leader = cluster.leader()
-        base.settled(cluster)  # so that all nodes know the leader's card
+        leader = cluster.wait_leader()
+        base.settled(cluster)
         for node in cluster.ids:
             for target in TARGETS:
                 answer = ask.get(cluster, node, target)
@@ -68,7 +68,7 @@ class Follow(ask.AdminTest):
             with open(cluster.config(i), "a", encoding="ascii") as config:
                 config.write(f"admin.advertised=[fd00::{i}]:{9000 + i}\n")
         cluster.start()
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         base.settled(cluster)
         other = next(i for i in cluster.ids if i != leader)
         self.assertEqual(ask.get(cluster, other, "/v1/topics").headers["Location"],
@@ -78,7 +78,7 @@ class Follow(ask.AdminTest):
         """By default each machine's admin port has the same address."""
         cluster = self.start(3, {"admin.advertised": "127.0.0.1:9094"})
         base.settled(cluster)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         answer = ask.get(cluster, leader % 3 + 1, "/v1/topics")
         self.assertEqual(answer.status, 503, answer)
         self.assertRegex(answer.json["message"],
@@ -92,12 +92,12 @@ class Follow(ask.AdminTest):
             self.assertIn(own, text)
             cluster.config(i).write_text(text.replace(own, "admin.listen=\n"))
         cluster.start()
-        if cluster.leader() == 1:
+        if cluster.wait_leader() == 1:
             cluster.kill(1)
-            cluster.restart(1)
             cluster.wait_leader()
+            cluster.restart(1)
         base.settled(cluster)
-        self.assertNotEqual(cluster.leader(), 1)
+        self.assertNotEqual(cluster.wait_leader(), 1)
         answer = ask.get(cluster, 1, "/v1/topics")
         self.assertEqual(answer.status, 503, answer)
         self.assertIn("set its admin.listen", answer.json["message"])
@@ -105,7 +105,7 @@ class Follow(ask.AdminTest):
     def test_no_majority(self):
         """The old leader is alone. Its state may be old, so it answers 503."""
         cluster = self.start(3)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         base.settled(cluster)
         others = [i for i in cluster.ids if i != leader]
         for i in others:
@@ -129,9 +129,9 @@ class Follow(ask.AdminTest):
     def test_the_leader_dies(self):
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             client.commit("g", {("jobs", 0): 77})
-        first = cluster.leader()
+        first = cluster.wait_leader()
         other = next(i for i in cluster.ids if i != first)
         cluster.kill(first)
 
@@ -150,13 +150,13 @@ class Follow(ask.AdminTest):
         present state, or lets another node answer."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
-        first = cluster.leader()
+        first = cluster.wait_leader()
         with groups.connect(cluster, first) as client:
             client.commit("g", {("jobs", 0): 1})
         cluster.kill(first, signal.SIGSTOP)
         answers = []
         asked = threading.Thread(target=lambda: answers.append(
-            ask.get(cluster, first, "/v1/groups/g/offsets", timeout_s=30)))
+            ask.get(cluster, first, "/v1/groups/g/offsets")))
         asked.start()
         second = cluster.wait_leader(other_than=first)
         with groups.connect(cluster, second) as client:
@@ -168,29 +168,30 @@ class Follow(ask.AdminTest):
     def test_an_orderly_end(self):
         """A leader that ends hands over leadership. While it lingers it redirects, and is not
         ready. Open requests and connections do not keep it from ending."""
-        cluster = self.make(3, {"shutdown.linger.ms": 1500})
+        cluster = self.make(3, {"shutdown.linger.ms": 4000, "shutdown.timeout.ms": 16_000})
         cluster.start()
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         base.settled(cluster)
         port = cluster.admin_ports[leader]
         idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(3)]
         idle[1].sendall(b"GET /livez HT")
         idle[2].sendall(b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n"
                         b"Content-Type: application/json\r\n\r\n{")
-        with groups.connect(cluster, leader):  # somebody to linger for
+        with groups.connect(cluster, leader) as client:  # somebody to linger for
+            client.api_versions()
             cluster.processes[leader].send_signal(signal.SIGTERM)
             self.wait(lambda: self.probe(cluster, leader, "/readyz")[0] == 503, 5, "it is ready")
             self.assertIn("about to stop", self.probe(cluster, leader, "/readyz")[1])
             self.assertEqual(self.probe(cluster, leader, "/livez")[0], 200)
             self.wait(lambda: ask.get(cluster, leader, "/v1/topics").status == 307, 5,
                       "it does not redirect")
-            self.assertEqual(cluster.processes[leader].wait(15), 0)
+            self.assertEqual(cluster.processes[leader].wait(15 * timing.PATIENCE), 0)
         for one in idle:
             one.close()
 
     def test_ends_while_requests_are_on_their_way(self):
         cluster = self.start(3)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         base.settled(cluster)
         for i in cluster.ids:
             if i != leader:
@@ -199,8 +200,8 @@ class Follow(ask.AdminTest):
                    for _ in range(5)]
         for one in waiting:
             one.sendall(b"GET /v1/cluster HTTP/1.1\r\nHost: x\r\n\r\n")
+        self.wait_parked(cluster, leader, len(waiting))
         waiting[0].close()
-        time.sleep(0.1)
         self.assertEqual(cluster.kill(leader, signal.SIGTERM), 0)
         for one in waiting[1:]:
             self.assertRegex(one.recv(100), rb"^(HTTP/1.1 503 |HTTP/1.1 307 |$)")

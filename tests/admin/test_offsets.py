@@ -20,7 +20,7 @@ class Offsets(ask.AdminTest):
 
     def ctl(self, *words, status=OK):
         """Asks a follower first, if there is one."""
-        leader = self.cluster.leader()
+        leader = self.cluster.wait_leader()
         order = sorted(self.cluster.alive(), key=lambda i: i == leader)
         done = rosterctl("-b", ",".join(f"127.0.0.1:{self.cluster.admin_ports[i]}" for i in order),
                          *words)
@@ -82,7 +82,7 @@ class Offsets(ask.AdminTest):
                             groups.array([groups.string("jobs") + groups.array([row])]))
                 client.receive()
         self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-1], r"^(9|1\d)\.\dm$")
-        self.cluster.kill(self.cluster.leader())
+        self.cluster.kill(self.cluster.wait_leader())
         self.assertIn("no offset at that time", self.seek(minute(0), status=REFUSED))
         for n, offset in ((1, 20), (3, 30), (4, 40)):  # the last one undoes the seeks
             self.seek(minute(n))

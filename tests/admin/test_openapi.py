@@ -106,7 +106,7 @@ class Conformance(ask.AdminTest):
     def test_all(self):
         cluster = self.start(3)
         base.settled(cluster)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         follower = next(i for i in cluster.ids if i != leader)
         self.fill(cluster)
         self.successes(cluster, leader)
@@ -197,7 +197,7 @@ class Conformance(ask.AdminTest):
         server_assigned = consumers.Member(cluster, "assigned", "m", ("old",))
         self.addCleanup(server_assigned.close)
         consumers.settle([server_assigned], 1)
-        with groups.connect(cluster, cluster.leader()) as client:
+        with groups.connect(cluster, cluster.wait_leader()) as client:
             client.commit("idle", {("old", 0): 5, ("story", 0): 1})
             client.commit("gone", {("old", 0): 5})
 

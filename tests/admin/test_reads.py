@@ -18,7 +18,7 @@ class Reads(ask.AdminTest):
     def setUp(self):
         super().setUp()
         self.cluster = self.start(NODES)
-        self.leader = self.cluster.leader()
+        self.leader = self.cluster.wait_leader()
 
     def get(self, target, status=200, node=None):
         answer = ask.get(self.cluster, node or self.leader, target)

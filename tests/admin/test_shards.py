@@ -32,7 +32,7 @@ class Shards(ask.AdminTest):
         return sorted((len(member.owned) for member in members), reverse=True)
 
     def split(self, partition, end):
-        answer = ask.post(self.cluster, self.cluster.leader(), "/v1/topics/jobs/shards/split",
+        answer = ask.post(self.cluster, self.cluster.wait_leader(), "/v1/topics/jobs/shards/split",
                           {"shards": [{"partition": partition, "end": end}]})
         self.assertEqual(answer.status, 200, answer)
 
@@ -78,7 +78,7 @@ class Shards(ask.AdminTest):
         _, partition = min(one.owned)
         self.split(partition, 7)
         self.finish_shard(one, partition, 7)
-        self.cluster.kill(self.cluster.leader())
+        self.cluster.kill(self.cluster.wait_leader())
         consumers.settle([one, two], 11, timeout_s=30)
         self.assertNotIn(partition, {number for m in (one, two) for _, number in m.owned})
         consumers.judge(self.members)

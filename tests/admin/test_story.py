@@ -29,7 +29,7 @@ class Story(test_work.Copies, ask.AdminTest):
         """Splits the shard at an end that is still ahead. Returns the end."""
         runs, _ = journal.read(self.text())
         end = max(run.done for run in runs[shard] if run.done is not None) + AHEAD
-        bootstrap = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.leader()]}"
+        bootstrap = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         done = subprocess.run([ROSTERCTL, "topic", "split", "jobs", f"{shard}={end}"], timeout=40,
                               env={**os.environ, "ROSTER_BOOTSTRAP": bootstrap}, check=False,
                               capture_output=True, text=True)

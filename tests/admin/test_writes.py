@@ -16,7 +16,7 @@ class Writes(ask.AdminTest):
     def setUp(self):
         super().setUp()
         self.cluster = self.start(3)
-        self.leader = self.cluster.leader()
+        self.leader = self.cluster.wait_leader()
 
     def send(self, method, target, status, body=None, node=None):
         answer = ask.send(self.cluster.admin_ports[node or self.leader], method, target, body,

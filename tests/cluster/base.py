@@ -36,11 +36,12 @@ KEEP = os.environ.get("ROSTER_KEEP") == "1"
 PORTS = range(25000, 26000, 100)
 DAMAGE = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant|ERROR: LeakSanitizer")
 
-# Short timeouts, so that a test takes seconds. The shortest session is four election timeouts.
+# Short timeouts, so that a test takes seconds.
 QUICK = {
     "group.initial.rebalance.quiet.ms": 400,
-    "group.min.session.timeout.ms": 1200,
+    "group.min.session.timeout.ms": timing.SESSION_MS,
 }
+SESSIONS = ("group.min.session.timeout.ms", "group.consumer.session.timeout.ms")
 
 
 class Ports:
@@ -73,10 +74,13 @@ class ClusterTest(unittest.TestCase):
         self.clusters = []
 
     def make(self, n, settings=None, **options):
-        """Makes a cluster without starting it."""
+        """Makes a cluster without starting it. Its leader outlasts a stall of a second, unless
+        [settings] have a session that is too short for such an election timeout."""
+        settings = {**QUICK, **(settings or {})}
+        session_ms = min(settings[key] for key in SESSIONS if key in settings)
+        settings.setdefault("raft.election.timeout.ms", min(timing.ELECTION_MS, session_ms // 4))
         base = self.ports.base + 10 * len(self.clusters)
-        cluster = Cluster(n, ROSTERD, base, settings={**QUICK, **(settings or {})}, keep=True,
-                          **options)
+        cluster = Cluster(n, ROSTERD, base, settings=settings, keep=True, **options)
         cluster.expected_exits = {0, -9}  # exit status of the nodes that ended during the test
         self.clusters.append(cluster)
         return cluster
@@ -89,6 +93,7 @@ class ClusterTest(unittest.TestCase):
     def member(self, cluster, *args, **kwargs):
         """A member of a group, with a connection to the leader that is closed at the end of the
         test."""
+        kwargs.setdefault("session_ms", 10_000 * timing.PATIENCE)
         member = groups.Member(cluster, *args, **kwargs)
         self.addCleanup(member.close)
         return member.open()
@@ -124,6 +129,15 @@ class ClusterTest(unittest.TestCase):
                 self.fail(f"{complaint} within {timeout_s} s")
             time.sleep(0.03)
 
+    def wait_log(self, cluster, i, text, count=1):
+        """Waits until the log of node i has [text] this many times."""
+        self.wait(lambda: log_text(cluster, i).count(text) >= count, 10,
+                  f"node {i} has not logged {text!r}")
+
+    def wait_parked(self, cluster, i, count):
+        """Waits until at least this many calls wait at node i."""
+        self.wait(lambda: int(status(cluster, i)["parked"]) >= count, 5, "the calls do not wait")
+
 
 def log_text(cluster, i):
     return cluster.log(i).read_text(errors="replace") if cluster.log(i).exists() else ""
@@ -145,16 +159,17 @@ def status(cluster, i, timeout_s=5.0):
 
 
 def settled(cluster, nodes=None, timeout_s=20.0):
-    """Waits until all running nodes agree on a leader and stand at the same index. Returns
-    {node: (index, hash)}. Use it only on a cluster without load."""
+    """Waits until all running nodes agree on a leader, have rejoined and stand at the same index.
+    Returns {node: (index, hash)}. Use it only on a cluster without load."""
     cluster.wait_agreed(nodes, timeout_s)
     deadline = time.monotonic() + timeout_s * timing.PATIENCE
     while True:
-        found = {}
+        found, is_rejoining = {}, False
         for i in nodes or cluster.alive():
             figures = status(cluster, i)
             found[i] = int(figures["index"]), figures["state_hash"]
-        if len({index for index, _ in found.values()}) == 1:
+            is_rejoining |= figures["rejoining"] != "0"
+        if not is_rejoining and len({index for index, _ in found.values()}) == 1:
             return found
         if time.monotonic() > deadline:
             raise ClusterError(f"nodes do not come to the same index: {found}\n" + cluster.tails())

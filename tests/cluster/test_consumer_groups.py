@@ -16,6 +16,7 @@ import unittest
 import base
 import consumers
 import groups
+import timing
 
 PARTITIONS = 12
 
@@ -173,7 +174,7 @@ class ConsumerGroups(ConsumerGroupsTest):
         self.finish()
 
     def test_a_silent_member_is_fenced(self):
-        self.begin(**{"group.consumer.session.timeout.ms": 2000})
+        self.begin(**{"group.consumer.session.timeout.ms": timing.SESSION_MS})
         silent, other = self.join("m0"), self.join("m1")
         consumers.settle([silent, other], PARTITIONS)
         silent.lose()  # it knows that it must stop working
@@ -202,7 +203,7 @@ class ConsumerGroups(ConsumerGroupsTest):
             self.run_members([late])
             self.wait(lambda m=late: m.epoch > 0, 10, "nobody joins")
             time.sleep(0.3)
-            leader = self.cluster.leader()
+            leader = self.cluster.wait_leader()
             self.assertFalse(consumers.is_settled(members, PARTITIONS))
             self.cluster.kill(leader)
             may_go.set()
@@ -256,7 +257,7 @@ class ConsumerGroups(ConsumerGroupsTest):
         new = self.join("new")
         runner = self.run_members([new])[0]
         self.wait(lambda: shares(4, 4) and len(new.owned) == 4, 20, "not upgraded")
-        self.cluster.kill(self.cluster.leader())
+        self.cluster.kill(self.cluster.wait_leader())
         group = self.described()
         self.assertEqual(sorted(row["type"] for row in group["members"]), [0, 0, 1])
         self.assertEqual(set.union(*(m.owned for m in old), self.named(new.owned)), set(every))
@@ -330,7 +331,7 @@ class Churn(ConsumerGroupsTest):
         leader is killed. Then all must settle. ROSTER_SEED is the seed of the random choices."""
         seconds = float(os.environ.get("ROSTER_CHURN_S", "15"))
         dice = random.Random(int(os.environ.get("ROSTER_SEED", "1")))
-        self.begin(**{"group.consumer.session.timeout.ms": 3000})
+        self.begin(**{"group.consumer.session.timeout.ms": timing.SESSION_MS})
         alive, latest, names = {}, {}, itertools.count()
 
         def start(instance=None):

@@ -53,7 +53,7 @@ class Followers(base.ClusterTest):
         no groups, and answers Fetch as any node does."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 2)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         with groups.connect(cluster, leader) as client:
             self.assertEqual(client.commit("g", {("jobs", 0): 9}), {("jobs", 0): 0})
         base.settled(cluster)
@@ -84,7 +84,7 @@ class Followers(base.ClusterTest):
         named again."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         gone, other = [i for i in cluster.ids if i != leader]
         cluster.kill(gone)
 
@@ -105,7 +105,7 @@ class Followers(base.ClusterTest):
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
         for turn in range(6):
-            gone = next(i for i in cluster.ids if i != cluster.leader())
+            gone = next(i for i in cluster.ids if i != cluster.wait_leader())
             cluster.kill(gone)
             if turn % 2 == 1:
                 cluster.wipe(gone)
@@ -134,7 +134,7 @@ class Followers(base.ClusterTest):
         cluster.start()
         cluster.create_topic("jobs", 1)
         base.settled(cluster)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         down = next(i for i in cluster.ids if i != leader)
         cluster.kill(down)
         for node in cluster.alive():
@@ -173,7 +173,7 @@ class NoQuorum(base.ClusterTest):
         groups.rebalance(pair, [("jobs", 0)])
         parked = next(m for m in pair if m.is_leader())
         parked.join_begin()  # waits for the other one
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         clients = [groups.connect(cluster, leader) for _ in range(3)]
         for client in clients:
             self.addCleanup(client.socket.close)
@@ -222,7 +222,7 @@ class Stopped(base.ClusterTest):
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
         for turn in range(1, 4):
-            old = cluster.wait_leader()
+            old = cluster.wait_agreed()
             with groups.connect(cluster, old) as client:
                 self.assertEqual(client.commit("g", {("jobs", 0): 2 * turn})["jobs", 0], 0)
                 cluster.kill(old, signal.SIGSTOP)
@@ -246,7 +246,7 @@ class Stopped(base.ClusterTest):
         cluster = self.start(3)
         cluster.create_topic("jobs", 1)
         for pause_s in (0.0, 0.01, 0.02, 0.03, 0.04):
-            old = cluster.wait_leader()
+            old = cluster.wait_agreed()
             with groups.connect(cluster, old) as client:
                 cluster.kill(old, signal.SIGSTOP)
                 client.commit_begin("g", {("jobs", 0): 1})
@@ -280,11 +280,11 @@ class Stopped(base.ClusterTest):
         are still there."""
         cluster = self.start(1)
         cluster.create_topic("jobs", 1)
-        member = self.member(cluster, "g", "m", session_ms=1500)
+        member = self.member(cluster, "g", "m", session_ms=timing.SESSION_MS)
         groups.rebalance([member], [("jobs", 0)])
         for _ in range(2):
             cluster.kill(1, signal.SIGSTOP)
-            time.sleep(2.5)
+            time.sleep(timing.SESSION_MS / 1000 + 0.5)
             cluster.kill(1, signal.SIGCONT)
             self.assertEqual(member.beat(), 0)
         self.assertEqual(member.commit({("jobs", 0): 1}), {("jobs", 0): 0})

@@ -184,7 +184,7 @@ class Damage(base.ClusterTest):
                 errors = coordinator.ask(lambda c, o=rows, g=f"g{n % 40}": c.commit(g, o))
                 self.assertEqual(groups.error_of(errors), 0)
         base.settled(cluster)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         return cluster, next(i for i in cluster.ids if i != leader)
 
     def data(self, cluster, i):
@@ -210,6 +210,7 @@ class Damage(base.ClusterTest):
         cluster, node = self.start_filled()
         cluster.kill(node)
         cluster.restart(node)  # the orderly end closes the open segments
+        base.settled(cluster)
         cluster.kill(node)
         closed = [f for f in raft_files(self.data(cluster, node)) if f.name[:3] == "000"]
         largest = max(closed, key=lambda f: f.stat().st_size)
@@ -219,6 +220,7 @@ class Damage(base.ClusterTest):
     def test_snapshot(self):
         cluster, node = self.start_filled(**{"raft.snapshot.threshold.bytes": 65536,
                                              "raft.snapshot.trailing.bytes": 4096})
+        self.wait_log(cluster, node, "raftlog_snapshot_taken")
         cluster.kill(node)
         snapshots = [f for f in raft_files(self.data(cluster, node))
                      if f.name.startswith("snapshot-") and not f.name.endswith(".meta")]
@@ -256,9 +258,7 @@ class Damage(base.ClusterTest):
         cluster.kill(node)
         flip_first_entry(open_segment(self.data(cluster, node)))
         cluster.restart(node)
-        self.wait(lambda: base.status(cluster, node)["rejoining"] == "0", 10,
-                  "no end of the rejoin")
-        self.assertIn("raftlog_entries_damaged", base.log_text(cluster, node))
+        self.wait_log(cluster, node, "raftlog_entries_damaged")
         self.assert_equal_replicas(cluster)
 
     def test_torn_tail(self):
@@ -276,8 +276,8 @@ class Damage(base.ClusterTest):
             file.seek(end)
             file.write(content[start:start + written])
         cluster.restart(node)
-        self.assertNotIn("raftlog_entries_damaged", base.log_text(cluster, node))
         self.assert_equal_replicas(cluster)
+        self.assertNotIn("raftlog_entries_damaged", base.log_text(cluster, node))
 
     def test_a_damaged_last_entry(self):
         """No sector of the batch is missing, so this is not a torn end, and the batch may have been
@@ -287,9 +287,7 @@ class Damage(base.ClusterTest):
         path = open_segment(self.data(cluster, node))
         flip(path, len(path.read_bytes().rstrip(b"\0")) - 3)
         cluster.restart(node)
-        self.wait(lambda: base.status(cluster, node)["rejoining"] == "0", 10,
-                  "no end of the rejoin")
-        self.assertIn("raftlog_entries_damaged", base.log_text(cluster, node))
+        self.wait_log(cluster, node, "raftlog_entries_damaged")
         self.assert_equal_replicas(cluster)
 
     def test_the_last_acknowledged_entry_was_never_written(self):
@@ -328,7 +326,7 @@ class FullDisk(base.ClusterTest):
         cluster.create_topic("jobs", 4)
         member = self.member(cluster, "members", "m", session_ms=30_000)
         groups.rebalance([member], [("jobs", 0)])
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         filler = cluster.node_dir(leader) / "data" / "lost+found"
         with groups.Coordinator(cluster) as coordinator:
             self.commit(coordinator, 1)

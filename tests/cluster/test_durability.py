@@ -20,7 +20,7 @@ class Committer(threading.Thread):
     them were acknowledged."""
 
     def __init__(self, cluster, group):
-        super().__init__()
+        super().__init__(daemon=True)
         self.cluster, self.group = cluster, group
         self.sent, self.acked = {}, {}
         self.errors = set()
@@ -72,6 +72,8 @@ class Durability(base.ClusterTest):
             for committer in committers:
                 committer.start()
             time.sleep(1.0)
+            self.wait(lambda: sum(len(c.acked) for c in committers) > 20, 5,
+                      "too little was acknowledged")
             for i in cluster.ids:
                 os.kill(cluster.pid(i), signal.SIGKILL)
             for i in cluster.ids:
@@ -81,8 +83,6 @@ class Durability(base.ClusterTest):
             cluster.start()
             for committer in committers:
                 committer.join()
-            acked = sum(len(c.acked) for c in committers)
-            self.assertGreater(acked, 20, "nothing was acknowledged: the test shows nothing")
             self.assertEqual(lost(cluster, committers), [])
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
 
@@ -130,7 +130,7 @@ class OrderlyEnd(base.ClusterTest):
             self.assertEqual(member.join_end(), 0)
         syncing = next(m for m in others if not m.is_leader())
         syncing.sync_begin()
-        time.sleep(0.2)
+        self.wait_parked(cluster, cluster.wait_leader(), 2)
         return joining, syncing
 
     def test_term_of_the_leader(self):
@@ -139,7 +139,7 @@ class OrderlyEnd(base.ClusterTest):
         lost. The exit status is 0."""
         cluster = self.start(3)
         cluster.create_topic("jobs", PARTITIONS)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         joining, syncing = self.park(cluster)
         with groups.connect(cluster, leader) as client:
             for offset in range(1, 41):
@@ -149,8 +149,7 @@ class OrderlyEnd(base.ClusterTest):
             answered = self.read_commits(client, 40)
         self.assertIn(joining.join_end(), groups.RETRIABLE)
         self.assertIn(syncing.sync_end(), groups.RETRIABLE)
-        following = self.wait(lambda: cluster.leader() not in (None, leader) and cluster.leader(),
-                              5, "no other leader")
+        following = cluster.wait_leader(5, other_than=leader)
         timing.at_most(self, "handover", time.monotonic() - began, 1)
         self.assertEqual(cluster.processes[leader].wait(15), 0)
         # An election would also take less than a second, so the log must show the handover.
@@ -190,12 +189,12 @@ class OrderlyEnd(base.ClusterTest):
         """Nobody notices the end of a follower: the leader stays, and there are no errors."""
         cluster = self.start(3)
         cluster.create_topic("jobs", PARTITIONS)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         follower = next(i for i in cluster.ids if i != leader)
         with groups.connect(cluster, leader) as client:
             self.assertEqual(cluster.kill(follower, signal.SIGTERM), 0)
             self.assertEqual(client.commit("g", {("jobs", 0): 1}), {("jobs", 0): 0})
-        self.assertEqual(cluster.leader(), leader)
+        self.assertEqual(cluster.wait_leader(), leader)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import base
 import groups
 import timing
 
-ELECTION_MS = 300
+SESSION_S = timing.SESSION_MS / 1000
 # The time from the leader's death to the next leader: two election timeouts, and several rounds of
 # votes on a busy machine.
 ELECTION_S = 2.0
@@ -23,7 +23,7 @@ class Beater(threading.Thread):
     [every_s]. [wrong] collects errors that no member has caused."""
 
     def __init__(self, cluster, members, every_s=0.3):
-        super().__init__()
+        super().__init__(daemon=True)
         self.cluster, self.members, self.every_s = cluster, members, every_s
         self.wrong = []
         self.stopping = threading.Event()
@@ -44,7 +44,7 @@ class Committer(threading.Thread):
     until it is accepted. [slowest_s] is the longest time that a commit took."""
 
     def __init__(self, cluster, member):
-        super().__init__()
+        super().__init__(daemon=True)
         self.cluster, self.member = cluster, member
         self.wrong, self.count, self.slowest_s = [], 0, 0.0
         self.stopping = threading.Event()
@@ -105,7 +105,7 @@ class Beating(base.ClusterTest):
         clients retry."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
-        crowd = form(cluster, 30, 2, [("jobs", n) for n in range(4)], session_ms=3000)
+        crowd = form(cluster, 30, 2, [("jobs", n) for n in range(4)], session_ms=timing.SESSION_MS)
         everybody = [member for members in crowd.values() for member in members]
         beater, committer = Beater(cluster, everybody), Committer(cluster, everybody[0])
         beater.start()
@@ -116,7 +116,7 @@ class Beating(base.ClusterTest):
             cluster.kill(leader)
             cluster.wait_leader(other_than=leader)
             # longer than a session: a member whose session was not renewed is gone by now
-            time.sleep(3.5)
+            time.sleep(SESSION_S + 0.5)
             cluster.restart(leader)
         for thread in (beater, committer):
             thread.stopping.set()
@@ -138,24 +138,25 @@ class Beating(base.ClusterTest):
         more."""
         cluster = self.start(3)
         cluster.create_topic("jobs", 4)
-        group_of(cluster, "g", 3, [("jobs", 0)], session_ms=2000)
-        leader = cluster.leader()
+        group_of(cluster, "g", 3, [("jobs", 0)], session_ms=timing.SESSION_MS)
+        leader = cluster.wait_leader()
+        killed = time.monotonic()
         cluster.kill(leader)
         cluster.wait_leader(other_than=leader)
-        taken_over = time.monotonic()
         self.assertEqual(describe(cluster, "g")[1], "Stable")
-        self.wait(lambda: describe(cluster, "g")[1] == "Empty", 4.5, "the group is not Empty")
-        self.assertGreater(time.monotonic() - taken_over, 1.0, "no full session was granted")
+        self.wait(lambda: describe(cluster, "g")[1] == "Empty", SESSION_S + 2.5,
+                  "the group is not Empty")
+        self.assertGreater(time.monotonic() - killed, SESSION_S, "no full session was granted")
 
     def test_cut_sockets_empty_the_group(self):
         """Behaviour 1: all members vanish, from a stable group and in the middle of a rebalance.
         The group is Empty within the session timeout or the rebalance timeout, and one tick."""
         cluster = self.start(1)
         cluster.create_topic("jobs", 4)
-        group_of(cluster, "stable", 3, [("jobs", 0)], session_ms=1500)
+        group_of(cluster, "stable", 3, [("jobs", 0)], session_ms=timing.SESSION_MS)
         began = time.monotonic()
-        members = [self.member(cluster, "joining", name, session_ms=1500,
-                                 rebalance_ms=2000) for name in "abc"]
+        members = [self.member(cluster, "joining", name, session_ms=timing.SESSION_MS,
+                               rebalance_ms=3000) for name in "abc"]
         groups.rebalance(members, [("jobs", 0)])
         next(m for m in members if m.is_leader()).join_begin()
         self.wait(lambda: describe(cluster, "joining")[1] == "PreparingRebalance", 2,
@@ -163,19 +164,19 @@ class Beating(base.ClusterTest):
         for member in members:
             member.close()
         cut = time.monotonic()
-        self.wait(lambda: describe(cluster, "stable")[1] == "Empty",
-                  began + 2.5 - time.monotonic(), "the stable group is not Empty")
+        self.wait(lambda: describe(cluster, "stable")[1] == "Empty", 10, "it is not Empty")
+        timing.at_most(self, "a stable group is Empty", time.monotonic() - began, SESSION_S + 1)
         # The member that has joined again is the only member of the next generation, for one
         # session.
-        self.wait(lambda: describe(cluster, "joining")[1] == "Empty",
-                  cut + 2.0 + 1.5 + 1.0 - time.monotonic(), "the joining group is not Empty")
+        self.wait(lambda: describe(cluster, "joining")[1] == "Empty", 10, "it is not Empty")
+        timing.at_most(self, "a joining group is Empty", time.monotonic() - cut, 3 + SESSION_S + 1)
 
 
 class Rounds(base.ClusterTest):
     """The leader dies in the middle of a rebalance."""
 
     def kill_leader(self, cluster):
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         cluster.kill(leader)
         return cluster.wait_leader(other_than=leader)
 
@@ -227,7 +228,7 @@ class Rounds(base.ClusterTest):
         groups.rebalance(members, [("jobs", n) for n in range(3)])
         rejoining = next(m for m in members if m.is_leader())
         rejoining.join_begin()
-        time.sleep(0.2)
+        self.wait_parked(cluster, cluster.wait_leader(), 1)
         following = self.kill_leader(cluster)
         for member in members:
             member.open(following)
@@ -266,15 +267,15 @@ class Discovery(base.ClusterTest):
         node names the dead one for longer than an election takes, and none names a node that
         then denies being the leader."""
         cluster = self.start(3)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         cluster.kill(leader)
         died = time.monotonic()
         last_named, denied = {}, {}
         agreed = None
-        while time.monotonic() - died < 3 * ELECTION_S:
+        while time.monotonic() - died < 3 * ELECTION_S * (1 if agreed else timing.PATIENCE):
             named = {}
             for i in cluster.alive():
-                with cluster.connect(i, timeout_s=2.0) as connection:
+                with cluster.connect(i) as connection:
                     error, named[i], _, _ = connection.find_coordinator("g")
                 self.assertIn(error, (0, 15))
                 if named[i] == leader:
@@ -288,7 +289,7 @@ class Discovery(base.ClusterTest):
         timing.at_most(self, "the dead leader was named", max(last_named.values(), default=0),
                        ELECTION_S)
         timing.at_most(self, "a node was named that denied it", max(denied.values(), default=0),
-                       ELECTION_S + 2 * ELECTION_MS / 1000)
+                       ELECTION_S + 2 * timing.ELECTION_MS / 1000)
         self.assertIsNotNone(agreed, "the survivors never agreed")
 
     @staticmethod
@@ -347,13 +348,13 @@ class Takeover(base.ClusterTest):
                         errors = coordinator.ask(lambda c, g=f"g{n}", o=rows: c.commit(g, o))
                         self.assertEqual(groups.error_of(errors), 0)
             base.settled(cluster)
-            leader = cluster.leader()
+            leader = cluster.wait_leader()
             cluster.kill(leader)
             killed = time.monotonic()
             with groups.Coordinator(cluster) as coordinator:
                 errors = coordinator.ask(lambda c: c.commit("after", {("jobs", 0): 1}))
                 self.assertEqual(errors, {("jobs", 0): 0})
-                following = cluster.leader()
+                following = cluster.wait_leader()
             won = times_of(cluster, following, "raftlog_election_won")[-1]
             ready = times_of(cluster, following, "leading")[-1]
             took[load] = ready - won

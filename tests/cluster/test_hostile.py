@@ -46,7 +46,7 @@ class Recorder(groups.Client):
 
 def record(cluster):
     """Sends the requests of two members and of an operator, with ids and groups that exist."""
-    client = Recorder("127.0.0.1", cluster.ports[cluster.leader()])
+    client = Recorder("127.0.0.1", cluster.ports[cluster.wait_leader()])
     for name in ("g", "h"):
         first = client.join(name)
         joined = client.join(name, first.member)
@@ -122,7 +122,7 @@ class Pool:
 
     def take(self, chance):
         while len(self.sockets) < CONNECTIONS:
-            self.sockets.append(socket.create_connection(("127.0.0.1", self.port), timeout=5))
+            self.sockets.append(socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S))
         return chance.choice(self.sockets)
 
     def drop(self, which):
@@ -168,7 +168,7 @@ class Hostile(base.ClusterTest):
         cluster.create_topic("jobs", 4)
         beats = self.beating(cluster)
         frames = record(cluster)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         chance, pool, early = random.Random(SEED), Pool(cluster.ports[leader]), None
         for n in range(FRAMES):
             if n % 20 == 0:
@@ -210,7 +210,7 @@ class Hostile(base.ClusterTest):
                     pass
                 for n in range(good):
                     self.assertEqual(client.commit_end(), {("jobs", 0): 0})
-                self.assertTrue(client.is_closed_by_node(5.0), f"behind {good} good ones")
+                self.assertTrue(client.is_closed_by_node(timing.REPLY_S), f"{good} good ones")
         with groups.connect(cluster, 1) as client:
             self.assertEqual(client.fetch("g"), (0, {("jobs", 0): 4}))
 
@@ -232,17 +232,16 @@ class Hostile(base.ClusterTest):
         silent = []
         for _ in range(60):
             for port in cluster.peer_ports.values():
-                stranger = socket.create_connection(("127.0.0.1", port), timeout=5)
+                stranger = socket.create_connection(("127.0.0.1", port), timing.REPLY_S)
                 try:
                     stranger.sendall(chance.choice(kinds)())
                 except OSError:
                     pass
                 silent.append(stranger)
-        time.sleep(1.0)
-        refused = sum(int(base.status(cluster, i)["peers_refused"]) for i in cluster.ids)
-        self.assertGreater(refused, 60)
         # The node also closes connections that have sent nothing or too little.
         self.wait(lambda: self.are_closed(silent), 20, "strangers are still connected")
+        refused = sum(int(base.status(cluster, i)["peers_refused"]) for i in cluster.ids)
+        self.assertGreater(refused, 60)
         for stranger in silent:
             stranger.close()
         self.judge(beats)

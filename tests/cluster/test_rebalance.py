@@ -38,7 +38,7 @@ class Rebalance(base.ClusterTest):
         leader.join_begin()
         self.wait(lambda: other.beat() == groups.REBALANCE_IN_PROGRESS, 2, "no rebalance")
         other.join_begin()
-        time.sleep(0.2)
+        self.wait_parked(self.cluster, 1, 2)
         began = time.monotonic()
         self.assertEqual(missing.leave(), (0, [0]))
         self.assertEqual((leader.join_end(), other.join_end()), (0, 0))
@@ -48,7 +48,7 @@ class Rebalance(base.ClusterTest):
     def test_a_sync_that_never_comes_costs_the_silent_member_only(self):
         """Behaviour 3: a member does not send its SyncGroup. At the deadline it is removed, and the
         others settle without help."""
-        members = self.crowd(3, session_ms=30_000, rebalance_ms=1500)
+        members = self.crowd(3, session_ms=30_000, rebalance_ms=3000)
         for member in members:
             member.obtain_id()
         groups.rejoin(members)
@@ -62,7 +62,7 @@ class Rebalance(base.ClusterTest):
         for member in rest:
             self.assertEqual(member.sync_end(), 0)
         # The others have what the leader assigned, until the deadline starts another rebalance.
-        self.wait(lambda: rest[0].beat() == groups.REBALANCE_IN_PROGRESS, 3, "nobody was removed")
+        self.wait(lambda: rest[0].beat() == groups.REBALANCE_IN_PROGRESS, 5, "nobody was removed")
         self.assertEqual(silent.beat(), groups.UNKNOWN_MEMBER_ID)
         self.assertEqual(groups.rebalance(rest, [("jobs", 0)]), 2)
         self.assertEqual(self.state(), "Stable")

@@ -7,6 +7,10 @@ import unittest
 
 import base
 import groups
+import timing
+
+# For nodes that must not elect a leader: they try many times while the test watches them.
+EAGER = {"raft.election.timeout.ms": timing.SHIPPED_ELECTION_MS}
 
 
 class Rejoin(base.ClusterTest):
@@ -46,15 +50,13 @@ class Rejoin(base.ClusterTest):
                 cluster = self.start(3, {"raft.snapshot.threshold.bytes": threshold,
                                          "raft.snapshot.trailing.bytes": 4096})
                 self.fill(cluster, 20 + 150 * installed)
-                leader = cluster.leader()
+                leader = cluster.wait_leader()
                 emptied = next(i for i in cluster.ids if i != leader)
                 cluster.kill(emptied)
                 cluster.wipe(emptied)
                 self.commit(cluster, "meanwhile", 1)
                 cluster.restart(emptied)
                 self.commit(cluster, "meanwhile", 2)
-                self.wait(lambda c=cluster, i=emptied: base.status(c, i)["rejoining"] == "0",
-                          10, "the node has not caught up")
                 self.assert_equal_replicas(cluster)
                 figures = base.status(cluster, emptied)
                 self.assertEqual(min(1, int(figures["snapshots_installed"])), installed)
@@ -70,13 +72,14 @@ class Rejoin(base.ClusterTest):
         down. Nodes 2 and 3 are a majority, but must not lead, since the commit would be lost."""
         cluster = self.start(3)
         self.fill(cluster, count=1)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         stale, emptied = [i for i in cluster.ids if i != leader]
         cluster.kill(stale)
         self.commit(cluster, "precious", 42)
         cluster.kill(leader)
         cluster.kill(emptied)
         cluster.wipe(emptied)
+        cluster.reconfigure(EAGER)
         cluster.spawn(stale)
         cluster.spawn(emptied)
         self.assert_no_leader(cluster, 4.0)
@@ -95,6 +98,7 @@ class Rejoin(base.ClusterTest):
         self.fill(cluster, count=1)
         for i in cluster.ids:
             cluster.kill(i)
+        cluster.reconfigure(EAGER)
         for i in (1, 2):
             cluster.wipe(i)
             cluster.spawn(i)
@@ -103,7 +107,7 @@ class Rejoin(base.ClusterTest):
         self.assert_no_leader(cluster, 3.0)
         self.assert_one_bootstrap_each(cluster)
         for i in (1, 2):
-            self.assertIn("raftlog_waiting", base.log_text(cluster, i))
+            self.wait_log(cluster, i, "raftlog_waiting")
 
     def test_outage_of_two_nodes(self):
         """Two of three nodes are down: calls are answered, and none is accepted. When one node
@@ -112,7 +116,7 @@ class Rejoin(base.ClusterTest):
         cluster = self.start(3)
         self.fill(cluster, count=1)
         self.commit(cluster, "before", 1)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         others = [i for i in cluster.ids if i != leader]
         for i in others:
             cluster.kill(i)

@@ -59,6 +59,7 @@ class Replicas(base.ClusterTest):
         print(f"\nseed {SEED}, {SECONDS} s")
         cluster = self.start(3, {"raft.snapshot.threshold.bytes": 65536,
                                  "raft.snapshot.trailing.bytes": 4096,
+                                 "group.min.session.timeout.ms": 1200,
                                  "group.initial.rebalance.delay.ms": 50})
         for topic in TOPICS:
             cluster.create_topic(topic, 8)
@@ -67,6 +68,8 @@ class Replicas(base.ClusterTest):
         for thread in operators + workers:
             thread.start()
         self.disturb(cluster, random.Random(SEED), workers)
+        for i in cluster.ids:  # a log loses its beginning with the second snapshot
+            self.wait_log(cluster, i, "raftlog_snapshot_taken", 2)
         for thread in operators:
             thread.stopping.set()
         for thread in operators:
@@ -80,13 +83,11 @@ class Replicas(base.ClusterTest):
         print(f"done: {done}, generations: {sum(len(w.generations) for w in workers)}")
         self.assertGreater(done.get("commit", 0), 50, "too little was done to show anything")
         first = self.equal(cluster, "after the workload")
-        taken = sum(int(base.status(cluster, i)["snapshots_taken"]) for i in cluster.ids)
-        self.assertGreater(taken, 0, "no snapshot was taken: the test shows less than it says")
         for i in cluster.ids:
             cluster.kill(i)
         cluster.start()
         self.equal(cluster, "after a restart of all", at_least=first)
-        emptied = next(i for i in cluster.ids if i != cluster.leader())
+        emptied = next(i for i in cluster.ids if i != cluster.wait_leader())
         cluster.kill(emptied)
         cluster.wipe(emptied)
         cluster.restart(emptied)

@@ -23,9 +23,7 @@ class StateFull(ClusterTest):
     def test_a_full_cluster_serves_restarts_and_is_emptied(self):
         cluster = self.start(3, {"coordinator.max.state.bytes": LIMIT,
                                  "coordinator.max.percent.per.ip": 100,
-                                 "raft.snapshot.threshold.bytes": 65536,
-                                 "raft.election.timeout.ms": 1000,
-                                 "group.min.session.timeout.ms": 4000})
+                                 "raft.snapshot.threshold.bytes": 65536})
         cluster.create_topic("jobs", len(JOBS))
         old = self.member(cluster, "workers", "old", session_ms=300_000)
         groups.rebalance([old], JOBS)
@@ -40,7 +38,7 @@ class StateFull(ClusterTest):
         self.assertIn("state_full limit=coordinator.max.state.bytes", log_text(cluster, leader))
 
         for i in cluster.ids:
-            self.wait(lambda: "raftlog_snapshot_taken" in log_text(cluster, i), 20, "no snapshot")
+            self.wait_log(cluster, i, "raftlog_snapshot_taken")
         for i in cluster.ids:
             cluster.kill(i)
         cluster.start()

@@ -8,6 +8,8 @@ lost, and no shard is left alone for longer than
     group.consumer.session.timeout.ms               3000   since the killed copy's last heartbeat
     + one election, twice raft.election.timeout.ms   600
     + two of group.consumer.heartbeat.interval.ms   1000   until the next owner is told
+
+These are the figures when times are judged. Otherwise the first two are longer (lib/timing.py).
 """
 
 import os
@@ -30,7 +32,7 @@ import journal  # noqa: E402
 
 ROSTERCTL = os.environ.get("ROSTERCTL", str(base.ROOT / ".build/dev/server/rosterctl"))
 SHARDS, COPIES = 12, 3
-SESSION_MS, BEAT_MS, ELECTION_MS = 3000, 500, 300
+SESSION_MS, BEAT_MS, ELECTION_MS = timing.SESSION_MS, 500, timing.ELECTION_MS
 LIMIT_S = (SESSION_MS + 2 * ELECTION_MS + 2 * BEAT_MS) / 1000
 # While there is a leader, a position is committed this long after the script has reported it.
 COMMITTED_S = 1.0 * timing.PATIENCE
@@ -56,7 +58,6 @@ SETTINGS = {
     "group.consumer.session.timeout.ms": SESSION_MS,
     "group.consumer.min.heartbeat.interval.ms": BEAT_MS,
     "group.consumer.heartbeat.interval.ms": BEAT_MS,
-    "raft.election.timeout.ms": ELECTION_MS,
 }
 
 
@@ -162,7 +163,6 @@ class Work(Copies, base.ClusterTest):
         left alone, and none has two owners."""
         self.begin()
         self.kill_copy()
-        time.sleep(LIMIT_S)
         self.wait_shared()
         self.judge()
         self.start_copy()
@@ -176,7 +176,6 @@ class Work(Copies, base.ClusterTest):
 
         self.kill_copy()
         leader = self.kill_leader()
-        time.sleep(LIMIT_S)
         self.wait_shared()
         self.judge()
         self.cluster.restart(leader)

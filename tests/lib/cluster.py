@@ -2,7 +2,7 @@
 
     with Cluster(3, binary, base_port=21100) as cluster:      # starts, waits for a leader
         cluster.create_topic("jobs", 6)
-        first = cluster.leader()                              # node id, 1..n
+        first = cluster.wait_leader()                         # node id, 1..n
         cluster.kill(first)                                   # SIGKILL
         cluster.wait_leader(other_than=first)
         cluster.restart(first)
@@ -97,6 +97,12 @@ class Cluster:
         }
         text = "".join(f"{name}={value}\n" for name, value in lines.items())
         self.config(i).write_text(text)
+
+    def reconfigure(self, settings):
+        """Changes settings of all nodes, from their next start on."""
+        self.settings.update(settings)
+        for i in self.ids:
+            self._configure(i)
 
     def tails(self):
         """The end of every node's log, for an error message."""
@@ -197,7 +203,7 @@ class Cluster:
 
     # Clients' view
 
-    def connect(self, i, timeout_s=5.0):
+    def connect(self, i, timeout_s=timing.REPLY_S):
         """A connection to node i itself, past any proxy."""
         return Connection("127.0.0.1", self.ports[i], timeout_s)
 
@@ -207,7 +213,8 @@ class Cluster:
         return ",".join(f"{host}:{port}" for host, port in where)
 
     def leader(self):
-        """Returns the node that claims to coordinate groups, or None."""
+        """Returns the node that claims to coordinate groups, or None. A node that does not answer
+        within a second is passed over, so a test that needs the leader calls wait_leader()."""
         for i in self.alive():
             try:
                 with self.connect(i, timeout_s=1.0) as connection:

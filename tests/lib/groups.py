@@ -1,7 +1,7 @@
 """The group requests in plain Python, on top of wire.py, as members, committing clients and
 operators send them. Only non-flexible versions.
 
-    with groups.connect(cluster, cluster.leader()) as client:
+    with groups.connect(cluster, cluster.wait_leader()) as client:
         client.commit("g", {("jobs", 0): 17})
 
 Calls that can wait at the node (join, sync, commit) come in two halves, NAME_begin() and
@@ -273,7 +273,7 @@ class Client(Connection):
             return False
 
 
-def connect(cluster, node, timeout_s=10.0, client_id="test", kind=Client):
+def connect(cluster, node, timeout_s=timing.REPLY_S, client_id="test", kind=Client):
     return kind("127.0.0.1", cluster.ports[node], timeout_s, client_id)
 
 
@@ -314,8 +314,7 @@ class Coordinator:
                 with self.cluster.connect(node, timeout_s=1.0) as connection:
                     error, leader, _, _ = connection.find_coordinator("g")
                 if error == 0 and self.cluster.is_alive(leader):
-                    self.client = connect(self.cluster, leader, client_id=self.client_id,
-                                          kind=self.kind)
+                    self.client = connect(self.cluster, leader, 10.0, self.client_id, self.kind)
                     return True
             except OSError:
                 continue
@@ -364,7 +363,7 @@ class Member:
         """A fresh connection to [node], the leader by default."""
         self.close()
         node = node or self.cluster.wait_leader()
-        self.client = connect(self.cluster, node, timeout_s=20.0, client_id=self.name)
+        self.client = connect(self.cluster, node, 2 * timing.REPLY_S, self.name)
         return self
 
     def close(self):

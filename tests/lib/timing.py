@@ -9,6 +9,13 @@ import os
 
 IS_JUDGE = os.environ.get("ROSTER_TIMES") == "judge"
 PATIENCE = 1 if IS_JUDGE else 10
+REPLY_S = 10 * PATIENCE  # for a reply that must come
+
+# A stall of a second deposes a leader with the shipped election timeout, and most tests count on
+# their leader. The shortest session that a node allows is four election timeouts.
+SHIPPED_ELECTION_MS = 300
+ELECTION_MS = SHIPPED_ELECTION_MS if IS_JUDGE else 1500
+SESSION_MS = max(3000, 4 * ELECTION_MS)  # for tests that wait for the end of a session
 
 
 def at_most(test, what, seconds, limit):

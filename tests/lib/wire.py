@@ -11,6 +11,8 @@ import collections
 import socket
 import struct
 
+import timing
+
 METADATA, FIND_COORDINATOR, DESCRIBE_GROUPS, CREATE_TOPICS = 3, 10, 15, 19
 FETCH = 1
 
@@ -136,7 +138,7 @@ class Reader:
 class Connection:
     """One connection to a node; a context manager."""
 
-    def __init__(self, host, port, timeout_s=5.0, client_id="test"):
+    def __init__(self, host, port, timeout_s=timing.REPLY_S, client_id="test"):
         self.socket = socket.create_connection((host, port), timeout=timeout_s)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.client_id, self.correlation_id = client_id, 0

@@ -11,6 +11,8 @@ from nodes import Nodes, NodesError
 import timing  # found by way of nodes
 
 PEER_PORT = 22000
+# For nodes whose leader may change at any time, and for those that must try in vain to elect one.
+EAGER = f"election={timing.SHIPPED_ELECTION_MS}"
 
 
 def wait_until(condition, what, timeout_s=20.0):
@@ -29,7 +31,12 @@ class Case(unittest.TestCase):
     BINARY = None
 
     def nodes(self, count, *arguments):
-        return Nodes(self.BINARY, count, PEER_PORT, *arguments)
+        return Nodes(self.BINARY, count, PEER_PORT, f"election={timing.ELECTION_MS}", *arguments)
+
+    def commit(self, nodes, number):
+        """Proposes [number], and waits until all running nodes have applied it."""
+        nodes.wait_leader().ask(f"propose {number}", "proposed 0")
+        wait_until(lambda: all(number in node.ids() for node in nodes.alive()), "it on all nodes")
 
     def check_all_there(self, nodes):
         """Stops the load. Then all nodes are equal, and have each acknowledged proposal once."""
@@ -37,9 +44,11 @@ class Case(unittest.TestCase):
             node.send("load 0 100")
         time.sleep(0.3)
         nodes.wait_equal(count=len(nodes.all))
+        acked = acked_ids(nodes)
+        nodes.wait_equal(count=len(nodes.all))  # a slow disk may just have finished a last batch
         ids = nodes[1].ids()
         self.assertEqual(len(ids), len(set(ids)), "applied twice")
-        self.assertEqual(acked_ids(nodes) - set(ids), set(), "acknowledged and lost")
+        self.assertEqual(acked - set(ids), set(), "acknowledged and lost")
         return len(ids)
 
     def check_logs(self, nodes, bootstraps):

@@ -26,7 +26,7 @@ def connect(port, node_id, peer_id, ids, secret=b"a secret of the test", cluster
     """Opens a connection from node_id to peer_id for the library's messages, after the
     handshake."""
     connection = socket.create_connection(("127.0.0.1", port))
-    connection.settimeout(5)
+    connection.settimeout(60)
     ours = struct.pack(">IHBB", MAGIC, VERSION, RAFT, 0) + os.urandom(32)
     connection.sendall(ours)
     theirs = take(connection, 40)

@@ -101,6 +101,10 @@ class Node:
             if how in (signal.SIGKILL, signal.SIGTERM):
                 self.process.wait(10 * timing.PATIENCE)
 
+    def wait_end(self):
+        """Waits until the process ends by itself. Returns its exit status."""
+        return self.process.wait(20 * timing.PATIENCE)
+
     def wipe(self):
         shutil.rmtree(self.data, ignore_errors=True)
 

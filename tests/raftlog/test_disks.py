@@ -6,13 +6,13 @@ import shutil
 import subprocess
 import time
 
-from cases import Case, main, wait_until
+from cases import EAGER, Case, main, wait_until
 
 
 class DisksTest(Case):
     def test_emptied_disk_rejoins(self):
         with self.nodes(3, "acks=1", "load=10", "size=100", "threshold=300000",
-                        "trailing=50000") as nodes:
+                        "trailing=50000", EAGER) as nodes:
             nodes.start()
             for number in (2, nodes.wait_leader().number):
                 leader = nodes.wait_leader()
@@ -50,14 +50,13 @@ class DisksTest(Case):
         with self.nodes(3) as nodes:
             nodes.start()
             leader = nodes.wait_leader()
-            leader.ask("propose 7", "proposed 0")
-            nodes.wait_equal(count=3)
+            self.commit(nodes, 7)
             others = [n for n in (1, 2, 3) if n != leader.number]
             for number in (1, 2, 3):
                 nodes[number].kill()
             nodes[others[0]].wipe()
-            nodes[others[0]].start()
-            nodes[others[1]].start()
+            nodes[others[0]].start(EAGER)
+            nodes[others[1]].start(EAGER)
             time.sleep(2)
             self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
             leader.start()
@@ -71,26 +70,24 @@ class DisksTest(Case):
         the data that is left (startup.h)."""
         with self.nodes(3) as nodes:
             nodes.start()
-            nodes.wait_leader().ask("propose 7", "proposed 0")
-            wait_until(lambda: [n.status()["count"] for n in nodes.alive()] == [1, 1, 1],
-                       "it on all nodes")
+            self.commit(nodes, 7)
             for number in (1, 2, 3):
                 nodes[number].kill()
             nodes[2].wipe()
             nodes[3].wipe()
-            nodes.start()
+            nodes.start(EAGER)
+            wait_until(lambda: "raftlog_waiting" in nodes[2].log(), "the wait")
             time.sleep(2)
             self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
-            self.assertIn("raftlog_waiting", nodes[2].log())
             for number in (1, 2, 3):
                 nodes[number].kill()
             nodes[2].wipe()
             shutil.copytree(nodes[1].data, nodes[2].data)
             os.unlink(os.path.join(nodes[2].data, "identity"))
             nodes.start()
-            nodes.wait_leader().ask("propose 8", "proposed 0")
             wait_until(lambda: "raftlog_rejoined" in nodes[3].log(), "the rejoin of the third")
-            wait_until(lambda: nodes[3].ids() == [7, 8], "all of it on the third")
+            self.commit(nodes, 8)
+            self.assertEqual(nodes[3].ids(), [7, 8])
             self.check_logs(nodes, 3)
 
     def test_lost_end_is_noticed(self):
@@ -101,22 +98,21 @@ class DisksTest(Case):
             victim = nodes[leader.number % 3 + 1]
             victim.ask("status", "^status")
             backup = victim.data + ".old"
-            leader.ask("propose 1", "proposed 0")
-            nodes.wait_equal(count=3)
+            self.commit(nodes, 1)
             victim.kill()
             subprocess.run(["cp", "-a", victim.data, backup], check=True)
             victim.start()
             leader.send("load 5 100")
-            time.sleep(1)
+            wait_until(lambda: victim.status()["count"] > 100, "a longer log")
             leader.send("load 0 100")
             time.sleep(0.5)
             nodes.wait_equal(count=3)
-            time.sleep(1.2)  # the leader looks once a second
+            time.sleep(2.5)  # the leader looks once a second
             victim.kill()
             victim.wipe()
             os.rename(backup, victim.data)
             victim.start()
-            self.assertEqual(victim.process.wait(10), 70)
+            self.assertEqual(victim.wait_end(), 70)
             self.assertIn("raftlog_entries_lost", victim.log())
             victim.start()
             wait_until(lambda: "raftlog_rejoined" in victim.log(), "the rejoin")
@@ -133,7 +129,7 @@ class DisksTest(Case):
                 # New segments have 8 MiB, so the next one cannot be allocated.
                 subprocess.run(["prlimit", f"--pid={victim.process.pid}", "--fsize=4000000"],
                                check=True)
-                self.assertEqual(victim.process.wait(30), 70)
+                self.assertEqual(victim.wait_end(), 70)
                 self.assertIn("raftlog_stopped", victim.log())
                 self.assertRegex(victim.log(), "error='(a write to the log|writing)")
                 time.sleep(0.5)
@@ -150,7 +146,8 @@ class DisksTest(Case):
                        "leadership with the one that has room", 40)
             nodes[1].ask("propose 1", "proposed 0")
             nodes.wait_equal(count=3)
-            self.assertIn("raftlog_disk_low", nodes[2].log())
+            wait_until(lambda: all("raftlog_disk_low" in nodes[n].log() for n in (2, 3)),
+                       "the warnings")
             nodes[1].kill()
             # The other nodes refuse leadership, which does not go to and fro.
             leader = nodes.wait_leader(other_than=1)
@@ -178,11 +175,11 @@ class DisksTest(Case):
             self.check_logs(nodes, 1)
             self.assertNotIn("file_repaired", nodes[1].log())
             nodes[1].send("quit")
-            self.assertEqual(nodes[1].process.wait(10), 0)
+            self.assertEqual(nodes[1].wait_end(), 0)
             with open(os.path.join(nodes[1].data, "voter"), "w") as file:
                 file.write("nonsense")
             nodes.start()
-            self.assertEqual(nodes[1].process.wait(10), 69)
+            self.assertEqual(nodes[1].wait_end(), 69)
             self.assertIn("restore a backup", nodes[1].log())
             self.assertNotIn("remove this node's", nodes[1].log())
 

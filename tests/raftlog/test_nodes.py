@@ -6,7 +6,7 @@ import signal
 import socket
 import time
 
-from cases import PEER_PORT, Case, main, wait_until
+from cases import EAGER, PEER_PORT, Case, acked_ids, main, wait_until
 
 
 NAMES = {1: "1", 3: "1,2,3", 5: "1,2,3,4,5"}
@@ -17,7 +17,7 @@ class NodesTest(Case):
         random.seed(os.environ.get("SEED", "1"))
         rounds = int(os.environ.get("ROUNDS", "8"))
         with self.nodes(3, "acks=1", "load=20", "size=200", "threshold=400000",
-                        "trailing=60000") as nodes:
+                        "trailing=60000", EAGER) as nodes:
             nodes.start()
             nodes.wait_leader()
             for _ in range(rounds):
@@ -29,13 +29,14 @@ class NodesTest(Case):
                 time.sleep(random.uniform(0, 0.8))
                 nodes.start()
                 nodes.wait_leader()
+            wait_until(lambda: len(acked_ids(nodes)) > 1000, "enough acknowledgements")
             self.assertGreater(self.check_all_there(nodes), 1000)
             self.check_logs(nodes, 3)
 
     def test_slow_start_bootstraps_once(self):
         """Nodes that start one after the other form one cluster, although some are killed in
         between."""
-        with self.nodes(5) as nodes:
+        with self.nodes(5, EAGER) as nodes:
             for number in (1, 2, 3, 4):
                 nodes[number].start()
             time.sleep(0.5)
@@ -55,19 +56,18 @@ class NodesTest(Case):
                 for number in range(1, before + 1):
                     nodes.configure(number, before)
                     nodes[number].start()
-                nodes.wait_leader().ask("propose 7", "proposed 0")
-                nodes.wait_equal(count=before)
+                self.commit(nodes, 7)
                 for node in nodes.alive():
                     node.kill()
                 nodes.configure(1, after)
                 nodes[1].start()
-                self.assertEqual(nodes[1].process.wait(10), 69)
+                self.assertEqual(nodes[1].wait_end(), 69)
                 self.assertRegex(nodes[1].log(), "whose nodes are "
                                  f"{NAMES[before]}, but the configuration names the nodes "
                                  f"{NAMES[after]};.* name the former ones again")
                 for number in range(1, before + 1):
                     nodes.configure(number, before)
-                    nodes[number].start()
+                    nodes[number].start(EAGER)
                 nodes.wait_leader()
                 nodes.wait_equal(count=before)
                 self.assertEqual(nodes[1].ids(), [7])
@@ -118,11 +118,10 @@ class NodesTest(Case):
             nodes[2].start()
             nodes[3].start("diverge_at=100")
             leader = nodes.wait_leader()
-            leader.send("load 1 100")
             if leader.number == 3:
-                leader.ask("transfer 2000", "transferred 1")
-                nodes.wait_leader(other_than=3).send("load 1 100")
-            self.assertEqual(nodes[3].process.wait(20), 70)
+                leader.ask("transfer 30000", "transferred 1")
+            nodes.wait_leader(other_than=3).send("load 1 100")
+            self.assertEqual(nodes[3].wait_end(), 70)
             self.assertIn("raftlog_state_diverged", nodes[3].log())
             self.assertTrue(nodes[1].is_alive() and nodes[2].is_alive())
 
@@ -132,7 +131,7 @@ class NodesTest(Case):
             for _ in range(5):
                 leader = nodes.wait_leader()
                 time.sleep(0.5)
-                leader.ask("transfer 3000", "transferred 1")
+                leader.ask("transfer 30000", "transferred 1")
                 nodes.wait_leader(other_than=leader.number)
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
@@ -140,21 +139,21 @@ class NodesTest(Case):
     def test_closing(self):
         """The log is closed under load, while the node waits for others, and when it cannot be
         opened at all."""
-        with self.nodes(3, "load=20", "size=100") as nodes:
+        with self.nodes(3, "load=20", "size=100", EAGER) as nodes:
             nodes[1].start()
             nodes[1].ask("status", "^status")
             nodes[1].send("quit")
-            self.assertEqual(nodes[1].process.wait(10), 0)
+            self.assertEqual(nodes[1].wait_end(), 0)
             nodes.start()
             nodes.wait_leader()
             time.sleep(1)
             for node in nodes.alive():
                 node.send("quit")
             for node in nodes.all.values():
-                self.assertEqual(node.process.wait(10), 0)
+                self.assertEqual(node.wait_end(), 0)
             with socket.create_server(("127.0.0.1", PEER_PORT + 1)):
                 nodes[1].start()
-                self.assertEqual(nodes[1].process.wait(10), 69)
+                self.assertEqual(nodes[1].wait_end(), 69)
             self.assertIn("cannot listen", nodes[1].log())
             self.check_logs(nodes, 3)
 
@@ -164,7 +163,7 @@ class NodesTest(Case):
             nodes.start()
             leader = nodes.wait_leader()
             leader.kill(signal.SIGSTOP)
-            time.sleep(2)
+            nodes.wait_leader(other_than=leader.number)
             since = len(leader.lines)
             leader.kill(signal.SIGCONT)
             leader.wait_line("^deposed", since)
@@ -175,7 +174,7 @@ class NodesTest(Case):
     def test_frozen_leader_without_rivals(self):
         """No other node was elected, so it goes on leading. Noticing that it stood still is the
         task of the log's user, R9 (frozen leader)."""
-        with self.nodes(1, "acks=1", "load=5") as nodes:
+        with self.nodes(1, "acks=1", "load=5", EAGER) as nodes:
             nodes.start()
             leader = nodes.wait_leader()
             since = len(leader.lines)

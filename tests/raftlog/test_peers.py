@@ -6,7 +6,8 @@ import struct
 import time
 
 import false_peer
-from cases import PEER_PORT, Case, main, wait_until
+from cases import EAGER, PEER_PORT, Case, main, wait_until
+import timing  # found by way of cases
 
 
 class PeersTest(Case):
@@ -22,7 +23,7 @@ class PeersTest(Case):
                                            struct.pack(">IHBB", 0x524C5031, 1, 1, 0) + bytes(32) +
                                            struct.pack(">I", 2**31), b"\0" * 5000]):
                 with socket.create_connection(("127.0.0.1", port)) as stranger:
-                    stranger.settimeout(5)
+                    stranger.settimeout(timing.REPLY_S)
                     stranger.sendall(text)
                     try:
                         self.assertLessEqual(len(stranger.recv(100)), 40)
@@ -79,17 +80,17 @@ class PeersTest(Case):
 
     def test_unfit_peers_are_refused(self):
         for arguments in (["secret=another secret of the test"], ["cluster=other"]):
-            with self.nodes(3) as nodes:
+            with self.nodes(3, EAGER) as nodes:
                 nodes[1].start()
                 nodes[2].start()
                 nodes[3].start(*arguments)
                 wait_until(lambda: "peer_refused" in nodes[1].log() and
                            "peer_unfit" in nodes[3].log() + nodes[1].log() or
                            "peer_unreachable" in nodes[3].log(), "the refusals")
+                reason = "bad-proof" if "secret" in arguments[0] else "wrong-cluster"
+                wait_until(lambda: reason in nodes[1].log(), "the reason")
                 time.sleep(0.5)
                 self.assertFalse(any(node.status()["elected"] for node in nodes.alive()))
-                reason = "bad-proof" if "secret" in arguments[0] else "wrong-cluster"
-                self.assertIn(reason, nodes[1].log())
                 lines = nodes[1].log().count("peer_refused")
                 self.assertLess(lines, 4, "log lines must be limited")
 
@@ -105,7 +106,8 @@ class PeersTest(Case):
             nodes[3].start("id=2")
             time.sleep(3)
             for node in nodes.all.values():
-                self.assertIn("two nodes that run have the same node.id", node.log())
+                wait_until(lambda: "two nodes that run have the same node.id" in node.log(),
+                           "the hint")
                 self.assertLess(node.log().count("\n"), 20, node.log())
             nodes[3].kill()
             nodes[3].wipe()
@@ -123,8 +125,7 @@ class PeersTest(Case):
                                       for item in node.arguments if not item.startswith("bind")]
                     node.arguments.append(f"bind={bind}")
                 nodes.start()
-                nodes.wait_leader().ask("propose 1", "proposed 0")
-                nodes.wait_equal(count=3)
+                self.commit(nodes, 1)
 
 
 if __name__ == "__main__":

@@ -42,7 +42,7 @@ class Node:
             "admin.listen": "",
             "group.initial.rebalance.delay.ms": 200,
             "group.initial.rebalance.quiet.ms": 600000,  # joins wait for the whole delay
-            "group.min.session.timeout.ms": 1200,
+            "raft.election.timeout.ms": timing.ELECTION_MS,
             **settings,
         }
         self.log_path = self.directory / "log"
@@ -113,10 +113,10 @@ class Node:
         user, system = fields.split()[11:13]
         return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
-    def client(self, timeout_s=5.0, client_id="test"):
+    def client(self, timeout_s=timing.REPLY_S, client_id="test"):
         return Client("127.0.0.1", self.port, timeout_s, client_id)
 
-    def dial(self, timeout_s=5.0):
+    def dial(self, timeout_s=timing.REPLY_S):
         self.raws.append(Raw(self.port, timeout_s))
         return self.raws[-1]
 
@@ -124,7 +124,7 @@ class Node:
 class Raw:
     """A socket, and the frames on it, which may be malformed."""
 
-    def __init__(self, port, timeout_s=5.0):
+    def __init__(self, port, timeout_s=timing.REPLY_S):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout_s)
 
     def __enter__(self):

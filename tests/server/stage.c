@@ -136,10 +136,10 @@ void stage_turn(void)
 void stage_turn_for(int64_t ms)
 {
     uint64_t end = uv_hrtime() + (uint64_t)ms * 1000000;
-    while (uv_hrtime() < end) {
-        stage_turn();
+    do {
         usleep(1000);
-    }
+        stage_turn();
+    } while (uv_hrtime() < end);
 }
 
 void stage_end(void)

@@ -60,11 +60,15 @@ Test(conns, held_reply_leaves_in_time)
     stage_begin();
     stage.hold_ms = 60;
     int fd = stage_dial();
+    uint64_t asked_ms = uv_now(&stage.loop);
     stage_ask(fd, 1, 1, fetch);
-    stage_turn_for(20);
-    cr_assert_eq(stage_next_reply(fd), -1);
-    stage_turn_for(80);
-    cr_assert_eq(stage_next_reply(fd), 1);
+    int32_t id = stage_next_reply(fd);
+    for (int i = 0; i < 100 && id == -1; i++) {
+        stage_turn_for(1);
+        id = stage_next_reply(fd);
+    }
+    cr_assert_eq(id, 1);
+    cr_assert_geq(uv_now(&stage.loop) - asked_ms, 60);
     close(fd);
     stage_end();
 }

@@ -165,16 +165,16 @@ Test(conns_limits, descriptors_limit)
 
 Test(conns_limits, idle_limit)
 {
-    stage.limits.idle_ms = 100;
+    stage.limits.idle_ms = 1500;
     stage_begin();
+    uint64_t began_ms = uv_now(&stage.loop);
     int idle = stage_dial();
     int half = stage_dial();
     int busy = stage_dial();
     stage_send_part(half, 1000, 10);
     stage_ask_heartbeats(busy, 1, 1);
-    stage_turn_for(40);
-    cr_assert_eq(stage_next_reply(idle), -1);
     stage_turn_until_closed(idle);
+    cr_assert_geq(uv_now(&stage.loop) - began_ms, 1500);
     stage_turn_until_closed(half);
     cr_assert_eq(stage_next_reply(busy), -1, "a request is in progress");
     cr_assert_eq(stage.conns.counters.limit_idle, 2);

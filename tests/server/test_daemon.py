@@ -166,7 +166,7 @@ class DataDirectory(NodeTest):
 
 class Listeners(NodeTest):
     def dial(self, host, port):
-        return Client(host, port, 5.0)
+        return Client(host, port)
 
     def test_each_tells_its_own_addresses(self):
         node = self.make()
@@ -209,6 +209,7 @@ class Signals(NodeTest):
         with node.client() as client, node.dial() as raw:
             client.join_begin("g", version=0)
             raw.put(fetch_v4(1, "jobs", 60000))
+            node.wait(lambda: node.figure("requests_in_use") == 2, "both requests are read")
             node.wait(lambda: node.figure("parked") == 1, "the join is parked")
             began = time.monotonic()
             node.process.send_signal(signal.SIGTERM)
@@ -222,7 +223,7 @@ class Signals(NodeTest):
 
     def test_term_while_a_client_does_not_read(self):
         """The node does not wait for ever when it ends."""
-        node = self.start(shutdown_timeout_ms=2000)
+        node = self.start(shutdown_timeout_ms=8000)
         with node.client() as client:
             self.assertEqual(client.create_topic("jobs", 10000), 0)
         with node.dial() as raw:
@@ -237,7 +238,7 @@ class Signals(NodeTest):
             timing.at_most(self, "end without a reader", time.monotonic() - began, 4)
 
     def test_a_second_term_ends_it_at_once(self):
-        node = self.start(group_initial_rebalance_delay_ms=60000)
+        node = self.start(shutdown_timeout_ms=600000)
         node.ends_badly = True
         with node.client() as client:
             self.assertEqual(client.create_topic("jobs", 10000), 0)
@@ -355,7 +356,7 @@ class Signals(NodeTest):
         before = node.status()
         with node.dial() as raw:
             node.process.send_signal(signal.SIGSTOP)
-            time.sleep(0.8)
+            time.sleep(timing.ELECTION_MS / 1000 + 0.5)
             raw.put(heartbeat_v1(1))
             node.process.send_signal(signal.SIGCONT)
             self.assertEqual(len(raw.frame()), 10)

@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest
 
-from node import NodeTest, request
+from node import SECONDS, NodeTest, request
 from test_protocol import heartbeat_v1
 
 CLAIM_2_GB = struct.pack(">i", 2_000_000_000)
@@ -28,14 +28,14 @@ class Limits(NodeTest):
             self.assertEqual(len(raw.frame()), 10)
 
     def test_half_a_frame_and_nothing_more(self):
-        node = self.start(connections_max_idle_ms=700)
+        node = self.start(connections_max_idle_ms=2500)
+        began = time.monotonic()
         with node.dial() as raw:
-            began = time.monotonic()
             raw.put(heartbeat_v1(1)[:9])
             self.assertFalse(raw.is_closed(within_s=0.4))
             self.beats(node)
             self.assertTrue(raw.is_closed())
-            self.assertGreater(time.monotonic() - began, 0.69)
+            self.assertGreater(time.monotonic() - began, 2.49)
         self.assertGreaterEqual(node.figure("conn_limit_idle"), 1)
 
     def test_claims_of_two_gigabytes(self):
@@ -107,7 +107,8 @@ class Limits(NodeTest):
         other.close()
 
     def test_pipelined_requests(self):
-        node = self.start(connection_max_pipelined_requests=4, group_initial_rebalance_delay_ms=800)
+        node = self.start(connection_max_pipelined_requests=4,
+                          group_initial_rebalance_delay_ms=4000)
         with node.client() as client:
             client.join_begin("g", version=0)
             for _ in range(3):
@@ -129,7 +130,7 @@ class Limits(NodeTest):
             raw.socket.setblocking(False)
         part = struct.pack(">i", 1 << 20) + b"x" * 900_000
         sent = [0] * len(raws)
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + SECONDS
         closed = set()
         while time.monotonic() < deadline and not closed:
             for i, raw in enumerate(raws):

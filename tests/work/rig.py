@@ -27,7 +27,7 @@ ROOT = HERE.parent.parent
 ROSTERCTL = os.environ.get("ROSTERCTL", str(ROOT / ".build/dev/server/rosterctl"))
 PORTS = range(27000, 27100, 2)
 DAMAGE = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")
-SESSION_MS = 3000
+SESSION_MS = timing.SESSION_MS
 SECONDS = 15
 
 

@@ -25,6 +25,7 @@ class Death(rig.WorkTest):
         pids = [int(worker.wait_trace(name)) for name in MEMBERS]
         for pid in pids:
             self.assertTrue(rig.alive(pid))
+        worker.wait_trace("clock")  # from now on it ignores SIGTERM
         return worker, pids
 
     def guard(self, worker):
@@ -159,10 +160,9 @@ class Death(rig.WorkTest):
         """The command reports its position when it is stopped. This is committed when the
         coordinator is back and still knows the member."""
         self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work("echo $ROSTER_OFFSET >>$T/offsets; trap 'echo offset 77; exit 0' TERM; "
+        worker = self.work("trap 'echo offset 77; exit 0' TERM; echo $ROSTER_OFFSET >>$T/offsets; "
                            "while :; do sleep 0.05; done")
         worker.wait_trace("offsets")
-        time.sleep(0.3)
         self.coordinator.mute = True
         worker.wait_log("stopped partition=jobs-0")
         self.coordinator.mute = False
@@ -193,9 +193,8 @@ class Death(rig.WorkTest):
         """A commit is refused because the worker is no member any more. This is no progress, and
         the worker understands the error."""
         self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work("echo $ROSTER_OFFSET >>$T/offsets; sleep 0.5; echo offset 5; sleep 60")
-        worker.wait_trace("offsets")
         self.coordinator.deny_commit = UNKNOWN_MEMBER_ID
+        worker = self.work("echo $ROSTER_OFFSET >>$T/offsets; sleep 0.5; echo offset 5; sleep 60")
         worker.wait_log("fenced group=g")
         self.coordinator.deny_commit = 0
         self.wait(lambda: worker.trace("offsets").startswith("0\n0"), "it went on at 5")

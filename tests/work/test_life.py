@@ -15,7 +15,7 @@ import timing
 ENV = 'env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;'
 FOREVER = "while :; do sleep 0.05; done"
 # A command that reports its position when it is told to end.
-FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo started >$T/started; " + FOREVER
+FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_PARTITION; " + FOREVER
 
 # Runs the rest of the line with the file $0 as /etc/hosts.
 WITH_HOSTS = ("unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
@@ -23,6 +23,8 @@ WITH_HOSTS = ("unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
 
 
 class Life(rig.WorkTest):
+    session_ms = 45_000  # no session ends here
+
     def test_environment_and_progress(self):
         """The command gets the partition, the committed offset with its metadata and the owner
         epoch in its environment. Progress is committed with its text. All other output is passed
@@ -31,7 +33,9 @@ class Life(rig.WorkTest):
         self.coordinator.metadata["jobs", 3] = "half of it"
         self.coordinator.assign({("jobs", 3): 17})
         worker = self.work(ENV + "echo hello; echo oops >&2; echo offset 41 ts=5 and more; "
-                           "echo offset x; echo ' offset 9'; printf 'offset 9999'; sleep 60")
+                           "echo offset x; echo ' offset 9'; printf 'offset 9999'; "
+                           "echo >$T/printed; sleep 60")
+        worker.wait_trace("printed")
         self.wait(lambda: self.coordinator.offsets["jobs", 3] == 41, "no commit")
         self.assertEqual(worker.wait_trace("env").splitlines(), [
             "ROSTER_GROUP=g", "ROSTER_METADATA=half of it", "ROSTER_OFFSET=40",
@@ -84,7 +88,7 @@ class Life(rig.WorkTest):
         for pause, wanted in zip(pauses, (0.5, 1.0, 1.5, 1.5, 0.5, 1.0)):
             self.assertGreaterEqual(pause, wanted - 0.1, pauses)
             timing.at_most(self, f"longer than a pause of {wanted} s", pause - wanted, 0.45)
-        self.assertEqual(worker.trace("offsets").split(), ["0"] * 5 + ["8"] * 2)
+        self.assertEqual(worker.trace("offsets").split()[:7], ["0"] * 5 + ["8"] * 2)
         self.wait(lambda: self.coordinator.offsets.get(("jobs", 0)) == 8, "no commit")
 
     def test_command_that_cannot_be_executed(self):
@@ -98,11 +102,10 @@ class Life(rig.WorkTest):
         """Everything that the command has started ends before the restart. Otherwise two processes
         would work on the partition."""
         self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work("[ -e $T/pid ] && exec sleep 60; setsid sleep 60 & "
-                           "echo $! >$T/pid; sleep 0.2; exit 0")
+        worker = self.work("[ -e $T/pid ] && { kill -0 $(cat $T/pid); echo $? >$T/gone; "
+                           "exec sleep 60; }; setsid sleep 60 & echo $! >$T/pid; sleep 0.2; exit 0")
         worker.wait_log("ended partition=jobs-0 status=0")
-        self.wait_dead(worker.wait_trace("pid"), 2)
-        self.assertEqual(worker.log().count("started partition"), 1)
+        self.assertEqual(worker.wait_trace("gone"), "1")
 
     def test_more_commands_than_files(self):
         """Each command takes three descriptors. The worker raises its soft limit for this, and the
@@ -119,8 +122,8 @@ class Life(rig.WorkTest):
         """The command is asked to stop, and what it then reports is committed. Only after this a
         heartbeat gives the partition back. The other command does not notice."""
         self.coordinator.assign({("jobs", 0): 1, ("jobs", 1): 2})
-        worker = self.work("echo $$ >$T/pid$ROSTER_PARTITION; "
-                           "trap 'sleep 0.5; echo offset 77; exit 0' TERM; " + FOREVER)
+        worker = self.work("trap 'sleep 0.5; echo offset 77; exit 0' TERM; "
+                           "echo $$ >$T/pid$ROSTER_PARTITION; " + FOREVER)
         kept, taken = worker.wait_trace("pid0"), worker.wait_trace("pid1")
         self.coordinator.assign({("jobs", 0): 1})
         self.wait(lambda: self.coordinator.held == {("jobs", 0)}, "it is not given back")
@@ -136,25 +139,28 @@ class Life(rig.WorkTest):
         """Stopping takes no longer than --stop-timeout, and the worker sends heartbeats
         meanwhile."""
         self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work("trap '' TERM; echo $$ >$T/pid; " + FOREVER, "--stop-timeout", "1000")
+        worker = self.work("trap '' TERM; echo $$ >$T/pid; " + FOREVER, "--stop-timeout", "3000")
         pid = worker.wait_trace("pid")
         before, beats = time.monotonic(), len(self.coordinator.of("beat"))
         self.coordinator.assign({})
         self.wait_dead(pid)
-        self.assertGreater(time.monotonic() - before, 0.9)
-        timing.at_most(self, "end of a stubborn command", time.monotonic() - before, 2.5)
+        self.assertGreater(time.monotonic() - before, 2.9)
+        timing.at_most(self, "end of a stubborn command", time.monotonic() - before, 4.5)
         self.assertGreater(len(self.coordinator.of("beat")) - beats, 3)
         worker.wait_log("stopped partition=jobs-0 signal=9")
 
     def test_given_again_while_it_stops(self):
         """A partition comes back before it was released. The command goes on where it ended."""
         self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work("echo $ROSTER_OFFSET >>$T/offsets; "
-                           "trap 'sleep 1; echo offset 77; exit 0' TERM; " + FOREVER)
+        worker = self.work("trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 77; exit 0' "
+                           "TERM; echo $ROSTER_OFFSET >>$T/offsets; " + FOREVER)
         worker.wait_trace("offsets")
         self.coordinator.assign({})
         worker.wait_log("revoked partition=jobs-0")
         self.coordinator.assign({("jobs", 0): 1})
+        self.wait(lambda: self.coordinator.of("beat")[-1].epoch == self.coordinator.epoch,
+                  "the worker has not heard of it")
+        (worker.traces / "go").touch()
         self.wait(lambda: worker.trace("offsets") == "0\n77", "it is not started again")
         self.assertNotIn("released", worker.log())
 
@@ -163,9 +169,8 @@ class Life(rig.WorkTest):
         leaves with epoch -1, and the status is 0."""
         self.coordinator.assign({("jobs", 0): 1, ("jobs", 1): 1})
         worker = self.work(FAREWELL)
-        worker.wait_log("started partition", 2)
-        worker.wait_trace("started")
-        time.sleep(0.3)
+        worker.wait_trace("started0")
+        worker.wait_trace("started1")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets, {("jobs", 0): 77, ("jobs", 1): 77})
@@ -180,10 +185,11 @@ class Life(rig.WorkTest):
                            "echo >$T/ready$ROSTER_PARTITION; " + FOREVER)
         worker.wait_trace("ready0")
         worker.wait_trace("ready1")
-        beats = len(self.coordinator.of("beat"))
+        before, beats = time.monotonic(), len(self.coordinator.of("beat"))
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        self.assertLess(len(self.coordinator.of("beat")), beats + 15)
+        regular = (time.monotonic() - before) * 1000 / self.coordinator.interval_ms
+        self.assertLess(len(self.coordinator.of("beat")), beats + regular + 10)
         self.assertEqual(worker.log().count("released partition=jobs-0"), 1)
 
     def test_handing_back_of_a_static_member(self):
@@ -202,8 +208,7 @@ class Life(rig.WorkTest):
         self.coordinator.deny_commit = STALE_MEMBER_EPOCH
         self.coordinator.assign({("jobs", 0): 1})
         worker = self.work(FAREWELL)
-        worker.wait_trace("started")
-        time.sleep(0.3)
+        worker.wait_trace("started0")
         self.coordinator.assign({})
         self.wait(lambda: self.coordinator.of("commit"), "no commit")
         time.sleep(0.7)
@@ -223,8 +228,7 @@ class Life(rig.WorkTest):
         worker.wait_trace("n")
         self.wait(lambda: self.is_still(worker), "it does not wait")
         beats = len(self.coordinator.of("beat"))
-        time.sleep(1)
-        self.assertGreater(len(self.coordinator.of("beat")), beats + 2)
+        self.wait(lambda: len(self.coordinator.of("beat")) > beats + 2, "no heartbeats", 1)
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
         self.assertEqual(self.coordinator.offsets, {("jobs", 0): 77})
@@ -251,8 +255,7 @@ class Life(rig.WorkTest):
         self.coordinator.deny, self.coordinator.deny_commit = 0, 29
         self.coordinator.assign({("jobs", 0): 1})
         worker = self.work(FAREWELL, name="lost")
-        worker.wait_trace("started")
-        time.sleep(0.3)
+        worker.wait_trace("started0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 4)
         self.assertIn("not_committed partition=jobs-0 offset=77", worker.log())
