@@ -151,6 +151,7 @@ add_library(core STATIC
     store/names.c
     store/repeated.c
     store/roll.c
+    store/shelf.c
     store/sort.c
     store/table.c
     topics/create_partitions.c

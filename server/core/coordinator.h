@@ -126,8 +126,8 @@ const struct coordinator_counters *coordinator_counters(const struct coordinator
 
 /* ---- Snapshots: R17 (frozen snapshots) ---- */
 
-/* Freezes a version of the facts, while apply goes on. There can be one at a time, until it is
- * released. Another thread may encode it. */
+/* Freezes a version of the facts, while apply goes on, until it is released. Another thread may
+ * encode it. */
 void *coordinator_freeze(struct coordinator *c);
 void coordinator_encode(void *frozen, struct buf *out);
 void coordinator_release(struct coordinator *c, void *frozen);

@@ -104,6 +104,7 @@ struct group_slot {
     /* What only the leader knows of the group (live/live.h); NULL: nothing. The facts never look
      * at it. */
     struct live_group *live;
+    uint32_t place; /* of the facts on the shelf that snapshots read */
 };
 
 enum group_phase { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE };

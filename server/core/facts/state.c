@@ -34,6 +34,7 @@ static void clear_groups(struct state *state, struct editions *editions)
         free(slot);
     }
     roll_close(&state->groups);
+    shelf_drop(editions, &state->group_facts);
     table_close(&state->groups_by_name);
 }
 
@@ -65,7 +66,7 @@ void state_free(struct state *state)
     if (state == NULL) {
         return;
     }
-    ensure(state->frozen == NULL);
+    ensure(state->editions.freezes == 0);
     state_clear(state, &state->editions);
     editions_close(&state->editions);
     arena_close(&state->arena);
@@ -197,6 +198,7 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
 {
     struct group_slot *slot = memory_new(sizeof *slot);
     slot->facts = group;
+    slot->place = shelf_add(&state->editions, &state->group_facts, group);
     roll_put(&state->groups, group->id, slot);
     table_put(&state->groups_by_name, hash_of_span(group->name), slot);
     group->hash = group_hash(group);
@@ -220,6 +222,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     state->totals.members -= (uint64_t)group->members_count;
     state_count_usage(state, group->creator, usage, -1);
     roll_remove(&state->groups, group->id);
+    shelf_remove(&state->editions, &state->group_facts, slot->place);
     table_remove(&state->groups_by_name, hash_of_span(group->name), slot);
     group_drop(&state->editions, group);
     free(slot);
@@ -232,6 +235,7 @@ struct group *state_edit_group(struct state *state, struct group_slot *slot)
         struct group *copy = group_copy(&state->editions, group);
         group_drop_version(&state->editions, group);
         slot->facts = copy;
+        shelf_replace(&state->editions, &state->group_facts, slot->place, copy);
         return copy;
     }
     return group;

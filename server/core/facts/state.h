@@ -108,8 +108,8 @@ int state_apply(struct state *state,
 
 /* ---- Snapshots (records/snapshot.def) ---- */
 
-/* Keeps the facts as they are now for state_encode(), while apply goes on. O(groups + topics).
- * There can be only one such copy at a time. */
+/* Keeps the facts as they are now for state_encode(), while apply goes on. It copies a pointer for
+ * each topic, and one for hundreds of groups. Several versions may be frozen at a time. */
 void *state_freeze(struct state *state);
 /* Appends the snapshot. This may run in any thread. Equal facts give equal bytes. */
 void state_encode(void *frozen, struct buf *out);

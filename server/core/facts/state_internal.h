@@ -8,6 +8,7 @@
 #include "server/core/records/record.h"
 #include "server/core/store/editions.h"
 #include "server/core/store/roll.h"
+#include "server/core/store/shelf.h"
 #include "server/core/store/table.h"
 
 /* A chunk of a large decision, as it came, R8 (large decisions). */
@@ -32,7 +33,8 @@ struct state {
 
     struct roll groups; /* struct group_slot */
     struct table groups_by_name;
-    struct roll topics; /* struct topic */
+    struct shelf group_facts; /* struct group */
+    struct roll topics;       /* struct topic */
     struct table topics_by_name;
     struct table topics_by_id;
     struct table topics_by_uuid;
@@ -41,7 +43,6 @@ struct state {
     struct staged **staged_last;
 
     struct editions editions;
-    struct frozen *frozen;
     struct state_events events;
     void *events_ctx;
     uint64_t topics_version_before; /* the proposal that is being applied */

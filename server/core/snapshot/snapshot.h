@@ -7,6 +7,7 @@
 
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
+#include "server/core/store/shelf.h"
 
 /* clang-format off */
 #define SNAPSHOT(name_, ...) struct name_ {
@@ -53,8 +54,7 @@ struct frozen {
     size_t nodes_count;
     const struct topic **topics;
     size_t topics_count;
-    const struct group **groups;
-    size_t groups_count;
+    struct shelf groups;
     const struct staged **staged;
     size_t staged_count;
 };

@@ -1,5 +1,7 @@
 /* Writes a snapshot. This runs while apply goes on, so it may only read what state_freeze() keeps.
  */
+#include <stdlib.h>
+
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
@@ -203,6 +205,24 @@ static void put_group(struct encoding *e, const struct group *group)
     arena_reset(&e->arena, ARENA_KEPT);
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    const struct group *left = *(const void *const *)a;
+    const struct group *right = *(const void *const *)b;
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+static void put_groups(struct encoding *e, const struct shelf *shelf)
+{
+    const void **groups = memory_new((shelf->used + 1) * sizeof *groups);
+    size_t count = shelf_list(shelf, groups);
+    qsort(groups, count, sizeof *groups, compare_ids);
+    for (size_t i = 0; i < count; i++) {
+        put_group(e, groups[i]);
+    }
+    free(groups);
+}
+
 static void put_staged(struct encoding *e, const struct staged *staged)
 {
     struct snapshot_staged row = {
@@ -232,9 +252,7 @@ void state_encode(void *frozen, struct buf *out)
     for (size_t i = 0; i < facts->topics_count; i++) {
         put_topic(&e, facts->topics[i]);
     }
-    for (size_t i = 0; i < facts->groups_count; i++) {
-        put_group(&e, facts->groups[i]);
-    }
+    put_groups(&e, &facts->groups);
     for (size_t i = 0; i < facts->staged_count; i++) {
         put_staged(&e, facts->staged[i]);
     }

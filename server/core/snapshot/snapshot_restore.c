@@ -223,14 +223,13 @@ enum snapshot_quality snapshot_read(struct state *state, struct span snapshot)
     return r.is_damaged ? SNAPSHOT_DAMAGED : SNAPSHOT_WHOLE;
 }
 
-/* Exchanges the rows of two states. Editions, events and the freeze stay. */
+/* Exchanges the rows of two states. Editions and events stay. */
 static void exchange_rows(struct state *to, struct state *from)
 {
     struct state rows = *from;
     *from = *to;
     *to = rows;
     to->editions = from->editions;
-    to->frozen = from->frozen;
     to->events = from->events;
     to->events_ctx = from->events_ctx;
     if (to->staged == NULL) {

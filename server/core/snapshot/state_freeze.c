@@ -12,13 +12,12 @@ static void *new_array(size_t count)
 
 void *state_freeze(struct state *state)
 {
-    ensure(state->frozen == NULL);
     struct frozen *frozen = memory_new(sizeof *frozen);
     frozen->totals = state->totals;
     frozen->next_id = state->next_id;
     frozen->nodes = new_array(state->nodes.count);
     frozen->topics = new_array(state->topics.count);
-    frozen->groups = new_array(state->groups.count);
+    frozen->groups = shelf_share(&state->group_facts);
     uint64_t at = 0;
     for (const struct node *node; (node = roll_next(&state->nodes, &at)) != NULL;) {
         frozen->nodes[frozen->nodes_count++] = node;
@@ -26,12 +25,6 @@ void *state_freeze(struct state *state)
     for (size_t i = 0; i < state->topics.used; i++) {
         if (state->topics.entries[i].item != NULL) {
             frozen->topics[frozen->topics_count++] = state->topics.entries[i].item;
-        }
-    }
-    for (size_t i = 0; i < state->groups.used; i++) {
-        const struct group_slot *slot = state->groups.entries[i].item;
-        if (slot != NULL) {
-            frozen->groups[frozen->groups_count++] = slot->facts;
         }
     }
     size_t staged_count = 0;
@@ -43,19 +36,17 @@ void *state_freeze(struct state *state)
         frozen->staged[frozen->staged_count++] = staged;
     }
     editions_freeze(&state->editions);
-    state->frozen = frozen;
     return frozen;
 }
 
 void state_release(struct state *state, void *frozen)
 {
     struct frozen *held = frozen;
-    ensure(held != NULL && held == state->frozen);
-    state->frozen = NULL;
+    ensure(held != NULL);
     editions_release(&state->editions);
     free(held->nodes);
     free(held->topics);
-    free(held->groups);
+    free(held->groups.pages);
     free(held->staged);
     free(held);
 }

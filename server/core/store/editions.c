@@ -23,16 +23,16 @@ void editions_close(struct editions *editions)
 
 void editions_freeze(struct editions *editions)
 {
-    ensure(!editions->is_frozen);
-    editions->is_frozen = true;
+    editions->freezes++;
     editions->current++;
 }
 
 void editions_release(struct editions *editions)
 {
-    ensure(editions->is_frozen);
-    editions->is_frozen = false;
-    free_held(editions);
+    ensure(editions->freezes > 0);
+    if (--editions->freezes == 0) {
+        free_held(editions);
+    }
 }
 
 void editions_drop(struct editions *editions, void *memory, uint32_t made)

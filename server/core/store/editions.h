@@ -15,8 +15,8 @@
 
 struct editions {
     uint32_t current;
-    bool is_frozen;
-    void **held; /* memory that the snapshot still reads; freed when it is released */
+    uint32_t freezes; /* how many snapshots are not released yet */
+    void **held;      /* memory that they may still read; freed when the last one is released */
     size_t count;
     size_t cap;
 };
@@ -29,7 +29,7 @@ void editions_release(struct editions *editions);
 /* Whether a snapshot needs what was made in edition [made]. */
 static inline bool editions_holds(const struct editions *editions, uint32_t made)
 {
-    return editions->is_frozen && made != editions->current;
+    return editions->freezes > 0 && made != editions->current;
 }
 
 /* Frees [memory], which malloc() has made and may be NULL, as soon as no snapshot needs it. */

@@ -1,8 +1,10 @@
 /* Snapshots: what is frozen does not change, a restored state equals the original, and a damaged
  * snapshot is refused. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "server/core/facts/lineage.h"
+#include "server/core/store/shelf.h"
 #include "tests/core/apply/history.h"
 #include "tests/core/apply/trial.h"
 #include "tests/rpc/leaks.h"
@@ -201,6 +203,44 @@ Test(snapshot, is_of_the_moment_it_was_frozen)
         }
         state_free(state);
     }
+}
+
+/* A backup is made beside a snapshot, and either may end first. The groups fill several pages. */
+Test(snapshot, two_versions_are_frozen_at_a_time)
+{
+    struct trial t;
+    struct history history;
+    struct buf before[2];
+    void *frozen[2] = {NULL, NULL};
+    trial_init(&t);
+    for (int i = 0; i < 2 * SHELF_PAGE_ITEMS - 1; i++) {
+        char name[20];
+        snprintf(name, sizeof name, "filler-%d", i);
+        trial_group(&t, name);
+    }
+    history_init(&history, 1);
+    for (int round = 0; round < 20; round++) {
+        int which = round % 3 == 0;
+        if (frozen[which] != NULL) {
+            struct buf after = BUF_EMPTY;
+            state_encode(frozen[which], &after);
+            state_release(t.state, frozen[which]);
+            cr_assert(is_equal(&before[which], &after), "round %d", round);
+            struct state *copy = state_new();
+            cr_assert_eq(state_restore(copy, buf_span(&after)), 0);
+            state_free(copy);
+            buf_close(&before[which]);
+            buf_close(&after);
+        }
+        if (round < 18) {
+            before[which] = encode(t.state);
+            frozen[which] = state_freeze(t.state);
+        }
+        for (int i = 0; i < 40; i++) {
+            history_step(&history, t.state, NULL);
+        }
+    }
+    trial_close(&t);
 }
 
 Test(snapshot, copies_nothing_that_no_snapshot_holds)
