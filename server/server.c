@@ -9,6 +9,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/node.h"
+#include "server/core/facts/state.h"
 #include "server/driver/driver_log.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
@@ -53,6 +54,7 @@ static void make_card(struct server *server)
         .rack = config->broker_rack[0] == '\0' ? SPAN_NULL : span_from_cstr(config->broker_rack),
         .listeners = listeners,
         .listeners_count = (int32_t)config->listeners_count,
+        .feature_level = FEATURE_LEVEL_HIGHEST,
     };
     if (config->has_admin) {
         node.admin_host = span_from_cstr(config->admin_redirect.host);
@@ -102,6 +104,17 @@ static bool open_log(struct server *server, char *message, size_t message_len)
     return driver_log_open(&server->driver, &options, message, message_len);
 }
 
+/* After a failure the node goes on, and tries again at its next start. */
+static void note_feature_level(struct server *server)
+{
+    char message[DATADIR_PATH_BYTES];
+    int32_t level = state_totals(driver_state(&server->driver))->feature_level;
+    if (level > server->datadir.feature_level &&
+        !datadir_raise(&server->datadir, level, message, sizeof message)) {
+        log_event(LOG_LEVEL_WARN, "feature_level_not_noted level=%d reason=\"%s\"", level, message);
+    }
+}
+
 static void end_turn(struct server *server)
 {
     conns_end_turn(&server->conns);
@@ -124,6 +137,7 @@ static void on_check(uv_check_t *check)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct server *server = prepare->data;
+    note_feature_level(server);
     slicer_turn(&server->dispatch.slicer);
     end_turn(server);
     int64_t turn_ms = clock_monotonic_ms() - server->turn_began_ms;

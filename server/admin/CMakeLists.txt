@@ -10,6 +10,7 @@ add_library(admin STATIC
     body.c
     cluster.c
     exchange.c
+    feature_level.c
     group.c
     group_delete.c
     group_offsets.c

@@ -41,6 +41,7 @@ static json_t *show_node(const struct driver *driver, const struct node *node)
     shape_set(json, "is_up", json_boolean(is_self || driver_hears(driver, node->id)));
     shape_set(json, "may_vote", json_boolean(progress.may_vote));
     shape_set(json, "index", is_known ? shape_number(progress.applied_index) : json_null());
+    shape_set(json, "highest_feature_level", json_integer(node->feature_level));
     shape_set(json, "listeners", listeners_of(node));
     shape_set(json, "admin",
               span_is_null(node->admin_host) ? json_null()

@@ -13,6 +13,7 @@ view probes_startedz;
 view probes_readyz;
 view openapi_show;
 view cluster_show;
+view feature_level_show;
 view groups_show;
 view group_show;
 view group_offsets_show;
@@ -30,6 +31,7 @@ view shard_change_show;
 
 typedef void begin(struct exchange *exchange);
 
+begin feature_level_begin;
 begin group_delete_begin;
 begin group_seek_begin;
 begin group_start_begin;

@@ -4,6 +4,7 @@ add_library(core STATIC
     coordinator.c
     leadership.c
     nodes.c
+    raise_level.c
     takeover.c
     apply/apply.c
     apply/apply_consumer.c

@@ -3,6 +3,7 @@
 #include "rpc/api.h"
 #include "rpc/errors.h"
 #include "server/core/groups/read.h"
+#include "server/core/raise_level.h"
 #include "server/core/topics/shard_calls.h"
 
 const struct call_kind *calls_find(int16_t api_key)

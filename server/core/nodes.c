@@ -14,6 +14,7 @@ enum { RETRY_MS = 1000 };
 struct announced {
     uint64_t id;
     struct buf card;
+    int32_t feature_level;
     bool is_refused; /* apply did not accept this card */
     struct announced *next;
 };
@@ -36,7 +37,7 @@ static void node_done(struct coordinator *c,
                       int count)
 {
     struct announced *node = proposal->data;
-    ensure(count == 1);
+    ensure(count >= 1);
     if (is_in_registry(c, node)) {
         effects_log(&c->effects, EFFECT_INFO, "node_registered node=%llu",
                     (unsigned long long)node->id);
@@ -59,6 +60,21 @@ static bool is_in_flight(const struct coordinator *c, const struct announced *no
     return false;
 }
 
+/* A cluster without a registry is new, and begins at the highest level that all its nodes support.
+ * They have all heard each other, or it would not have formed. */
+static void append_first_level(const struct coordinator *c, struct buf *records)
+{
+    uint64_t at = 0;
+    struct record_feature_level record = {INT32_MAX};
+    for (const struct announced *node = c->announced->first; node != NULL; node = node->next) {
+        record.level = node->feature_level < record.level ? node->feature_level : record.level;
+    }
+    if (state_next_node(c->state, &at) == NULL &&
+        record.level > state_totals(c->state)->feature_level) {
+        record_append(records, RECORD_FEATURE_LEVEL, &record);
+    }
+}
+
 void nodes_propose(struct coordinator *c)
 {
     bool any = false;
@@ -73,6 +89,7 @@ void nodes_propose(struct coordinator *c)
         struct record_node record = {.node = node->id, .card = buf_span(&node->card)};
         struct buf records = BUF_EMPTY;
         record_append(&records, RECORD_NODE, &record);
+        append_first_level(c, &records);
         proposal_make(c, NULL, &records, node_done)->data = node;
     }
     if (any) {
@@ -127,8 +144,17 @@ void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card)
     }
     node->card.len = 0;
     buf_append(&node->card, card.data, card.len);
+    struct node *read = node_new(node_id, card);
+    node->feature_level = read == NULL ? -1 : read->feature_level;
+    free(read);
     node->is_refused = false;
     nodes_propose(c);
+}
+
+int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id)
+{
+    const struct announced *node = find(c, node_id);
+    return node == NULL ? -1 : node->feature_level;
 }
 
 void nodes_init(struct coordinator *c)

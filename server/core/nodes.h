@@ -15,5 +15,8 @@ void nodes_close(struct coordinator *c);
 void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card);
 /* Proposes the cards that differ from the registry, if this node leads. */
 void nodes_propose(struct coordinator *c);
+/* The highest feature level that the node supports, by the last card that it has announced to this
+ * process; -1: there is none. */
+int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id);
 
 #endif

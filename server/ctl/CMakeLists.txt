@@ -27,7 +27,8 @@ add_executable(rosterctl
     topic_merge.c
     topic_seal.c
     topic_split.c
-    topics.c)
+    topics.c
+    upgrade.c)
 target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -50,6 +50,8 @@ ctl_command topic_merge_run;
 ctl_command topic_seal_run;
 ctl_command topic_end_run;
 ctl_command topic_holders_run;
+ctl_command upgrade_status_run;
+ctl_command upgrade_finish_run;
 
 /* Prints a line "rosterctl: …" to stderr. */
 void ctl_complain(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -5,10 +5,28 @@
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/snapshot/snapshot.h"
 #include "server/system/log.h"
 
 /* EX_SOFTWARE of <sysexits.h>: the service manager starts the node again. */
 enum { EXIT_FATAL = 70 };
+
+/* EX_CONFIG: it does not, since that would not help. */
+enum { EXIT_TOO_OLD = 78 };
+
+/* Ends the process before it meets records that it cannot read. */
+static void need_level(int32_t level)
+{
+    if (level > FEATURE_LEVEL_HIGHEST) {
+        log_event(
+            LOG_LEVEL_ERROR,
+            "build_too_old feature_level=%d highest=%d reason=\"the cluster uses features that "
+            "this rosterd lacks; install the release that the other nodes run\"",
+            level, FEATURE_LEVEL_HIGHEST);
+        _exit(EXIT_TOO_OLD);
+    }
+}
 
 static void on_apply(void *ctx, const struct raftlog_entry *entry)
 {
@@ -23,6 +41,7 @@ static void on_apply(void *ctx, const struct raftlog_entry *entry)
         .records = entry->data,
     };
     coordinator_apply(driver->coordinator, &applied, now_ms);
+    need_level(state_totals(driver_state(driver))->feature_level);
     driver_end_input(driver, now_ms);
 }
 
@@ -90,6 +109,7 @@ static int on_restore(void *ctx, struct span snapshot)
 {
     struct driver *driver = ctx;
     int64_t now_ms = driver_begin_input(driver);
+    need_level(snapshot_feature_level(snapshot));
     int failed = coordinator_restore(driver->coordinator, snapshot);
     driver_end_input(driver, now_ms);
     return failed;

@@ -24,6 +24,7 @@ struct opening {
     int fd; /* the open directory */
     char *message;
     size_t message_len;
+    int version;
 };
 
 static bool fail(const struct opening *o, const char *format, ...)
@@ -134,7 +135,7 @@ static int is_pristine(const struct opening *o)
 
 static void format_text(const struct opening *o, char *text, size_t size)
 {
-    snprintf(text, size, MAGIC "%d\ncluster.id=%s\nnode.id=%llu\n", DATADIR_VERSION, o->cluster_id,
+    snprintf(text, size, MAGIC "%d\ncluster.id=%s\nnode.id=%llu\n", o->version, o->cluster_id,
              (unsigned long long)o->node_id);
 }
 
@@ -158,12 +159,14 @@ static bool write_format(const struct opening *o)
     return is_written;
 }
 
-static bool check_format(const struct opening *o, char *found)
+static bool check_format(struct opening *o, char *found)
 {
     char expected[FORMAT_BYTES];
-    format_text(o, expected, sizeof expected);
-    if (strcmp(found, expected) == 0) {
-        return true;
+    for (o->version = 1; o->version <= DATADIR_VERSION; o->version++) {
+        format_text(o, expected, sizeof expected);
+        if (strcmp(found, expected) == 0) {
+            return true;
+        }
     }
     if (strncmp(found, MAGIC, strlen(MAGIC)) != 0) {
         return fail(o,
@@ -192,7 +195,7 @@ static bool check_format(const struct opening *o, char *found)
 enum finding { REFUSED, IS_NEW, IS_OURS };
 
 /* Looks whose directory it is. */
-static enum finding inspect(const struct opening *o)
+static enum finding inspect(struct opening *o)
 {
     char text[FORMAT_BYTES];
     int fd = openat(o->fd, "format", O_RDONLY | O_CLOEXEC);
@@ -225,7 +228,7 @@ static enum finding inspect(const struct opening *o)
 }
 
 /* Checks the file format, or creates it in a new directory. */
-static bool settle_format(const struct opening *o)
+static bool settle_format(struct opening *o)
 {
     enum finding found = inspect(o);
     return found == IS_NEW ? write_format(o) : found == IS_OURS;
@@ -239,8 +242,9 @@ bool datadir_open(struct datadir *datadir,
                   char *message,
                   size_t message_len)
 {
-    struct opening o = {path, cluster_id, node_id, remedy, -1, message, message_len};
-    datadir->lock_fd = -1;
+    struct opening o = {path, cluster_id, node_id, remedy, -1, message, message_len, 1};
+    *datadir =
+        (struct datadir){.lock_fd = -1, .path = path, .cluster_id = cluster_id, .node_id = node_id};
     int len = snprintf(datadir->raft, sizeof datadir->raft, "%s/raft", path);
     bool is_open = len > 0 && (size_t)len < sizeof datadir->raft;
     is_open = is_open ? open_directory(&o) && take_lock(&o, datadir) && settle_format(&o)
@@ -251,7 +255,25 @@ bool datadir_open(struct datadir *datadir,
     if (!is_open) {
         datadir_close(datadir);
     }
+    datadir->feature_level = o.version - 1;
     return is_open;
+}
+
+bool datadir_raise(struct datadir *datadir,
+                   int32_t feature_level,
+                   char *message,
+                   size_t message_len)
+{
+    struct opening o = {datadir->path, datadir->cluster_id, datadir->node_id, "", -1,
+                        message,       message_len,         1 + feature_level};
+    datadir->feature_level = feature_level;
+    o.fd = open(o.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (o.fd < 0) {
+        return fail_errno(&o, "cannot open this directory");
+    }
+    bool is_written = write_format(&o);
+    close(o.fd);
+    return is_written;
 }
 
 /* Whether a directory could be made at this path. */
@@ -273,7 +295,7 @@ bool datadir_check(const char *path,
                    char *message,
                    size_t message_len)
 {
-    struct opening o = {path, cluster_id, node_id, remedy, -1, message, message_len};
+    struct opening o = {path, cluster_id, node_id, remedy, -1, message, message_len, 1};
     o.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (o.fd < 0) {
         bool may_be_good = errno == EACCES || (errno == ENOENT && has_parent(path));

@@ -3,7 +3,9 @@
  *
  *   lock    locked with flock() while the node runs
  *   format  "roster-data 1", then the lines cluster.id=... and node.id=...
- *   raft/   belongs to the replicated log (raftlog.h) */
+ *   raft/   belongs to the replicated log (raftlog.h)
+ *
+ * The version is the cluster's feature level plus 1, so a build that is too old does not start. */
 #ifndef SERVER_DATADIR_H
 #define SERVER_DATADIR_H
 
@@ -11,10 +13,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { DATADIR_VERSION = 1, DATADIR_PATH_BYTES = 1024 };
+#include "server/core/records/feature_level.h"
+
+enum { DATADIR_VERSION = 1 + FEATURE_LEVEL_HIGHEST, DATADIR_PATH_BYTES = 1024 };
 
 struct datadir {
     int lock_fd;
+    const char *path; /* these three as given to datadir_open() */
+    const char *cluster_id;
+    uint64_t node_id;
+    int32_t feature_level;
     char raft[DATADIR_PATH_BYTES]; /* path of the directory raft/ */
 };
 
@@ -33,6 +41,11 @@ bool datadir_check(const char *path,
                    const char *cluster_id,
                    uint64_t node_id,
                    const char *remedy,
+                   char *message,
+                   size_t message_len);
+/* Notes a higher feature level in the file format. */
+bool datadir_raise(struct datadir *datadir,
+                   int32_t feature_level,
                    char *message,
                    size_t message_len);
 void datadir_close(struct datadir *datadir);

@@ -175,6 +175,8 @@ class Conformance(ask.AdminTest):
     def body_for(method, path, topic="jobs"):
         if path.endswith("/start"):
             return {"at": "latest"}
+        if path.endswith("/feature-level"):
+            return {"level": 1 if topic == "new" else 2}
         if method != "POST":
             return None
         if path.endswith("/offsets"):
@@ -222,6 +224,7 @@ class Conformance(ask.AdminTest):
         self.ask(cluster, leader, "POST", path, {**self.body_for("POST", path), "dry_run": True},
                  group="idle")
         for method, path, status, names in (
+                ("PUT", "/v1/cluster/feature-level", 204, {}),
                 ("POST", "/v1/topics", 201, {}),
                 ("POST", "/v1/groups/{group}/offsets", 204, {"group": "gone"}),
                 ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),

@@ -107,8 +107,8 @@ class Refusals(base.ClusterTest):
     def test_a_newer_format(self):
         self.make_data()
         written = self.data / "format"
-        written.write_text(written.read_text().replace("roster-data 1", "roster-data 2"))
-        self.refused("a newer rosterd has written this directory (format 2", "start that version")
+        written.write_text("roster-data 99\n" + written.read_text().split("\n", 1)[1])
+        self.refused("a newer rosterd has written this directory (format 99", "start that version")
 
     def test_another_nodes_directory(self):
         self.make_data()

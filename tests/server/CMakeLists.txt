@@ -21,7 +21,7 @@ add_executable(test_shell
     test_slicer.c
     test_turn.c)
 target_link_libraries(test_shell PRIVATE shell PkgConfig::CRITERION)
-target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close)
+target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open)
 add_test(NAME server.unit COMMAND test_shell)
 
 # One live node each, by its command line, its sockets and its signals.

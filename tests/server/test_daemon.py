@@ -128,10 +128,10 @@ class DataDirectory(NodeTest):
     def test_newer_format(self):
         node = self.start()
         self.assertEqual(node.end(), 0)
-        (node.directory / "data/format").write_text("roster-data 2\n")
+        (node.directory / "data/format").write_text("roster-data 99\n")
         status, text = node.run()
         self.assertEqual(status, 1)
-        self.assertIn("a newer rosterd has written this directory (format 2, ", text)
+        self.assertIn("a newer rosterd has written this directory (format 99, ", text)
 
     def test_of_another_node(self):
         node = self.start()

@@ -83,9 +83,9 @@ Test(datadir, newer_format)
 {
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
-    write_file("format", "roster-data 2\nwhatever\n");
+    write_file("format", "roster-data 3\nwhatever\n");
     assert_refused(open_as("c", 1),
-                   "a newer rosterd has written this directory (format 2, this one reads 1)");
+                   "a newer rosterd has written this directory (format 3, this one reads 2)");
 }
 
 Test(datadir, strange_format)

@@ -1,8 +1,12 @@
-/* The end of the log. The log itself is replaced here: see the linker's options. */
+/* The end of the log, and a log that is too new. The log itself is replaced here: see the linker's
+ * options. */
 #include <criterion/criterion.h>
 
 #include "server/config/config.h"
 #include "server/core/coordinator.h"
+#include "server/core/facts/state.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/records/record.h"
 #include "server/driver/driver_log.h"
 
 enum { TERM = 1 };
@@ -67,4 +71,53 @@ Test(driver, proposes_nothing_to_a_closed_log)
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_assert_eq(uv_loop_close(&loop), 0);
     config_close(&config);
+}
+
+/* ---- Feature levels ---- */
+
+static const struct raftlog_events *log_events;
+
+__typeof__(raftlog_open) __wrap_raftlog_open;
+
+enum raftlog_error __wrap_raftlog_open(struct raftlog **log,
+                                       const struct raftlog_options *options,
+                                       const struct raftlog_events *events,
+                                       void *ctx,
+                                       char *message,
+                                       size_t message_len)
+{
+    (void)log, (void)options, (void)ctx, (void)message, (void)message_len;
+    log_events = events;
+    return RAFTLOG_OK;
+}
+
+/* Opens a driver, and returns a record that raises the level beyond this build. */
+static struct span open_before_a_higher_level(void)
+{
+    static struct buf records;
+    struct config config;
+    config_init(&config);
+    struct coordinator_limits limits = config_limits(&config);
+    cr_assert_eq(uv_loop_init(&loop), 0);
+    driver_init(&driver, &loop, &limits, 1, (struct driver_events){0});
+    cr_assert(driver_log_open(&driver, &(struct raftlog_options){0}, NULL, 0));
+    record_append(&records, RECORD_FEATURE_LEVEL,
+                  &(struct record_feature_level){FEATURE_LEVEL_HIGHEST + 1});
+    return buf_span(&records);
+}
+
+Test(driver, ends_at_an_entry_with_a_higher_level, .exit_code = 78)
+{
+    struct raftlog_entry entry = {.index = 1, .term = TERM, .data = open_before_a_higher_level()};
+    log_events->apply(&driver, &entry);
+}
+
+Test(driver, ends_at_a_snapshot_with_a_higher_level, .exit_code = 78)
+{
+    struct state *state = state_new();
+    struct buf snapshot = BUF_EMPTY;
+    state_apply(state, 1, TERM, 0, open_before_a_higher_level(), NULL, 0);
+    state_encode(state_freeze(state), &snapshot);
+    buf_put_u8(&snapshot, 255); /* a row that this build does not know */
+    log_events->restore(&driver, buf_span(&snapshot));
 }

@@ -23,6 +23,11 @@ void node_encode_card(const struct node *node, struct buf *out)
     if (!span_is_null(node->admin_host)) {
         buf_put_span(out, node->admin_host);
         buf_put_uvarint(out, (uint64_t)node->admin_port);
+    } else if (node->feature_level > 0) {
+        buf_put_span(out, SPAN_NULL);
+    }
+    if (node->feature_level > 0) {
+        buf_put_u8(out, (uint8_t)node->feature_level);
     }
 }
 
@@ -68,6 +73,7 @@ static void read_card(struct reader *r, struct node *node, struct node_listener 
         node->admin_host = host.len > 0 ? host : SPAN_NULL;
         node->admin_port = host.len > 0 ? read_port(r) : 0;
     }
+    node->feature_level = reader_left(r) > 0 ? reader_u8(r) : 0;
 }
 
 struct node *node_new(uint64_t id, struct span card)

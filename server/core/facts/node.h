@@ -24,6 +24,7 @@ struct node {
     int32_t listeners_count;
     struct span admin_host; /* address of its admin port; null: there is none */
     int32_t admin_port;
+    int32_t feature_level; /* the highest that its build supports */
 
     /* Bookkeeping. */
     uint64_t hash;
@@ -38,7 +39,8 @@ enum {
 };
 
 /* Writes a card: version u8 (0), rack, number of listeners, and the name, host and port of each; if
- * there is an admin port, its host and port follow. Strings are written by buf_put_span(), numbers
+ * there is an admin port, its host and port follow. A feature level above 0 comes last, as u8,
+ * behind a null host if there is no admin port. Strings are written by buf_put_span(), numbers
  * as uvarint. Readers ignore what follows, which a later release may add. The node's id and card
  * are not used. */
 void node_encode_card(const struct node *node, struct buf *out);

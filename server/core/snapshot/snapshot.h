@@ -43,6 +43,10 @@ enum snapshot_quality {
  * facts are sound unless the result is SNAPSHOT_UNSOUND. */
 enum snapshot_quality snapshot_read(struct state *state, struct span snapshot);
 
+/* The feature level that a snapshot names, which may be one whose other rows this build cannot
+ * read. 0 if the bytes are no snapshot. */
+int32_t snapshot_feature_level(struct span snapshot);
+
 struct staged;
 
 /* The facts that state_freeze() keeps. Only state_encode() reads them, perhaps in another thread.

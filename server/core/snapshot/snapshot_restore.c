@@ -223,6 +223,17 @@ enum snapshot_quality snapshot_read(struct state *state, struct span snapshot)
     return r.is_damaged ? SNAPSHOT_DAMAGED : SNAPSHOT_WHOLE;
 }
 
+int32_t snapshot_feature_level(struct span snapshot)
+{
+    enum { HEADER_BYTES_MAX = 256 };
+    struct state *state = state_new();
+    snapshot.len = snapshot.len < HEADER_BYTES_MAX ? snapshot.len : HEADER_BYTES_MAX;
+    snapshot_read(state, snapshot);
+    int32_t level = state->totals.feature_level;
+    state_free(state);
+    return level;
+}
+
 /* Exchanges the rows of two states. Editions and events stay. */
 static void exchange_rows(struct state *to, struct state *from)
 {

@@ -1,0 +1,41 @@
+/* PUT /v1/cluster/feature-level, with the body {"level": 1}: ends an upgrade (docs/UPGRADING.md).
+ */
+#include "rpc/errors.h"
+#include "server/admin/answer.h"
+#include "server/admin/body.h"
+#include "server/admin/exchange.h"
+#include "server/admin/refusal.h"
+#include "server/admin/views.h"
+#include "server/core/call/reply.h"
+#include "server/core/raise_level.h"
+#include "server/server.h"
+
+void feature_level_begin(struct exchange *exchange)
+{
+    const struct server *server = exchange->server;
+    struct raise_level_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    int64_t level;
+    if (!body_has_only(exchange, exchange->json, "level") ||
+        !body_number(exchange, exchange->json, "level", 0, INT32_MAX, NULL, &level)) {
+        return;
+    }
+    request->level = (int32_t)level;
+    request->nodes_count = server->config->peers_count;
+    request->nodes = arena_alloc(&exchange->arena, request->nodes_count * sizeof *request->nodes);
+    for (size_t i = 0; i < request->nodes_count; i++) {
+        uint64_t id = server->config->peers[i].id;
+        request->nodes[i].id = id;
+        request->nodes[i].is_up = id == server->driver.node_id || driver_hears(&server->driver, id);
+    }
+    exchange_call(exchange, CALL_RAISE_LEVEL, 0, request);
+}
+
+void feature_level_show(struct exchange *exchange, const void *response)
+{
+    const struct refusal *refusal = response;
+    if (refusal->error == KAFKA_NONE) {
+        answer_nothing(exchange);
+    } else {
+        refusal_by_coordinator(exchange, refusal->error, refusal->text);
+    }
+}

@@ -1,0 +1,63 @@
+#include "server/core/raise_level.h"
+
+#include "rpc/errors.h"
+#include "server/core/call/audit.h"
+#include "server/core/call/internal.h"
+#include "server/core/call/reply.h"
+#include "server/core/calls.h"
+#include "server/core/nodes.h"
+
+static struct refusal check(struct coordinator *c, struct call *call, int32_t present)
+{
+    const struct raise_level_request *request = call->request;
+    if (request->level < present) {
+        return reply_refusal(call, KAFKA_POLICY_VIOLATION,
+                             "The feature level is %d, and it never falls.", present);
+    }
+    for (size_t i = 0; i < request->nodes_count && request->level > present; i++) {
+        unsigned long long id = request->nodes[i].id;
+        int32_t highest = request->nodes[i].is_up ? nodes_feature_level(c, id) : -1;
+        if (highest < 0) {
+            return reply_refusal(
+                call, KAFKA_POLICY_VIOLATION,
+                "The leader does not hear node %llu, so its build is not known. Start it first.",
+                id);
+        }
+        if (highest < request->level) {
+            return reply_refusal(
+                call, KAFKA_POLICY_VIOLATION,
+                "The build of node %llu supports feature levels up to %d. Upgrade it first.", id,
+                highest);
+        }
+    }
+    return REFUSAL_NONE;
+}
+
+static void overtaken(struct call *call, void *response, int32_t item, int16_t error)
+{
+    (void)item;
+    *(struct refusal *)response =
+        reply_refusal(call, error, "The level was raised further meanwhile.");
+}
+
+void raise_level_handle(struct coordinator *c, struct call *call)
+{
+    const struct raise_level_request *request = call->request;
+    int32_t present = state_totals(c->state)->feature_level;
+    struct refusal *response = raise_level_error(call, KAFKA_NONE);
+    struct audit *audit = audit_new(c, call, response);
+    *response = check(c, call, present);
+    if (response->error == KAFKA_NONE && request->level > present) {
+        struct record_feature_level record = {request->level};
+        audit_add(audit, 0, RECORD_FEATURE_LEVEL, &record, "feature_level_raised from=%d to=%d",
+                  present, request->level);
+    }
+    audit_propose_items(c, audit, call, overtaken);
+}
+
+void *raise_level_error(struct call *call, int16_t error)
+{
+    struct refusal *response = arena_alloc(call->arena, sizeof *response);
+    response->error = error;
+    return response;
+}

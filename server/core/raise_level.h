@@ -1,0 +1,24 @@
+/* The call by which an operator raises the feature level (records/feature_level.h). No client can
+ * make it. The leader refuses it with POLICY_VIOLATION unless every node supports the level. */
+#ifndef SERVER_CORE_RAISE_LEVEL_H
+#define SERVER_CORE_RAISE_LEVEL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The call's key. Its response is a struct refusal (call/reply.h). */
+enum { CALL_RAISE_LEVEL = 20100 };
+
+struct raise_level_node {
+    uint64_t id;
+    bool is_up; /* a node that is down may come back with another build */
+};
+
+struct raise_level_request {
+    int32_t level;
+    struct raise_level_node *nodes; /* all of the cluster */
+    size_t nodes_count;
+};
+
+#endif

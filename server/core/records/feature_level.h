@@ -1,0 +1,13 @@
+/* The feature level of a cluster says what its nodes may write to the log, to snapshots and to
+ * their disks. It is a fact (state_totals.feature_level), and never falls. docs/UPGRADING.md is for
+ * operators, and docs/HACKING.md says how to add a level. */
+#ifndef SERVER_CORE_RECORDS_FEATURE_LEVEL_H
+#define SERVER_CORE_RECORDS_FEATURE_LEVEL_H
+
+enum feature_level {
+    FEATURE_LEVEL_FIRST = 0,
+    FEATURE_LEVEL_ERAS = 1,                     /* the set of nodes may change */
+    FEATURE_LEVEL_HIGHEST = FEATURE_LEVEL_ERAS, /* that this build supports */
+};
+
+#endif

@@ -1,0 +1,113 @@
+"""docs/UPGRADING.md: the last release and the present build in one cluster."""
+
+import json
+import pathlib
+import random
+import signal
+import subprocess
+import sys
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "admin"))
+
+from operated import OperatedTest  # noqa: E402
+import base  # noqa: E402
+from test_ctl import rosterctl  # noqa: E402
+
+RELEASED_LEVEL, PRESENT_LEVEL = 0, 1
+SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
+
+
+class Release(OperatedTest):
+    released = None  # the path of its rosterd
+
+    def run_as(self, binary, *nodes):
+        self.cluster.binary = binary
+        for i in nodes:
+            if self.cluster.is_alive(i):
+                self.assertEqual(self.cluster.kill(i, signal.SIGTERM), 0)
+            self.cluster.spawn(i)
+            self.wait_probe(i)
+
+    def levels(self):
+        return json.loads(self.ctl("upgrade", "status", "-o", "json"))
+
+    def finish(self):
+        return rosterctl("-b", self.bootstrap(), "upgrade", "finish")
+
+    def work(self):
+        """Causes many kinds of records, and a snapshot. The first members must notice nothing, and
+        all nodes must come to the same state."""
+        def snapshots():
+            return [base.log_text(self.cluster, i).count("raftlog_snapshot_") for i in (1, 2, 3)]
+
+        def fill():
+            metadata = self.random.randbytes(2000).hex()
+            self.commit("filler", {("jobs", 0): (1, -1, metadata)})
+            return all(now > then for now, then in zip(snapshots(), before))
+
+        self.assertEqual(self.stored("first"), {("jobs", 0): self.step} if self.step else {})
+        self.step += 1
+        name = f"step{self.step}"
+        self.cluster.create_topic(name, 2)
+        self.ctl("topic", "end", name, "0=5")
+        self.classic(name)
+        before = snapshots()
+        self.wait(fill, 20, "not all nodes have a new snapshot")
+        self.assigned(name + "-assigned", 2).leave()
+        self.assertEqual(self.commit("first", {("jobs", 0): self.step}, *self.first), {0})
+        history = list(self.second.history)
+        self.wait(lambda: self.second.beat() == 0, 10, "no heartbeat is accepted")
+        self.assertEqual({what for _, what, _ in self.second.history[len(history):]} - {"numbers"},
+                         set())
+        self.assertEqual(len(set(base.settled(self.cluster).values())), 1)
+
+    def test_there_and_back_and_there_for_good(self):
+        cluster = self.make(3, SMALL_LOG)
+        cluster.binary = self.released
+        cluster.start()
+        cluster.create_topic("jobs", 2)
+        self.step, self.random = 0, random.Random(1)
+        self.first, self.second = self.classic("first"), self.assigned("second", 2)
+        self.run_as(base.ROSTERD, 1 + cluster.wait_leader() % 3)
+        self.work()
+        self.wait(lambda: "Upgrade it first" in self.finish().stderr, 10, "no refusal")
+        self.run_as(base.ROSTERD, 1, 2, 3)
+        self.run_as(self.released, 3)
+        self.work()
+        self.wait(lambda: "The build of node 3" in self.finish().stderr, 10, "no refusal")
+        self.run_as(self.released, 1, 2)
+        self.work()
+
+        self.run_as(base.ROSTERD, 1, 2, 3)
+        for i in cluster.ids:
+            cluster.kill(i)
+        cluster.spawn(1)
+        cluster.spawn(2)
+        self.wait(lambda: "does not hear node 3" in self.finish().stderr, 10, "no refusal")
+        self.assertEqual(self.levels()["feature_level"], RELEASED_LEVEL)
+        self.run_as(base.ROSTERD, 3)
+        self.wait(lambda: self.finish().returncode == 0, 10, "the level cannot be raised")
+        self.assertEqual(self.levels()["feature_level"], PRESENT_LEVEL)
+        self.work()
+        cluster.kill(3, signal.SIGTERM)
+        old = subprocess.run([self.released, "--config", cluster.config(3)], capture_output=True,
+                             text=True, timeout=100, check=False)
+        self.assertIn("a newer rosterd has written this directory", old.stderr)
+
+    def test_a_new_cluster_begins_at_the_level_that_all_support(self):
+        for third, level in ((self.released, RELEASED_LEVEL), (base.ROSTERD, PRESENT_LEVEL)):
+            cluster = self.make(3)
+            cluster.spawn(1)
+            cluster.spawn(2)
+            self.run_as(third, 3)
+            self.assertEqual(self.levels()["feature_level"], level)
+
+
+if __name__ == "__main__":
+    built = subprocess.run([HERE / "build_release"], stdout=subprocess.PIPE, text=True, check=False)
+    if built.returncode != 0:
+        sys.exit(built.returncode)
+    Release.released = built.stdout.strip()
+    unittest.main()
