@@ -30,6 +30,7 @@ add_library(shell STATIC
     config/config_load.c
     config/config_peers.c
     config/config_places.c
+    config/config_reload.c
     config/endpoint.c
     driver/admission.c
     driver/compute.c
@@ -67,6 +68,7 @@ target_link_libraries(shell PUBLIC local core raftlog rpc roster_options PkgConf
 
 add_subdirectory(admin)
 add_subdirectory(ctl)
-add_executable(rosterd main.c)
+add_executable(rosterd main.c service/notify.c service/service.c)
 target_link_libraries(rosterd PRIVATE admin shell)
 install(TARGETS rosterd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

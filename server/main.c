@@ -9,6 +9,7 @@
 #include "server/admin/port.h"
 #include "server/config/config.h"
 #include "server/server.h"
+#include "server/service/service.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
 
@@ -84,10 +85,11 @@ static void check_machine(const struct config *config, struct buf *errors)
     }
 }
 
-static int run(const struct config *config)
+static int run(struct config *config)
 {
     static struct server server;
     static struct admin admin;
+    static struct service service;
     char message[2048];
     log_set_level(config->level);
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
@@ -99,6 +101,7 @@ static int run(const struct config *config)
         /* Parts of the node may run already. Nothing needs to be closed in order. */
         _exit(EXIT_FAILURE);
     }
+    service_init(&service, &server, config);
     signals_release();
     server_run(&server);
     log_event(LOG_LEVEL_INFO, "stopped");
@@ -112,6 +115,7 @@ int main(int argc, char **argv)
     signals_hold(); /* until the node can answer them; SIGUSR1 would end it before that */
     size_thread_pool();
     map_large_memory();
+    log_detect_journal();
     ensure_set_hook(on_broken_invariant);
     config_init(&config);
     enum config_action action = config_load(&config, argc, (const char *const *)argv,

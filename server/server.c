@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 
 #include "rpc/ensure.h"
+#include "server/core/coordinator.h"
 #include "server/core/facts/node.h"
 #include "server/core/facts/state.h"
 #include "server/driver/driver_log.h"
@@ -18,12 +19,8 @@
  * loop. */
 enum { DESCRIPTORS_RESERVED = 128 };
 
-/* Raises the limit on open files as far as possible, and checks that it suffices for
- * max.connections. */
-static bool check_descriptors(const struct config *config,
-                              rlim_t *most,
-                              char *message,
-                              size_t message_len)
+/* Raises the limit on open files as far as possible, and returns it. */
+static rlim_t raise_descriptors(void)
 {
     struct rlimit limit;
     ensure(getrlimit(RLIMIT_NOFILE, &limit) == 0);
@@ -31,17 +28,22 @@ static bool check_descriptors(const struct config *config,
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
         ensure(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     }
-    *most = limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
+    return limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
+}
+
+bool server_has_descriptors(const struct config *config, char *message, size_t message_len)
+{
+    rlim_t most = raise_descriptors();
     rlim_t admin = config->has_admin ? (rlim_t)config->admin_connections_max : 0;
     rlim_t needed = (rlim_t)config->connections_max + admin + DESCRIPTORS_RESERVED;
-    if (*most >= needed) {
+    if (most >= needed) {
         return true;
     }
     snprintf(message, message_len,
              "max.connections=%lld needs %llu open files, but the limit is %llu; raise the limit "
              "(LimitNOFILE= in a systemd unit, ulimit -Hn in a shell) or lower max.connections",
              (long long)config->connections_max, (unsigned long long)needed,
-             (unsigned long long)*most);
+             (unsigned long long)most);
     return false;
 }
 
@@ -160,10 +162,9 @@ static void on_signal(uv_signal_t *handle, int number)
             status_log(server);
             break;
         case SIGHUP:
-            log_event(
-                LOG_LEVEL_INFO,
-                "ignored signal=HUP reason=\"the configuration is read only at the start, and "
-                "the log goes to stderr\"");
+            if (server->service.reload != NULL && server->stop_phase == STOP_RUNNING) {
+                server->service.reload(server->service.ctx);
+            }
             break;
         default:
             stop_begin(server);
@@ -204,7 +205,7 @@ static void watch_loop(struct server *server)
     ensure(uv_check_start(&server->check, on_check) == 0);
 }
 
-static struct conns_limits limits_of(const struct config *config, rlim_t descriptors)
+static struct conns_limits limits_of(const struct config *config)
 {
     int64_t per_ip = config->connections_per_ip_max;
     if (per_ip == 0) {
@@ -218,8 +219,15 @@ static struct conns_limits limits_of(const struct config *config, rlim_t descrip
         .unsent_bytes_max = (size_t)config->unsent_bytes_max,
         .queued_bytes_max = (size_t)config->queued_bytes_max,
         .idle_ms = config->connection_idle_ms,
-        .descriptors_max = (int)descriptors - DESCRIPTORS_RESERVED / 4,
+        .descriptors_max = (int)raise_descriptors() - DESCRIPTORS_RESERVED / 4,
     };
+}
+
+void server_take_limits(struct server *server)
+{
+    struct coordinator_limits limits = config_limits(server->config);
+    coordinator_set_limits(server->driver.coordinator, &limits);
+    server->conns.limits = limits_of(server->config);
 }
 
 bool server_open(struct server *server,
@@ -229,10 +237,9 @@ bool server_open(struct server *server,
 {
     static const struct conns_events events = {
         dispatch_request, dispatch_gone, {clock_thread_cpu_us, clock_monotonic_us}};
-    rlim_t descriptors;
     memset(server, 0, sizeof *server);
     server->config = config;
-    if (!check_descriptors(config, &descriptors, message, message_len) ||
+    if (!server_has_descriptors(config, message, message_len) ||
         !datadir_open(&server->datadir, config->data_dir, config->cluster_id,
                       (uint64_t)config->node_id, raftlog_remedy(config->peers_count), message,
                       message_len)) {
@@ -241,7 +248,7 @@ bool server_open(struct server *server,
     ensure(uv_loop_init(&server->loop) == 0);
     start_pool(server);
     struct coordinator_limits core_limits = config_limits(config);
-    struct conns_limits conns_limits = limits_of(config, descriptors);
+    struct conns_limits conns_limits = limits_of(config);
     driver_init(&server->driver, &server->loop, &core_limits, (uint64_t)config->node_id,
                 (struct driver_events){dispatch_reply, dispatch_make, &server->dispatch});
     dispatch_init(&server->dispatch, &server->driver, config->cluster_id,

@@ -45,8 +45,16 @@ struct server_part {
     void *ctx;
 };
 
+/* What makes a node a service of the machine (service/service.h). NULL: there is none. */
+struct server_service {
+    void (*reload)(void *ctx); /* SIGHUP has come */
+    void (*close)(void *ctx);  /* closes its handles on the loop */
+    void *ctx;
+};
+
 struct server {
     uv_loop_t loop;
+    struct server_service service;
     struct server_part part;
     const struct config *config;
     struct datadir datadir;
@@ -80,6 +88,11 @@ bool server_open(struct server *server,
                  size_t message_len);
 /* Runs the node until a signal ends it, then frees everything. */
 void server_run(struct server *server);
+
+/* Whether the process may open the files that [config] needs. If not, [message] says what to do. */
+bool server_has_descriptors(const struct config *config, char *message, size_t message_len);
+/* Gives the coordinator and the connections their limits again, after a reload. */
+void server_take_limits(struct server *server);
 
 /* The orderly end: stop.c. */
 void stop_init(struct server *server);

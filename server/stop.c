@@ -100,6 +100,9 @@ static void on_log_closed(void *ctx)
     }
     driver_close(&server->driver);
     alarm_close(&server->stop_alarm);
+    if (server->service.close != NULL) {
+        server->service.close(server->service.ctx);
+    }
     close_handle((uv_handle_t *)&server->prepare);
     close_handle((uv_handle_t *)&server->check);
     signals_hold();

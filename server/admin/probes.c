@@ -4,6 +4,8 @@
  * is live, too, since a restart would not help it. A node has started once this port answers: the
  * next node may be started then. A node is ready if it leads or knows the leader, and has caught up
  * with the log. That needs other nodes, so nobody may wait for it before starting them. */
+#include "server/admin/probes.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -13,8 +15,6 @@
 #include "server/admin/views.h"
 #include "server/server.h"
 
-enum { TEXT_BYTES = 400 };
-
 static const char text_plain[] = "text/plain; charset=utf-8";
 
 void probes_livez(struct exchange *exchange, const void *response)
@@ -23,25 +23,24 @@ void probes_livez(struct exchange *exchange, const void *response)
     answer_text(exchange, 200, text_plain, SPAN_LITERAL("live: the loop runs\n"));
 }
 
-static void describe_lonely(const struct server *server, char text[TEXT_BYTES])
+static void describe_lonely(const struct server *server, char text[PROBES_TEXT_BYTES])
 {
     const char *before = "this node knows of no leader, and does not hear these nodes:";
     size_t at = 0;
     for (size_t i = 0; i < server->config->peers_count; i++) {
         uint64_t id = server->config->peers[i].id;
         if (id != server->driver.node_id && !driver_hears(&server->driver, id)) {
-            at += (size_t)snprintf(text + at, TEXT_BYTES - at, "%s %llu", before,
+            at += (size_t)snprintf(text + at, PROBES_TEXT_BYTES - at, "%s %llu", before,
                                    (unsigned long long)id);
             before = ",";
         }
     }
     if (at == 0) {
-        snprintf(text, TEXT_BYTES, "this node knows of no leader");
+        snprintf(text, PROBES_TEXT_BYTES, "this node knows of no leader");
     }
 }
 
-/* Whether the node is ready. [text] says how it stands. */
-static bool describe(const struct server *server, char text[TEXT_BYTES])
+bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
 {
     const struct driver *driver = &server->driver;
     struct raftlog_stats stats = {0};
@@ -60,29 +59,29 @@ static bool describe(const struct server *server, char text[TEXT_BYTES])
         why_not = "this node has started and has not applied the whole log yet";
     }
     const char *role = driver_is_leading(driver) ? "this node leads" : "this node follows";
-    snprintf(text, TEXT_BYTES, "%s", why_not != NULL ? why_not : role);
+    snprintf(text, PROBES_TEXT_BYTES, "%s", why_not != NULL ? why_not : role);
     return why_not == NULL;
 }
 
 static void answer(struct exchange *exchange, unsigned status, const char *state, const char *text)
 {
-    char line[TEXT_BYTES + 40];
+    char line[PROBES_TEXT_BYTES + 40];
     snprintf(line, sizeof line, "%s: %s\n", state, text);
     answer_text(exchange, status, text_plain, span_from_cstr(line));
 }
 
 void probes_startedz(struct exchange *exchange, const void *response)
 {
-    char text[TEXT_BYTES];
-    bool is_ready = describe(exchange->server, text);
+    char text[PROBES_TEXT_BYTES];
+    bool is_ready = probes_is_ready(exchange->server, text);
     (void)response;
     answer(exchange, 200, is_ready ? "started and ready" : "started, not ready", text);
 }
 
 void probes_readyz(struct exchange *exchange, const void *response)
 {
-    char text[TEXT_BYTES];
-    bool is_ready = describe(exchange->server, text);
+    char text[PROBES_TEXT_BYTES];
+    bool is_ready = probes_is_ready(exchange->server, text);
     (void)response;
     exchange->retry_later = !is_ready;
     answer(exchange, is_ready ? 200 : 503, is_ready ? "ready" : "not ready", text);

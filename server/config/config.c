@@ -26,12 +26,12 @@ const struct config_row config_rows[] = {
 };
 const size_t config_rows_count = sizeof config_rows / sizeof config_rows[0];
 
-static int64_t *number_field(struct config *config, const struct config_row *row)
+int64_t *config_number(struct config *config, const struct config_row *row)
 {
     return (int64_t *)(void *)((char *)config + row->offset);
 }
 
-static char **text_field(struct config *config, const struct config_row *row)
+char **config_text(struct config *config, const struct config_row *row)
 {
     return (char **)(void *)((char *)config + row->offset);
 }
@@ -54,9 +54,9 @@ void config_init(struct config *config)
             continue;
         }
         if (row->text != NULL) {
-            *text_field(config, row) = copy_text(span_from_cstr(row->text));
+            *config_text(config, row) = copy_text(span_from_cstr(row->text));
         } else {
-            *number_field(config, row) = row->initial;
+            *config_number(config, row) = row->initial;
         }
     }
 }
@@ -65,8 +65,8 @@ void config_close(struct config *config)
 {
     for (size_t i = 0; i < config_rows_count; i++) {
         if (config_rows[i].text != NULL) {
-            free(*text_field(config, &config_rows[i]));
-            *text_field(config, &config_rows[i]) = NULL;
+            free(*config_text(config, &config_rows[i]));
+            *config_text(config, &config_rows[i]) = NULL;
         }
     }
     memset(config->secret, 0, sizeof config->secret);
@@ -177,8 +177,8 @@ bool config_set(struct config *config,
     }
     char *text = copy_text(value);
     if (row->text != NULL) {
-        free(*text_field(config, row));
-        *text_field(config, row) = text;
+        free(*config_text(config, row));
+        *config_text(config, row) = text;
         return true;
     }
     int64_t number;
@@ -190,7 +190,7 @@ bool config_set(struct config *config,
                      (long long)row->min, (long long)row->max);
         is_number = false;
     } else {
-        *number_field(config, row) = number;
+        *config_number(config, row) = number;
     }
     free(text);
     return is_number;

@@ -37,6 +37,11 @@ struct config {
 #undef INT
 #undef TEXT
 
+    /* What config_load() has read. A reload reads it again. */
+    int argc;
+    const char *const *argv;
+    const char *file;
+
     /* config_check() fills these fields from the texts above. */
     struct endpoint_peer peers[CONFIG_PEERS_MAX];
     size_t peers_count;
@@ -128,5 +133,9 @@ struct config_row {
 };
 extern const struct config_row config_rows[];
 extern const size_t config_rows_count;
+
+/* The field of a row whose value is a number, or a text. */
+int64_t *config_number(struct config *config, const struct config_row *row);
+char **config_text(struct config *config, const struct config_row *row);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/config/config.h"
+#include "server/config/config_reload.h"
 
 enum { HELP_COLUMNS = 78, HELP_INDENT = 8 };
 
@@ -21,6 +22,16 @@ static void print_wrapped(FILE *out, const char *text)
         text += strspn(text, " ");
     }
     fputc('\n', out);
+}
+
+static void print_reloadable(FILE *out, const char *heading, const char *before, const char *after)
+{
+    fprintf(out, "\n%sKeys that a reload changes\n\n", heading);
+    for (size_t i = 0; i < config_rows_count; i++) {
+        if (config_rows[i].section == NULL && config_reload_allows(&config_rows[i])) {
+            fprintf(out, "%s%s%s\n", before, config_rows[i].key, after);
+        }
+    }
 }
 
 void config_help_print(FILE *out)
@@ -42,7 +53,8 @@ void config_help_print(FILE *out)
         "and a variable over the file.\n"
         "\n"
         "Signals: on TERM or INT the node hands leadership over and ends; a second such signal\n"
-        "ends it at once. On USR1 it writes a line of figures to the log.\n"
+        "ends it at once. On USR1 it writes a line of figures to the log. On HUP it reads the\n"
+        "file again, and takes the keys that the end of this text lists.\n"
         "\n"
         "Exit status: 0 the node ended as asked; 1 it could not start; 64 the command line is\n"
         "wrong; 70 the replicated log or a disk failed, start the node again; 78 the\n"
@@ -60,6 +72,7 @@ void config_help_print(FILE *out)
             print_wrapped(out, row->help);
         }
     }
+    print_reloadable(out, "", "    ", "");
 }
 
 void config_help_print_docs(FILE *out)
@@ -77,4 +90,5 @@ void config_help_print_docs(FILE *out)
                     (long long)row->min, (long long)row->max, row->help);
         }
     }
+    print_reloadable(out, "### ", "- `", "`");
 }

@@ -255,7 +255,10 @@ enum config_action config_load(struct config *config,
     if (action != CONFIG_RUN && action != CONFIG_CHECK) {
         return action;
     }
-    load_file(config, file == NULL ? CONFIG_DEFAULT_FILE : file, file != NULL, errors);
+    config->argc = argc;
+    config->argv = argv;
+    config->file = file == NULL ? CONFIG_DEFAULT_FILE : file;
+    load_file(config, config->file, file != NULL, errors);
     load_environment(config, environment, errors);
     return walk_arguments(config, argc, argv, &file, errors);
 }

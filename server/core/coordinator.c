@@ -262,6 +262,11 @@ const struct past *coordinator_past(const struct coordinator *c)
     return c->past;
 }
 
+void coordinator_set_limits(struct coordinator *c, const struct coordinator_limits *limits)
+{
+    c->limits = *limits;
+}
+
 const struct coordinator_limits *coordinator_limits(const struct coordinator *c)
 {
     return &c->limits;

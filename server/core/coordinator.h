@@ -48,6 +48,8 @@ struct job;
 struct state;
 
 struct coordinator *coordinator_new(const struct coordinator_limits *limits, uint64_t node_id);
+/* Further decisions follow these limits. server/config/config_reload.c says which may differ. */
+void coordinator_set_limits(struct coordinator *c, const struct coordinator_limits *limits);
 void coordinator_free(struct coordinator *c);
 
 /* ---- Inputs ---- */

@@ -3,7 +3,10 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #include "server/system/clock.h"
@@ -14,9 +17,24 @@ enum { LINE_BYTES = 8192, PIECE_BYTES = 4096 };
 static enum log_level lowest = LOG_LEVEL_INFO;
 static uint32_t lost;   /* lines that were lost since the last one that was written */
 static bool is_cut_off; /* only the beginning of the last line was written */
+static bool is_journal;
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 static const char *const level_marks[] = {"DEBUG", "INFO", "WARN", "ERROR"};
+static const int level_priorities[] = {LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERR};
+
+/* The variable alone does not tell: a parent may have redirected stderr since. */
+void log_detect_journal(void)
+{
+    const char *journal = getenv("JOURNAL_STREAM");
+    struct stat status;
+    if (journal != NULL && fstat(STDERR_FILENO, &status) == 0) {
+        char ours[48];
+        snprintf(ours, sizeof ours, "%llu:%llu", (unsigned long long)status.st_dev,
+                 (unsigned long long)status.st_ino);
+        is_journal = strcmp(journal, ours) == 0;
+    }
+}
 
 void log_set_level(enum log_level level)
 {
@@ -41,6 +59,9 @@ bool log_parse_level(const char *name, enum log_level *level)
 
 static size_t put_head(char *line, size_t size, enum log_level level)
 {
+    if (is_journal) {
+        return (size_t)snprintf(line, size, "<%d>%s ", level_priorities[level], level_marks[level]);
+    }
     int64_t now_ms = clock_wall_ms();
     time_t seconds = (time_t)(now_ms / 1000);
     struct tm utc;

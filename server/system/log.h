@@ -15,6 +15,10 @@
 
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERROR };
 
+/* Finds out whether stderr is systemd's journal. If so, a line begins with its priority in place of
+ * the time, which the journal adds: "<6>INFO listening ...". */
+void log_detect_journal(void);
+
 /* Sets the lowest level that is written. At the start it is LOG_LEVEL_INFO. */
 void log_set_level(enum log_level level);
 bool log_has_level(enum log_level level);

@@ -16,6 +16,11 @@ over the environment, the environment over the file, and the file over the defau
 unknown, the error names the most similar key. `rosterd --check-config` checks all settings, whether
 this machine has the addresses, and whose the data directory is. It starts nothing.
 
+On SIGHUP (`systemctl reload roster`) a node reads the file again and takes
+[some keys](#keys-that-a-reload-changes) at once. It logs `setting_changed` for each of them,
+`setting_needs_restart` for each other key that differs, and then `reloaded`. If the file has a
+mistake, it logs `reload_refused` and changes nothing. Reload all nodes, since any of them may lead.
+
 `tests/lint/configuration.py` makes these tables from those of the program, in
 `server/config/config.def`.
 

@@ -52,6 +52,7 @@ FOLDERS = {
     ),
     "server/": (
         ("main.c",),
+        ("service/",),
         ("admin/",),
         ("*",),
         ("driver/", "net/", "local/", "ctl/"),

@@ -25,7 +25,7 @@ target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raft
 add_test(NAME server.unit COMMAND test_shell)
 
 # One live node each, by its command line, its sockets and its signals.
-foreach(name daemon hostile limits protocol)
+foreach(name daemon hostile limits protocol service)
     add_test(NAME server.${name}
         COMMAND /usr/bin/python3 -m unittest test_${name}
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -283,7 +283,7 @@ class Signals(NodeTest):
         node = self.start()
         node.process.send_signal(signal.SIGHUP)
         node.process.send_signal(signal.SIGPIPE)
-        node.wait_for("ignored signal=HUP")
+        node.wait_for("INFO reloaded")
         with node.dial() as raw:
             raw.put(heartbeat_v1(1))
             self.assertEqual(len(raw.frame()), 10)
@@ -327,7 +327,7 @@ class Signals(NodeTest):
                 got += more
             self.assertEqual(process.wait(SECONDS), 0)
         self.assertRegex(got, rb" lost=[0-9]+\n", "the next line that has room tells of those")
-        self.assertIn(b"ignored signal=HUP ", got)
+        self.assertIn(b"INFO reloaded", got)
         self.assertIn(b"INFO stopped\n", got)
 
     def test_term_while_it_waits_for_its_peers(self):

@@ -1,0 +1,14 @@
+/* Whether a node is ready. GET /readyz and the messages to systemd say the same. */
+#ifndef SERVER_ADMIN_PROBES_H
+#define SERVER_ADMIN_PROBES_H
+
+#include <stdbool.h>
+
+struct server;
+
+enum { PROBES_TEXT_BYTES = 400 };
+
+/* Whether the node leads or knows the leader, and has caught up. [text] says how it stands. */
+bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES]);
+
+#endif

@@ -1,0 +1,17 @@
+/* Which keys a running node can change, and how it takes them from a configuration that it has read
+ * again. */
+#ifndef SERVER_CONFIG_RELOAD_H
+#define SERVER_CONFIG_RELOAD_H
+
+#include <stdbool.h>
+
+#include "server/config/config.h"
+
+/* Whether a new value of this key takes effect without a restart. */
+bool config_reload_allows(const struct config_row *row);
+
+/* Moves the values that take effect without a restart from [fresh] to [config], and logs each key
+ * in which the two differ. config_check() must have accepted both. */
+void config_reload_take(struct config *config, struct config *fresh);
+
+#endif

@@ -1,0 +1,71 @@
+#include "server/service/service.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "server/config/config_reload.h"
+#include "server/system/log.h"
+
+static void read_again(const struct config *config, struct config *fresh, struct buf *errors)
+{
+    /* A pipe would block the loop, or seem to be an empty file. */
+    const char *files[] = {config->file, config->peer_secret_file};
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        struct stat status;
+        if (stat(files[i], &status) == 0 && S_ISFIFO(status.st_mode)) {
+            config_error(errors, "%s is a pipe, which cannot be read again", files[i]);
+            return;
+        }
+    }
+    char message[400];
+    config_load(fresh, config->argc, config->argv, (const char *const *)environ, errors);
+    config_check(fresh, errors);
+    if (errors->len == 0 && !server_has_descriptors(fresh, message, sizeof message)) {
+        config_error(errors, "%s", message);
+    }
+}
+
+static void log_errors(struct span lines)
+{
+    while (lines.len > 0) {
+        size_t len = (size_t)((const uint8_t *)memchr(lines.data, '\n', lines.len) - lines.data);
+        struct log_sentence reason;
+        log_event(LOG_LEVEL_ERROR, "reload_refused reason=\"%s\" effect=\"nothing was changed\"",
+                  log_sentence(&reason, span_of(lines.data, len)));
+        lines = span_of(lines.data + len + 1, lines.len - len - 1);
+    }
+}
+
+static void reload(void *ctx)
+{
+    struct service *service = ctx;
+    struct config fresh;
+    struct buf errors = BUF_EMPTY;
+    config_init(&fresh);
+    read_again(service->config, &fresh, &errors);
+    if (errors.len == 0) {
+        log_set_level(LOG_LEVEL_INFO); /* The operator gets an answer at any log.level. */
+        config_reload_take(service->config, &fresh);
+        server_take_limits(service->server);
+        log_event(LOG_LEVEL_INFO, "reloaded");
+        log_set_level(service->config->level);
+    }
+    log_errors(buf_span(&errors));
+    buf_close(&errors);
+    config_close(&fresh);
+}
+
+static void end(void *ctx)
+{
+    struct service *service = ctx;
+    notify_close(&service->notify);
+}
+
+void service_init(struct service *service, struct server *server, struct config *config)
+{
+    service->server = server;
+    service->config = config;
+    server->service = (struct server_service){reload, end, service};
+    notify_init(&service->notify, server);
+}
