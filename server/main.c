@@ -8,8 +8,10 @@
 #include "rpc/ensure.h"
 #include "server/admin/port.h"
 #include "server/config/config.h"
+#include "server/core/store/key.h"
 #include "server/server.h"
 #include "server/service/service.h"
+#include "server/system/entropy.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
 
@@ -38,6 +40,13 @@ static void map_large_memory(void)
 {
     mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
     mallopt(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
+}
+
+static void draw_secret_of_tables(void)
+{
+    struct key_secret secret;
+    entropy_fill(&secret, sizeof secret);
+    key_set_secret(secret);
 }
 
 static void on_broken_invariant(const char *condition, const char *file, int line, const char *func)
@@ -116,6 +125,7 @@ int main(int argc, char **argv)
     size_thread_pool();
     map_large_memory();
     log_detect_journal();
+    draw_secret_of_tables();
     ensure_set_hook(on_broken_invariant);
     config_init(&config);
     enum config_action action = config_load(&config, argc, (const char *const *)argv,

@@ -149,6 +149,7 @@ add_library(core STATIC
     store/editions.c
     store/hash.c
     store/ids.c
+    store/key.c
     store/names.c
     store/repeated.c
     store/roll.c

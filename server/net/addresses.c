@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
-#include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 
 struct addresses_entry {
     struct address address;
@@ -53,12 +53,10 @@ void addresses_close(struct addresses *addresses)
     addresses_init(addresses);
 }
 
-/* An attacker who owns enough IPv6 addresses can make them collide. That only slows down accepting,
- * and max.connections limits by how much. */
 static size_t place_of(const struct addresses *addresses, const struct address *address)
 {
     struct span bytes = span_of(address->bytes, sizeof address->bytes);
-    return (size_t)hash_of_span(bytes) & (addresses->cap - 1);
+    return (size_t)key_hash(bytes) & (addresses->cap - 1);
 }
 
 /* Returns the entry of the address, or the free entry where it belongs. */

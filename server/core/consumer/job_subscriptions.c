@@ -5,8 +5,8 @@
 
 #include "server/core/facts/state.h"
 #include "server/core/store/editions.h"
-#include "server/core/store/hash.h"
 #include "server/core/store/ids.h"
+#include "server/core/store/key.h"
 #include "server/core/store/table.h"
 
 /* Members that ask for the same names and the same regular expression have the same wish, and
@@ -86,7 +86,7 @@ static bool has_wish(const void *item, const void *key)
 
 static uint64_t hash_of_wish(const struct consumer_member *member)
 {
-    return hash_end(hash_span(hash_span(hash_begin(0), member->regex), names_of(member)));
+    return key_hash_pair(key_hash(member->regex), key_hash(names_of(member)));
 }
 
 /* ---- Classes ---- */
@@ -164,7 +164,7 @@ static int32_t unite(struct survey *survey)
 
 static int32_t class_with(struct survey *survey, struct class topics)
 {
-    uint64_t hash = hash_of_span(bytes_of(&topics));
+    uint64_t hash = key_hash(bytes_of(&topics));
     struct class *class = table_find(&survey->by_topics, hash, has_topics, &topics);
     if (class == NULL) {
         class = &survey->at[survey->count++];

@@ -5,7 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/store/editions.h"
-#include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 #include "server/core/store/table.h"
 
 struct row {
@@ -49,9 +49,8 @@ static bool has_topic(const void *item, const void *key)
 
 static struct row *find_row(const struct consumer_owners *owners, uint64_t topic)
 {
-    return owners == NULL
-               ? NULL
-               : table_find(&owners->by_topic, hash_of_ordered_id(topic), has_topic, &topic);
+    return owners == NULL ? NULL
+                          : table_find(&owners->by_topic, key_hash_id(topic), has_topic, &topic);
 }
 
 static struct row *add_row(struct consumer_owners *owners, uint64_t topic)
@@ -64,13 +63,13 @@ static struct row *add_row(struct consumer_owners *owners, uint64_t topic)
     row->topic = topic;
     row->place = owners->count;
     owners->rows[owners->count++] = row;
-    table_put(&owners->by_topic, hash_of_ordered_id(topic), row);
+    table_put(&owners->by_topic, key_hash_id(topic), row);
     return row;
 }
 
 static void remove_row(struct consumer_owners *owners, struct row *row)
 {
-    table_remove(&owners->by_topic, hash_of_ordered_id(row->topic), row);
+    table_remove(&owners->by_topic, key_hash_id(row->topic), row);
     struct row *last = owners->rows[--owners->count];
     owners->rows[row->place] = last;
     last->place = row->place;

@@ -4,7 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
-#include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 
 /* Pending ids move in their array, so the table has no pointers to them, but their place + 1. */
 struct group_index {
@@ -26,16 +26,16 @@ static int32_t place_at(const void *item)
 
 static void put_member(struct group_index *index, struct member *member)
 {
-    table_put(&index->by_id, hash_of_id(member->id), member);
-    table_put(&index->by_member_id, hash_of_span(member->member_id), member);
+    table_put(&index->by_id, key_hash_id(member->id), member);
+    table_put(&index->by_member_id, key_hash(member->member_id), member);
     if (!span_is_null(member->instance_id)) {
-        table_put(&index->by_instance_id, hash_of_span(member->instance_id), member);
+        table_put(&index->by_instance_id, key_hash(member->instance_id), member);
     }
 }
 
 static void put_pending(struct group *group, int32_t at)
 {
-    table_put(&group->index->pending, hash_of_span(group->pending[at].member_id), place_item(at));
+    table_put(&group->index->pending, key_hash(group->pending[at].member_id), place_item(at));
 }
 
 /* Makes the index if the group has become large, and then returns true. */
@@ -67,10 +67,10 @@ void group_index_remove_member(struct group *group, const struct member *member)
     if (index == NULL) {
         return;
     }
-    table_remove(&index->by_id, hash_of_id(member->id), member);
-    table_remove(&index->by_member_id, hash_of_span(member->member_id), member);
+    table_remove(&index->by_id, key_hash_id(member->id), member);
+    table_remove(&index->by_member_id, key_hash(member->member_id), member);
     if (!span_is_null(member->instance_id)) {
-        table_remove(&index->by_instance_id, hash_of_span(member->instance_id), member);
+        table_remove(&index->by_instance_id, key_hash(member->instance_id), member);
     }
 }
 
@@ -84,7 +84,7 @@ void group_index_add_pending(struct group *group, int32_t at)
 void group_index_remove_pending(struct group *group, int32_t at)
 {
     if (group->index != NULL) {
-        uint64_t hash = hash_of_span(group->pending[at].member_id);
+        uint64_t hash = key_hash(group->pending[at].member_id);
         table_remove(&group->index->pending, hash, place_item(at));
     }
 }
@@ -134,7 +134,7 @@ const struct member *group_find_member(const struct group *group, struct span me
     if (group->index == NULL) {
         return search(group, has_member_id, &member_id);
     }
-    uint64_t hash = hash_of_span(member_id);
+    uint64_t hash = key_hash(member_id);
     return table_find(&group->index->by_member_id, hash, has_member_id, &member_id);
 }
 
@@ -143,7 +143,7 @@ const struct member *group_member_by_id(const struct group *group, uint64_t id)
     if (group->index == NULL) {
         return search(group, has_id, &id);
     }
-    return table_find(&group->index->by_id, hash_of_id(id), has_id, &id);
+    return table_find(&group->index->by_id, key_hash_id(id), has_id, &id);
 }
 
 const struct member *group_member_by_instance(const struct group *group, struct span instance_id)
@@ -154,7 +154,7 @@ const struct member *group_member_by_instance(const struct group *group, struct 
     if (group->index == NULL) {
         return search(group, has_instance_id, &instance_id);
     }
-    uint64_t hash = hash_of_span(instance_id);
+    uint64_t hash = key_hash(instance_id);
     return table_find(&group->index->by_instance_id, hash, has_instance_id, &instance_id);
 }
 
@@ -173,7 +173,7 @@ const struct pending_member *group_pending(const struct group *group, struct spa
 {
     struct pending_key key = {group, member_id};
     if (group->index != NULL) {
-        uint64_t hash = hash_of_span(member_id);
+        uint64_t hash = key_hash(member_id);
         const void *item = table_find(&group->index->pending, hash, is_pending, &key);
         return item == NULL ? NULL : &group->pending[place_at(item)];
     }

@@ -2,8 +2,8 @@
 #include "rpc/reader.h"
 #include "server/core/facts/group.h"
 #include "server/core/facts/topic.h"
-#include "server/core/store/hash.h"
 #include "server/core/store/ids.h"
+#include "server/core/store/key.h"
 #include "server/core/store/table.h"
 
 /* Takes a name of a subscription. */
@@ -71,14 +71,14 @@ static bool has_name(const void *item, const void *key)
 
 static const struct topic *find(const struct table *unnamed, struct span name)
 {
-    return table_find(unnamed, hash_of_span(name), has_name, &name);
+    return table_find(unnamed, key_hash(name), has_name, &name);
 }
 
 static void strike_topic(void *unnamed, struct span name)
 {
     const struct topic *topic = find(unnamed, name);
     if (topic != NULL) {
-        table_remove(unnamed, hash_of_span(name), topic);
+        table_remove(unnamed, key_hash(name), topic);
     }
 }
 
@@ -121,7 +121,7 @@ void group_subscribes_each(const struct group *group,
     struct table unnamed = {0};
     for (int32_t i = 0; i < count; i++) {
         if (topics[i] != NULL && find(&unnamed, topics[i]->name) == NULL) {
-            table_put(&unnamed, hash_of_span(topics[i]->name), (void *)(uintptr_t)topics[i]);
+            table_put(&unnamed, key_hash(topics[i]->name), (void *)(uintptr_t)topics[i]);
         }
     }
     if (has_consumers(group)) {

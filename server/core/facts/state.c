@@ -12,6 +12,7 @@
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 
 struct state *state_new(void)
 {
@@ -138,7 +139,7 @@ static bool topic_has_uuid(const void *item, const void *key)
 
 static uint64_t hash_of_uuid(const struct uuid *uuid)
 {
-    return hash_of_span(span_of(uuid->bytes, sizeof uuid->bytes));
+    return key_hash(span_of(uuid->bytes, sizeof uuid->bytes));
 }
 
 struct group_slot *state_group(const struct state *state, struct span name)
@@ -146,7 +147,7 @@ struct group_slot *state_group(const struct state *state, struct span name)
     if (name.len > LIMIT_GROUP_ID_BYTES) {
         return NULL;
     }
-    return table_find(&state->groups_by_name, hash_of_span(name), slot_has_name, &name);
+    return table_find(&state->groups_by_name, key_hash(name), slot_has_name, &name);
 }
 
 struct group_slot *state_group_by_id(const struct state *state, uint64_t id)
@@ -159,12 +160,12 @@ const struct topic *state_topic(const struct state *state, struct span name)
     if (name.len > LIMIT_TOPIC_NAME_BYTES) {
         return NULL; /* without reading it: a request may have 100 MB of such names */
     }
-    return table_find(&state->topics_by_name, hash_of_span(name), topic_has_name, &name);
+    return table_find(&state->topics_by_name, key_hash(name), topic_has_name, &name);
 }
 
 const struct topic *state_topic_by_id(const struct state *state, uint64_t id)
 {
-    return table_find(&state->topics_by_id, hash_of_ordered_id(id), topic_has_id, &id);
+    return table_find(&state->topics_by_id, key_hash_id(id), topic_has_id, &id);
 }
 
 const struct topic *state_topic_by_uuid(const struct state *state, const struct uuid *uuid)
@@ -200,7 +201,7 @@ struct group_slot *state_add_group(struct state *state, struct group *group)
     slot->facts = group;
     slot->place = shelf_add(&state->editions, &state->group_facts, group);
     roll_put(&state->groups, group->id, slot);
-    table_put(&state->groups_by_name, hash_of_span(group->name), slot);
+    table_put(&state->groups_by_name, key_hash(group->name), slot);
     group->hash = group_hash(group);
     state->rows_hash += group->hash;
     state_count_usage(state, group->creator, usage_of_group(group), 1);
@@ -223,7 +224,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     state_count_usage(state, group->creator, usage, -1);
     roll_remove(&state->groups, group->id);
     shelf_remove(&state->editions, &state->group_facts, slot->place);
-    table_remove(&state->groups_by_name, hash_of_span(group->name), slot);
+    table_remove(&state->groups_by_name, key_hash(group->name), slot);
     group_drop(&state->editions, group);
     free(slot);
 }
@@ -264,8 +265,8 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
 void state_add_topic(struct state *state, struct topic *topic)
 {
     roll_put(&state->topics, topic->id, topic);
-    table_put(&state->topics_by_name, hash_of_span(topic->name), topic);
-    table_put(&state->topics_by_id, hash_of_ordered_id(topic->id), topic);
+    table_put(&state->topics_by_name, key_hash(topic->name), topic);
+    table_put(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_put(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
@@ -276,8 +277,8 @@ void state_add_topic(struct state *state, struct topic *topic)
 void state_remove_topic(struct state *state, struct topic *topic)
 {
     roll_remove(&state->topics, topic->id);
-    table_remove(&state->topics_by_name, hash_of_span(topic->name), topic);
-    table_remove(&state->topics_by_id, hash_of_ordered_id(topic->id), topic);
+    table_remove(&state->topics_by_name, key_hash(topic->name), topic);
+    table_remove(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
@@ -299,10 +300,10 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
     }
     struct topic *copy = topic_copy(&state->editions, old);
     roll_replace(&state->topics, copy->id, copy);
-    table_remove(&state->topics_by_name, hash_of_span(old->name), old);
-    table_put(&state->topics_by_name, hash_of_span(copy->name), copy);
-    table_remove(&state->topics_by_id, hash_of_ordered_id(old->id), old);
-    table_put(&state->topics_by_id, hash_of_ordered_id(copy->id), copy);
+    table_remove(&state->topics_by_name, key_hash(old->name), old);
+    table_put(&state->topics_by_name, key_hash(copy->name), copy);
+    table_remove(&state->topics_by_id, key_hash_id(old->id), old);
+    table_put(&state->topics_by_id, key_hash_id(copy->id), copy);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&old->uuid), old);
     table_put(&state->topics_by_uuid, hash_of_uuid(&copy->uuid), copy);
     topic_drop(&state->editions, old);

@@ -9,7 +9,7 @@
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
-#include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 
 static struct span instance_of(const struct seat *seat)
 {
@@ -29,12 +29,12 @@ static bool has_instance(const void *seat, const void *instance_id)
 
 struct seat *seat_find(const struct live_group *live, struct span member_id)
 {
-    return table_find(&live->by_id, hash_of_span(member_id), has_id, &member_id);
+    return table_find(&live->by_id, key_hash(member_id), has_id, &member_id);
 }
 
 struct seat *seat_find_candidate(const struct live_group *live, struct span instance_id)
 {
-    return table_find(&live->by_instance, hash_of_span(instance_id), has_instance, &instance_id);
+    return table_find(&live->by_instance, key_hash(instance_id), has_instance, &instance_id);
 }
 
 const struct member *seat_member(const struct seat *seat)
@@ -83,7 +83,7 @@ struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_
     seat->kind = kind;
     seat->member_id_len = (uint32_t)member_id.len;
     memcpy(seat->member_id, member_id.data, member_id.len);
-    table_put(&live->by_id, hash_of_span(seat_id(seat)), seat);
+    table_put(&live->by_id, key_hash(seat_id(seat)), seat);
     link_last(live, seat);
     live->pending += kind == SEAT_PENDING;
     live->candidates += kind == SEAT_CANDIDATE;
@@ -115,7 +115,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
         deadline_clear(&c->deadlines, &seat->share->revoke_due);
         free(seat->share);
     }
-    table_remove(&live->by_id, hash_of_span(seat_id(seat)), seat);
+    table_remove(&live->by_id, key_hash(seat_id(seat)), seat);
     unlink_seat(seat);
     live->pending -= seat->kind == SEAT_PENDING;
     live->candidates -= seat->kind == SEAT_CANDIDATE;
@@ -149,7 +149,7 @@ void seat_become_member(struct coordinator *c, struct seat *seat, const struct m
             live->members_joined++;
             live->candidates_joined--;
             if (!span_is_null(instance_of(seat))) {
-                table_remove(&live->by_instance, hash_of_span(instance_of(seat)), seat);
+                table_remove(&live->by_instance, key_hash(instance_of(seat)), seat);
             }
         }
         live->candidates--;
@@ -169,7 +169,7 @@ static void candidate_joined(struct live_group *live,
                              struct seat *seat)
 {
     if (!span_is_null(request->group_instance_id)) {
-        table_put(&live->by_instance, hash_of_span(request->group_instance_id), seat);
+        table_put(&live->by_instance, key_hash(request->group_instance_id), seat);
     }
     if (live->candidates_joined++ == 0) {
         live->candidates_type.len = 0;
@@ -209,7 +209,7 @@ struct call *seat_take_join(struct seat *seat)
         return NULL;
     }
     if (seat->kind == SEAT_CANDIDATE && !span_is_null(instance_of(seat))) {
-        table_remove(&live->by_instance, hash_of_span(instance_of(seat)), seat);
+        table_remove(&live->by_instance, key_hash(instance_of(seat)), seat);
     }
     live->members_joined -= seat->kind == SEAT_MEMBER;
     live->candidates_joined -= seat->kind == SEAT_CANDIDATE;

@@ -1,6 +1,6 @@
-/* The 64-bit hash of rows and table keys. It is the same on every machine and for every compiler,
+/* The 64-bit hash of rows. It is the same on every machine and for every compiler,
  * because nodes compare the hashes of their states, R22 (divergence alarm), and snapshots contain
- * them. It is no protection against attackers. */
+ * them. Keys that clients choose need the hash of key.h. */
 #ifndef SERVER_CORE_STORE_HASH_H
 #define SERVER_CORE_STORE_HASH_H
 
@@ -34,13 +34,6 @@ static inline uint64_t hash_end(uint64_t hash)
 static inline uint64_t hash_of_id(uint64_t id)
 {
     return hash_end(hash_word(hash_begin(0), id));
-}
-
-/* For ids that are mostly looked up in order, as those of topics are. Eight neighbours lie side by
- * side in a table, so only the first of them has to wait for memory. */
-static inline uint64_t hash_of_ordered_id(uint64_t id)
-{
-    return hash_of_id(id / 8) * 8 + id % 8;
 }
 
 static inline uint64_t hash_of_span(struct span bytes)
