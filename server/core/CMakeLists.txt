@@ -89,6 +89,7 @@ add_library(core STATIC
     facts/offset_row.c
     facts/offsets.c
     facts/offsets_edit.c
+    facts/offsets_index.c
     facts/run_set.c
     facts/runs.c
     facts/staged.c

@@ -4,6 +4,9 @@
 #include "server/core/apply/apply.h"
 
 enum { ARENA_KEPT = 256 << 10 };
+/* Each proposal frees so many offsets of deleted groups, and one more for each of its bytes. That
+ * is more than it can add. */
+enum { SWEPT_ROWS = 256 };
 
 static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_GROUP_CREATED] = apply_group_created,
@@ -91,6 +94,7 @@ int state_apply(struct state *state,
     }
     arena_reset(&state->arena, ARENA_KEPT);
     buf_close(&whole);
+    state_sweep_offsets(state, &state->editions, SWEPT_ROWS + (uint32_t)records.len);
     state_seal(state);
     return result < 0 ? -1 : count;
 }

@@ -40,7 +40,7 @@ struct group *group_copy(struct editions *editions, const struct group *group)
     copy->members =
         memory_copy_array(group->members, group->members_count, sizeof(struct member *));
     copy->pending = memory_copy_array(group->pending, group->pending_count, sizeof *group->pending);
-    copy->offsets = offsets_copy(&group->offsets);
+    copy->offsets = offsets_renew(editions, &group->offsets, group->made);
     copy->consumer = group->consumer == NULL ? NULL : consumer_copy(group->consumer);
     copy->made = editions->current;
     return copy;
@@ -51,8 +51,6 @@ void group_drop_version(struct editions *editions, struct group *group)
     uint32_t made = group->made;
     editions_drop(editions, group->members, made);
     editions_drop(editions, group->pending, made);
-    editions_drop(editions, group->offsets.rows, made);
-    editions_drop(editions, group->offsets.index, made);
     if (group->consumer != NULL) {
         consumer_drop_version(editions, group->consumer, made);
     }
@@ -69,9 +67,6 @@ void group_drop(struct editions *editions, struct group *group)
     }
     for (int32_t i = 0; i < group->pending_count; i++) {
         blob_drop(editions, blob_of(group->pending[i].member_id));
-    }
-    for (uint32_t i = 0; i < group->offsets.count; i++) {
-        offset_row_drop(editions, &group->offsets.rows[i]);
     }
     group_shards_drop(editions, group->shards);
     blob_drop(editions, blob_of(group->name));

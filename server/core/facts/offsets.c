@@ -3,45 +3,34 @@
 #include <stdlib.h>
 
 #include "rpc/arena.h"
-#include "server/core/facts/offsets_place.h"
+#include "server/core/facts/offsets_table.h"
 
-static bool is_row(const struct offset_row *row, uint64_t topic, int32_t partition)
+const struct offset_row *offsets_at(const struct offsets *offsets, uint32_t row)
 {
-    return row->topic == topic && row->partition == partition;
+    if (row < OFFSETS_FIRST_ROWS) {
+        return &offsets->rows[row];
+    }
+    row -= OFFSETS_FIRST_ROWS;
+    return &offsets->many->pages[row / OFFSETS_PAGE_ROWS]->rows[row % OFFSETS_PAGE_ROWS];
 }
 
 const struct offset_row *offsets_find(const struct offsets *offsets,
                                       uint64_t topic,
                                       int32_t partition)
 {
-    if (offsets->index == NULL) {
-        for (uint32_t i = 0; i < offsets->count; i++) {
-            if (is_row(&offsets->rows[i], topic, partition)) {
-                return &offsets->rows[i];
-            }
-        }
-        return NULL;
-    }
-    uint32_t mask = offsets->index_cap - 1;
-    uint32_t at = offsets_place(topic, partition) & mask;
-    for (; offsets->index[at] != 0; at = (at + 1) & mask) {
-        const struct offset_row *row = &offsets->rows[offsets->index[at] - 1];
-        if (is_row(row, topic, partition)) {
-            return row;
-        }
-    }
-    return NULL;
+    uint32_t row = offsets_index_find(offsets, topic, partition);
+    return row < offsets->count ? offsets_at(offsets, row) : NULL;
 }
 
 const struct offset_row *offsets_next(const struct offsets *offsets, uint32_t *at)
 {
-    return *at < offsets->count ? &offsets->rows[(*at)++] : NULL;
+    return *at < offsets->count ? offsets_at(offsets, (*at)++) : NULL;
 }
 
 const struct offset_row *offsets_previous(const struct offsets *offsets, uint32_t *at)
 {
     *at = *at < offsets->count ? *at : offsets->count;
-    return *at > 0 ? &offsets->rows[--*at] : NULL;
+    return *at > 0 ? offsets_at(offsets, --*at) : NULL;
 }
 
 /* No two rows are equal here, because each key has one row. */
@@ -60,7 +49,7 @@ const struct offset_row **offsets_sorted(const struct offsets *offsets, struct a
     const struct offset_row **sorted =
         arena_alloc(arena, offsets->count * sizeof(const struct offset_row *));
     for (uint32_t i = 0; i < offsets->count; i++) {
-        sorted[i] = &offsets->rows[i];
+        sorted[i] = offsets_at(offsets, i);
     }
     if (offsets->count > 1) {
         qsort(sorted, offsets->count, sizeof *sorted, compare_rows);

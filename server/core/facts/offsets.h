@@ -1,4 +1,4 @@
-/* The committed offsets of one group, by topic and partition. The rows are an array without gaps.
+/* The committed offsets of one group, by topic and partition. The rows are numbered without gaps.
  * If there are more than a few, an index finds them. A row takes 40 bytes. Metadata and a time of
  * expiry, which most rows lack, stand in an allocation of their own. */
 #ifndef SERVER_CORE_FACTS_OFFSETS_H
@@ -25,14 +25,23 @@ int64_t offset_row_expire_ms(const struct offset_row *row);
 /* Index of the batch that wrote the row, R5 (conditional decisions). */
 uint64_t offset_row_version(const struct offset_row *row);
 
+/* offsets_table.h explains where the rows are. */
 struct offsets {
-    struct offset_row *rows;
+    struct offset_row *rows; /* the first ones */
+    uint32_t cap;            /* of that array */
     uint32_t count;
-    uint32_t cap;
-    uint32_t *index; /* a hash table of row numbers + 1; 0: free. NULL while there are few rows */
-    uint32_t index_cap; /* a power of two, or 0 */
+    struct offsets_many *many; /* NULL while there are few rows */
 };
 
+/* What all rows of a group add to the state. */
+struct offsets_sums {
+    uint64_t hash;
+    int64_t weight;
+};
+
+/* The row with a number below the count. */
+const struct offset_row *offsets_at(const struct offsets *offsets, uint32_t row);
+/* NULL: the partition has no row. A version that a snapshot holds cannot be searched. */
 const struct offset_row *offsets_find(const struct offsets *offsets,
                                       uint64_t topic,
                                       int32_t partition);

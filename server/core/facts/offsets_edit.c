@@ -2,123 +2,154 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
-#include "server/core/facts/offsets_place.h"
+#include "server/core/facts/offsets_table.h"
 #include "server/core/facts/state_internal.h"
 
-enum {
-    SEARCHED_MAX = 16, /* up to this many rows are searched without an index */
-};
-
-static uint32_t place_of(const struct offsets *offsets, const struct offset_row *row)
+/* How many pages [rows] rows need. */
+static int32_t count_pages(uint32_t rows)
 {
-    return offsets_place(row->topic, row->partition) & (offsets->index_cap - 1);
+    uint32_t paged = rows > OFFSETS_FIRST_ROWS ? rows - OFFSETS_FIRST_ROWS : 0;
+    return (int32_t)((paged + OFFSETS_PAGE_ROWS - 1) / OFFSETS_PAGE_ROWS);
 }
 
-static void index_row(struct offsets *offsets, uint32_t row)
+static uint32_t count_first(uint32_t rows)
 {
-    uint32_t at = place_of(offsets, &offsets->rows[row]);
-    while (offsets->index[at] != 0) {
-        at = (at + 1) & (offsets->index_cap - 1);
+    return rows < OFFSETS_FIRST_ROWS ? rows : OFFSETS_FIRST_ROWS;
+}
+
+static bool begins_page(uint32_t row)
+{
+    return row >= OFFSETS_FIRST_ROWS && row % OFFSETS_PAGE_ROWS == 0;
+}
+
+static struct offset_row *edit_row(struct editions *editions, struct offsets *offsets, uint32_t row)
+{
+    if (row < OFFSETS_FIRST_ROWS) {
+        return &offsets->rows[row];
     }
-    offsets->index[at] = row + 1;
-}
-
-/* At most three quarters of the index are taken. */
-static void grow_index(struct offsets *offsets)
-{
-    uint32_t cap = offsets->index_cap == 0 ? 4 * SEARCHED_MAX : offsets->index_cap * 2;
-    ensure(cap != 0);
-    free(offsets->index);
-    offsets->index = memory_new(cap * sizeof *offsets->index);
-    offsets->index_cap = cap;
-    for (uint32_t row = 0; row < offsets->count; row++) {
-        index_row(offsets, row);
+    struct offsets_page **page = &offsets->many->pages[count_pages(row + 1) - 1];
+    if (editions_holds(editions, (*page)->made)) {
+        struct offsets_page *old = *page;
+        *page = memory_copy(old, sizeof *old);
+        (*page)->made = editions->current;
+        editions_drop(editions, old, old->made);
     }
+    return &(*page)->rows[row % OFFSETS_PAGE_ROWS];
 }
 
-/* The table grows by an eighth at least. Most rows are in tables that do not grow any more, so
+/* The array grows by an eighth at least. Most rows are in arrays that do not grow any more, so
  * little room is left over. */
 void offsets_reserve(struct offsets *offsets, uint32_t count)
 {
-    if (count <= offsets->cap) {
+    if (count_first(count) <= offsets->cap) {
         return;
     }
-    ensure(count < UINT32_MAX / 2);
     uint32_t least = offsets->cap + offsets->cap / 8;
-    offsets->cap = count < least ? least : count;
+    offsets->cap = count_first(count < least ? least : count);
     offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);
 }
 
-struct offset_row *offsets_put(struct offsets *offsets, uint64_t topic, int32_t partition)
+static void add_page(const struct editions *editions, struct offsets *offsets)
 {
-    const struct offset_row *found = offsets_find(offsets, topic, partition);
-    if (found != NULL) {
-        return &offsets->rows[found - offsets->rows];
+    struct offsets_many *many = offsets->many;
+    int32_t count = count_pages(offsets->count);
+    many->pages = memory_grow(many->pages, count, sizeof *many->pages);
+    many->pages[count] = memory_new(sizeof **many->pages);
+    many->pages[count]->made = editions->current;
+}
+
+struct offset_row *offsets_put(struct editions *editions,
+                               struct offsets *offsets,
+                               uint64_t topic,
+                               int32_t partition)
+{
+    uint32_t at = offsets_index_find(offsets, topic, partition);
+    if (at < offsets->count) {
+        return edit_row(editions, offsets, at);
     }
-    offsets_reserve(offsets, offsets->count + 1);
-    struct offset_row *row = &offsets->rows[offsets->count++];
+    if (begins_page(at)) {
+        add_page(editions, offsets);
+    }
+    offsets_reserve(offsets, ++offsets->count);
+    struct offset_row *row = edit_row(editions, offsets, at);
     *row = (struct offset_row){.topic = topic, .partition = partition};
-    if (offsets->count > SEARCHED_MAX && offsets->count > offsets->index_cap / 4 * 3) {
-        grow_index(offsets);
-    } else if (offsets->index != NULL) {
-        index_row(offsets, offsets->count - 1);
+    if (offsets->many == NULL && offsets->count > OFFSETS_SEARCHED_MAX) {
+        offsets->many = memory_new(sizeof *offsets->many);
+    }
+    if (offsets->many != NULL) {
+        offsets_index_add(offsets);
     }
     return row;
 }
 
-/* The place of the row in the index. */
-static uint32_t find_place(const struct offsets *offsets, uint32_t row)
+/* Drops what this version does not share with others. */
+static void drop_version(struct editions *editions, const struct offsets *offsets, uint32_t made)
 {
-    uint32_t at = place_of(offsets, &offsets->rows[row]);
-    while (offsets->index[at] != row + 1) {
-        ensure(offsets->index[at] != 0);
-        at = (at + 1) & (offsets->index_cap - 1);
+    editions_drop(editions, offsets->rows, made);
+    if (offsets->many != NULL) {
+        editions_drop(editions, offsets->many->pages, made);
+        editions_drop(editions, offsets->many, made);
     }
-    return at;
 }
 
-static void unindex_row(struct offsets *offsets, uint32_t row)
+static void cut_last(struct editions *editions, struct offsets *offsets, uint32_t made)
 {
-    uint32_t mask = offsets->index_cap - 1;
-    uint32_t hole = find_place(offsets, row);
-    for (uint32_t at = (hole + 1) & mask; offsets->index[at] != 0; at = (at + 1) & mask) {
-        uint32_t home = place_of(offsets, &offsets->rows[offsets->index[at] - 1]);
-        if (((at - home) & mask) >= ((at - hole) & mask)) {
-            offsets->index[hole] = offsets->index[at];
-            hole = at;
-        }
+    if (begins_page(--offsets->count)) {
+        struct offsets_page *page = offsets->many->pages[count_pages(offsets->count)];
+        editions_drop(editions, page, page->made);
     }
-    offsets->index[hole] = 0;
-}
-
-void offsets_remove(struct offsets *offsets, const struct offset_row *row)
-{
-    uint32_t at = (uint32_t)(row - offsets->rows);
-    uint32_t last = offsets->count - 1;
-    ensure(at < offsets->count);
-    if (offsets->index != NULL) {
-        unindex_row(offsets, at);
-        if (at != last) {
-            offsets->index[find_place(offsets, last)] = at + 1;
-        }
-    }
-    offsets->rows[at] = offsets->rows[last];
-    offsets->count--;
     if (offsets->count == 0) {
-        free(offsets->rows);
-        free(offsets->index);
+        if (offsets->many != NULL) {
+            offsets_index_free(offsets->many->index);
+        }
+        drop_version(editions, offsets, made);
         *offsets = (struct offsets){0};
-    } else if (offsets->count < offsets->cap / 4) {
+    }
+}
+
+void offsets_remove(struct editions *editions,
+                    struct offsets *offsets,
+                    const struct offset_row *row)
+{
+    uint32_t at = offsets_index_find(offsets, row->topic, row->partition);
+    ensure(at < offsets->count);
+    if (offsets->many != NULL) {
+        offsets_index_remove(offsets, at);
+    }
+    struct offset_row last = *offsets_at(offsets, offsets->count - 1);
+    *edit_row(editions, offsets, at) = last;
+    cut_last(editions, offsets, editions->current);
+    if (offsets->count < offsets->cap / 4) {
         offsets->cap /= 2;
         offsets->rows = memory_resize(offsets->rows, offsets->cap * sizeof *offsets->rows);
     }
 }
 
-struct offsets offsets_copy(const struct offsets *offsets)
+struct offsets offsets_renew(struct editions *editions, const struct offsets *old, uint32_t made)
 {
-    struct offsets copy = *offsets;
-    copy.cap = offsets->count;
-    copy.rows = memory_copy(offsets->rows, offsets->count * sizeof *offsets->rows);
-    copy.index = memory_copy(offsets->index, offsets->index_cap * sizeof *offsets->index);
+    struct offsets copy = {.count = old->count, .cap = count_first(old->count)};
+    copy.rows = memory_copy(old->rows, copy.cap * sizeof *old->rows);
+    if (old->many != NULL) {
+        copy.many = memory_copy(old->many, sizeof *old->many);
+        copy.many->pages =
+            memory_copy_array(old->many->pages, count_pages(old->count), sizeof *old->many->pages);
+    }
+    drop_version(editions, old, made);
     return copy;
+}
+
+uint32_t offsets_drop(struct editions *editions,
+                      struct offsets *offsets,
+                      uint32_t made,
+                      uint32_t most)
+{
+    uint32_t count = offsets->count < most ? offsets->count : most;
+    if (offsets->count == 0) {
+        drop_version(editions, offsets, made); /* room may have been reserved */
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        offset_row_drop(editions, offsets_at(offsets, offsets->count - 1));
+        cut_last(editions, offsets, made);
+    }
+    return count;
 }

@@ -31,9 +31,12 @@ static void clear_groups(struct state *state, struct editions *editions)
         if (slot->live != NULL && state->events.group_deleted != NULL) {
             state->events.group_deleted(state->events_ctx, slot);
         }
+        struct offsets offsets = slot->facts->offsets;
+        offsets_drop(editions, &offsets, slot->facts->made, UINT32_MAX);
         group_drop(editions, (struct group *)(uintptr_t)slot->facts);
         free(slot);
     }
+    state_sweep_offsets(state, editions, UINT32_MAX);
     roll_close(&state->groups);
     shelf_drop(editions, &state->group_facts);
     table_close(&state->groups_by_name);
@@ -215,13 +218,10 @@ void state_remove_group(struct state *state, struct group_slot *slot)
         state->events.group_deleted(state->events_ctx, slot);
     }
     state_drop_staged(state, group->id);
-    struct usage usage = usage_of_group(group);
-    for (uint32_t i = 0; i < group->offsets.count; i++) {
-        usage.stored_weight -= state_count_offset(state, group->id, &group->offsets.rows[i], -1);
-    }
+    state_remove_offsets(state, group);
     state->rows_hash -= group->hash;
     state->totals.members -= (uint64_t)group->members_count;
-    state_count_usage(state, group->creator, usage, -1);
+    state_count_usage(state, group->creator, usage_of_group(group), -1);
     roll_remove(&state->groups, group->id);
     shelf_remove(&state->editions, &state->group_facts, slot->place);
     table_remove(&state->groups_by_name, key_hash(group->name), slot);

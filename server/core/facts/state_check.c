@@ -1,6 +1,7 @@
 /* For tests: computes all bookkeeping anew from the rows, and compares. */
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/offsets_table.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/weight.h"
 
@@ -14,10 +15,11 @@ static void check_groups(const struct state *state, struct state_totals *found, 
         ensure(state_group(state, group->name) == slot);
         ensure(state_group_by_id(state, group->id) == slot);
         *hash += group->hash;
-        for (uint32_t i = 0; i < group->offsets.count; i++) {
-            *hash += offset_row_hash(group->id, &group->offsets.rows[i]);
-            found->stored_weight += weight_of_row(&group->offsets.rows[i]);
-        }
+        struct offsets_sums sums = state_sum_offsets(group);
+        const struct offsets_many *many = group->offsets.many;
+        ensure(many == NULL || (many->sums.hash == sums.hash && many->sums.weight == sums.weight));
+        *hash += sums.hash;
+        found->stored_weight += sums.weight;
         found->groups++;
         found->stored_weight += weight_of_group(group->name);
         found->members_weight += weight_of_members(group);
@@ -73,9 +75,7 @@ static void check_usage(const struct state *state)
     for (struct group_slot *slot; (slot = roll_next(&state->groups, &at)) != NULL;) {
         const struct group *group = slot->facts;
         struct usage usage = usage_of_group(group);
-        for (uint32_t i = 0; group->creator != 0 && i < group->offsets.count; i++) {
-            usage.stored_weight += weight_of_row(&group->offsets.rows[i]);
-        }
+        usage.stored_weight += group->creator == 0 ? 0 : state_sum_offsets(group).weight;
         usage_ledger_add(&found, group->creator, usage, 1);
     }
     at = 0;

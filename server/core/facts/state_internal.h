@@ -41,6 +41,7 @@ struct state {
     struct roll nodes; /* struct node */
     struct staged *staged;
     struct staged **staged_last;
+    struct remains *remains; /* for state_sweep_offsets() */
 
     struct editions editions;
     struct state_events events;
@@ -54,11 +55,22 @@ struct state {
 /* Makes room for [count] rows in all. */
 void offsets_reserve(struct offsets *offsets, uint32_t count);
 /* Returns the row of the partition. A new row is zeroed. */
-struct offset_row *offsets_put(struct offsets *offsets, uint64_t topic, int32_t partition);
+struct offset_row *offsets_put(struct editions *editions,
+                               struct offsets *offsets,
+                               uint64_t topic,
+                               int32_t partition);
 /* Removes a row. The caller has called offset_row_drop(). */
-void offsets_remove(struct offsets *offsets, const struct offset_row *row);
-/* Copies the rows. Both versions share the metadata. */
-struct offsets offsets_copy(const struct offsets *offsets);
+void offsets_remove(struct editions *editions,
+                    struct offsets *offsets,
+                    const struct offset_row *row);
+/* Returns a new version, and drops [old], which is of edition [made]. */
+struct offsets offsets_renew(struct editions *editions, const struct offsets *old, uint32_t made);
+/* Drops up to [most] rows of a version, and the version with its last row. Returns how many. Only
+ * [*offsets] itself changes, so it may be a copy of the struct that a snapshot reads. */
+uint32_t offsets_drop(struct editions *editions,
+                      struct offsets *offsets,
+                      uint32_t made,
+                      uint32_t most);
 
 /* ---- offset_row.c ---- */
 
@@ -92,12 +104,12 @@ struct offset_row state_put_offset(struct state *state,
                                    const struct offset_value *value,
                                    struct usage *more);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
-/* Adds a row to the number of offsets and the hash, or takes it away ([sign] -1). Returns the
- * change in weight, which the caller gives to state_count_usage(). */
-int64_t state_count_offset(struct state *state,
-                           uint64_t group,
-                           const struct offset_row *row,
-                           int sign);
+/* Removes all offsets of a group that is about to be dropped, however many, in a moment. Their
+ * memory is left to state_sweep_offsets(), which frees up to [most] rows. */
+void state_remove_offsets(struct state *state, const struct group *group);
+void state_sweep_offsets(struct state *state, struct editions *editions, uint32_t most);
+/* Adds up the rows one by one. */
+struct offsets_sums state_sum_offsets(const struct group *group);
 
 /* ---- member.c ---- */
 
@@ -128,7 +140,7 @@ struct group *group_new(struct editions *editions, uint64_t id, struct span name
 struct group *group_copy(struct editions *editions, const struct group *group);
 /* Drops a version that was replaced by a copy, but nothing that the copy shares with it. */
 void group_drop_version(struct editions *editions, struct group *group);
-/* Drops a group with all that it has. */
+/* Drops a group with all that it has but its offsets. */
 void group_drop(struct editions *editions, struct group *group);
 uint64_t group_hash(const struct group *group);
 

@@ -147,7 +147,7 @@ static bool restore_offset(struct restoring *r,
 {
     struct group *group = r->group;
     if (group->offsets.count > 0) {
-        const struct offset_row *last = &group->offsets.rows[group->offsets.count - 1];
+        const struct offset_row *last = offsets_at(&group->offsets, group->offsets.count - 1);
         if (topic < last->topic ||
             (topic == last->topic && from->partition <= (uint64_t)last->partition)) {
             return false;

@@ -2,16 +2,18 @@
 #include <stdlib.h>
 
 #include "rpc/arena.h"
+#include "server/core/facts/offsets_table.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/store/hash.h"
 #include "tests/rpc/leaks.h"
 
 TestSuite(offsets, .fini = leaks_abort);
 
+static struct editions editions;
+
 static void close_offsets(struct offsets *offsets)
 {
-    free(offsets->rows);
-    free(offsets->index);
-    *offsets = (struct offsets){0};
+    offsets_drop(&editions, offsets, editions.current, UINT32_MAX);
 }
 
 Test(offsets, keeps_rows_by_topic_and_partition)
@@ -20,18 +22,18 @@ Test(offsets, keeps_rows_by_topic_and_partition)
     struct offsets offsets = {0};
     for (int32_t p = 0; p < PARTITIONS; p++) {
         for (uint64_t t = 1; t <= TOPICS; t++) {
-            struct offset_row *row = offsets_put(&offsets, t, p);
+            struct offset_row *row = offsets_put(&editions, &offsets, t, p);
             cr_assert_eq(row->offset, 0, "a new row");
             row->offset = (int64_t)t * 1000 + p;
         }
     }
     cr_assert_eq(offsets.count, TOPICS * PARTITIONS);
-    cr_assert_eq(offsets_put(&offsets, 2, 77)->offset, 2077, "the same row");
+    cr_assert_eq(offsets_put(&editions, &offsets, 2, 77)->offset, 2077, "the same row");
     cr_assert_eq(offsets.count, TOPICS * PARTITIONS);
     /* Every second offset is deleted, and the others stay. */
     for (int32_t p = 0; p < PARTITIONS; p += 2) {
         for (uint64_t t = 1; t <= TOPICS; t++) {
-            offsets_remove(&offsets, offsets_find(&offsets, t, p));
+            offsets_remove(&editions, &offsets, offsets_find(&offsets, t, p));
         }
     }
     for (int32_t p = 0; p < PARTITIONS; p++) {
@@ -48,14 +50,14 @@ Test(offsets, is_empty_again_after_the_last_row)
 {
     struct offsets offsets = {0};
     for (int32_t p = 0; p < 100; p++) {
-        offsets_put(&offsets, 1, p);
+        offsets_put(&editions, &offsets, 1, p);
     }
     for (int32_t p = 0; p < 100; p++) {
-        offsets_remove(&offsets, offsets_find(&offsets, 1, p));
+        offsets_remove(&editions, &offsets, offsets_find(&offsets, 1, p));
     }
     cr_assert_eq(offsets.count, 0);
     cr_assert_null(offsets.rows);
-    cr_assert_null(offsets.index);
+    cr_assert_null(offsets.many);
     cr_assert_null(offsets_find(&offsets, 1, 1));
 }
 
@@ -65,7 +67,7 @@ Test(offsets, sorts_by_topic_then_partition)
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     for (int32_t i = 0; i < 64; i++) {
-        offsets_put(&offsets, (uint64_t)(i * 37 % 8 + 1), i * 11 % 64);
+        offsets_put(&editions, &offsets, (uint64_t)(i * 37 % 8 + 1), i * 11 % 64);
     }
     const struct offset_row **sorted = offsets_sorted(&offsets, &arena);
     for (uint32_t i = 1; i < offsets.count; i++) {
@@ -89,35 +91,85 @@ Test(offsets, takes_at_most_50_bytes_a_row)
 {
     struct offsets offsets = {0};
     for (int32_t p = 0; p < 1000000; p++) {
-        offsets_put(&offsets, 1, p);
+        offsets_put(&editions, &offsets, 1, p);
     }
     double bytes = (double)offsets.count * sizeof *offsets.rows +
-                   (double)offsets.index_cap * sizeof *offsets.index;
+                   (double)offsets.many->index->cap * sizeof(uint32_t);
     cr_assert_leq(bytes / offsets.count, 50.0);
     close_offsets(&offsets);
     for (int32_t p = 0; p < 10; p++) {
-        offsets_put(&offsets, 1, p);
+        offsets_put(&editions, &offsets, 1, p);
     }
     bytes = (double)offsets.cap * sizeof *offsets.rows;
     cr_assert_leq(bytes / offsets.count, 50.0, "small tables, too");
     close_offsets(&offsets);
 }
 
-Test(offsets, a_copy_is_apart)
+Test(offsets, a_new_version_copies_only_the_pages_that_change)
 {
-    struct offsets offsets = {0};
-    for (int32_t p = 0; p < 50; p++) {
-        offsets_put(&offsets, 1, p)->offset = p;
+    enum { ROWS = OFFSETS_FIRST_ROWS + 10 * OFFSETS_PAGE_ROWS + 1 };
+    struct offsets old = {0};
+    for (int32_t p = 0; p < ROWS; p++) {
+        offsets_put(&editions, &old, 1, p)->offset = p;
     }
-    struct offsets copy = offsets_copy(&offsets);
-    offsets_put(&copy, 1, 3)->offset = 99;
-    offsets_put(&copy, 2, 0);
-    offsets_remove(&copy, offsets_find(&copy, 1, 4));
-    cr_assert_eq(offsets_find(&offsets, 1, 3)->offset, 3);
-    cr_assert_null(offsets_find(&offsets, 2, 0));
-    cr_assert_not_null(offsets_find(&offsets, 1, 4));
+    editions_freeze(&editions);
+    struct offsets copy = offsets_renew(&editions, &old, 0);
+    offsets_put(&editions, &copy, 1, 3)->offset = 99;
+    offsets_put(&editions, &copy, 1, OFFSETS_FIRST_ROWS)->offset = 99;
+    offsets_remove(&editions, &copy, offsets_find(&copy, 1, 4));
+    offsets_remove(&editions, &copy, offsets_find(&copy, 1, ROWS - 100));
+    offsets_put(&editions, &copy, 2, 0);
     cr_assert_null(offsets_find(&copy, 1, 4));
-    cr_assert_eq(offsets_find(&copy, 1, 49)->offset, 49);
-    close_offsets(&offsets);
+    cr_assert_eq(offsets_find(&copy, 1, ROWS - 1)->offset, ROWS - 1);
+    for (int i = 0; i < 10; i++) {
+        cr_assert_eq(copy.many->pages[i] == old.many->pages[i], i > 0 && i < 8, "page %d", i);
+    }
     close_offsets(&copy);
+    for (uint32_t p = 0; p < ROWS; p++) {
+        cr_assert_eq(offsets_at(&old, p)->offset, p);
+    }
+    editions_close(&editions);
+}
+
+Test(offsets, rows_come_and_go_while_a_larger_index_is_built)
+{
+    enum { PARTITIONS = 10000 };
+    static bool has[PARTITIONS];
+    struct offsets offsets = {0};
+    int removed_meanwhile = 0;
+    for (uint64_t step = 0; step < 60000; step++) {
+        int32_t p = (int32_t)(hash_of_id(step) % PARTITIONS);
+        const struct offset_row *row = offsets_find(&offsets, 1, p);
+        cr_assert_eq(row != NULL, has[p]);
+        has[p] = step % 4 != 0;
+        if (has[p]) {
+            offsets_put(&editions, &offsets, 1, p);
+        } else if (row != NULL) {
+            removed_meanwhile += offsets.many != NULL && offsets.many->index->larger != NULL;
+            offsets_remove(&editions, &offsets, row);
+        }
+    }
+    cr_assert_gt(removed_meanwhile, 100);
+    close_offsets(&offsets);
+}
+
+Test(offsets, a_deleted_group_is_freed_by_and_by)
+{
+    struct state *state = state_new();
+    struct group *group = group_new(&state->editions, 1, SPAN_LITERAL("g"));
+    struct group_slot *slot = state_add_group(state, group);
+    struct offset_value value = {.expire_ms = -1, .metadata = SPAN_LITERAL("text")};
+    struct usage more = {0};
+    for (int32_t p = 0; p < 5000; p++) {
+        state_put_offset(state, group, 2, p % 3000, &value, &more);
+    }
+    state_count_usage(state, 0, more, 1);
+    state_remove_group(state, slot);
+    state_check(state);
+    for (uint64_t index = 1; index <= 12; index++) {
+        cr_assert_not_null(state->remains);
+        state_apply(state, index, 1, 0, SPAN_EMPTY, NULL, 0);
+    }
+    cr_assert_null(state->remains);
+    state_free(state);
 }

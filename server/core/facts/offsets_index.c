@@ -1,0 +1,127 @@
+/* Finds the row of a partition. */
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "server/core/facts/offsets_table.h"
+#include "server/core/store/editions.h"
+#include "server/core/store/key.h"
+
+/* A larger index gets so many rows with each new one. It is begun when three quarters of the places
+ * are taken, and so it is complete at four fifths. */
+enum { BUILT_ROWS = 16 };
+
+static uint32_t home_of(const struct offsets_index *index, uint64_t topic, int32_t partition)
+{
+    return (uint32_t)key_hash_pair(topic, (uint32_t)partition) & (index->cap - 1);
+}
+
+static uint32_t behind(const struct offsets_index *index, uint32_t at)
+{
+    return (at + 1) & (index->cap - 1);
+}
+
+static bool is_row(const struct offset_row *row, uint64_t topic, int32_t partition)
+{
+    return row->partition == partition && row->topic == topic;
+}
+
+uint32_t offsets_index_find(const struct offsets *offsets, uint64_t topic, int32_t partition)
+{
+    if (offsets->many == NULL) {
+        uint32_t row = 0;
+        while (row < offsets->count && !is_row(&offsets->rows[row], topic, partition)) {
+            row++;
+        }
+        return row;
+    }
+    const struct offsets_index *index = offsets->many->index;
+    uint32_t at = home_of(index, topic, partition);
+    for (; index->places[at] != 0; at = behind(index, at)) {
+        if (is_row(offsets_at(offsets, index->places[at] - 1), topic, partition)) {
+            return index->places[at] - 1;
+        }
+    }
+    return offsets->count;
+}
+
+/* The place that the row has, or the free one where it belongs. */
+static uint32_t place_of(const struct offsets_index *index,
+                         const struct offsets *offsets,
+                         uint32_t row)
+{
+    const struct offset_row *key = offsets_at(offsets, row);
+    uint32_t at = home_of(index, key->topic, key->partition);
+    while (index->places[at] != 0 && index->places[at] != row + 1) {
+        at = behind(index, at);
+    }
+    return at;
+}
+
+/* Adds up to [most] of the rows that the index lacks. If [index] is NULL, it makes one of [cap]
+ * places. */
+static struct offsets_index *build(struct offsets_index *index,
+                                   uint32_t cap,
+                                   const struct offsets *offsets,
+                                   uint32_t most)
+{
+    if (index == NULL) {
+        ensure(cap > offsets->count);
+        index = memory_new(sizeof *index + cap * sizeof *index->places);
+        index->cap = cap;
+    }
+    for (; most > 0 && index->count < offsets->count; most--, index->count++) {
+        index->places[place_of(index, offsets, index->count)] = index->count + 1;
+    }
+    return index;
+}
+
+void offsets_index_add(struct offsets *offsets)
+{
+    struct offsets_many *many = offsets->many;
+    uint32_t count = offsets->count;
+    struct offsets_index *index = build(many->index, 4 * OFFSETS_SEARCHED_MAX, offsets, count);
+    many->index = index;
+    if (count <= index->cap / 4 * 3) {
+        return;
+    }
+    uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : BUILT_ROWS;
+    index->larger = build(index->larger, 2 * index->cap, offsets, most);
+    if (index->larger->count == count) {
+        many->index = index->larger;
+        free(index);
+    }
+}
+
+/* Rows behind the hole move up if a search for them would end at the hole. */
+static void vacate(struct offsets_index *index, const struct offsets *offsets, uint32_t hole)
+{
+    uint32_t mask = index->cap - 1;
+    for (uint32_t at = behind(index, hole); index->places[at] != 0; at = behind(index, at)) {
+        const struct offset_row *key = offsets_at(offsets, index->places[at] - 1);
+        uint32_t home = home_of(index, key->topic, key->partition);
+        if (((at - home) & mask) >= ((at - hole) & mask)) {
+            index->places[hole] = index->places[at];
+            hole = at;
+        }
+    }
+    index->places[hole] = 0;
+}
+
+void offsets_index_remove(struct offsets *offsets, uint32_t row)
+{
+    uint32_t last = offsets->count - 1;
+    struct offsets_index *index = offsets->many->index;
+    for (; index != NULL && row < index->count; index = index->larger) {
+        vacate(index, offsets, place_of(index, offsets, row));
+        if (row != last) {
+            index->places[place_of(index, offsets, last)] = row + 1;
+        }
+        index->count = index->count < last ? index->count : last;
+    }
+}
+
+void offsets_index_free(struct offsets_index *index)
+{
+    free(index->larger);
+    free(index);
+}
