@@ -140,7 +140,7 @@ struct span arena_copy(struct arena *arena, struct span from)
     if (span_is_null(from)) {
         return from;
     }
-    uint8_t *to = arena_alloc(arena, from.len);
+    uint8_t *to = arena_alloc_raw(arena, from.len);
     if (from.len > 0) {
         memcpy(to, from.data, from.len);
     }

@@ -39,6 +39,7 @@ add_library(shell STATIC
     driver/effect_log.c
     driver/pattern.c
     driver/pattern_syntax.c
+    driver/portions.c
     net/addresses.c
     net/conn.c
     net/conn_account.c

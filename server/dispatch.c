@@ -5,6 +5,7 @@
 #include "rpc/codec.h"
 #include "rpc/frame.h"
 #include "server/core/coordinator.h"
+#include "server/driver/portions.h"
 #include "server/local/api_versions.h"
 #include "server/local/local.h"
 #include "server/net/conn_account.h"
@@ -33,7 +34,7 @@ static void decide(void *ctx, struct call *call)
         conn_reply(request, NULL);
         return;
     }
-    conn_pipeline_hold(request->conn, false);
+    conn_pipeline_hold(request->conn, request->portions != NULL);
     driver_request(dispatch->driver, call);
 }
 
@@ -84,6 +85,7 @@ static void set_up_call(struct request *request, const struct request_header *he
 {
     const struct conn *conn = request->conn;
     memcpy(request->client_host, conn->client_host, conn->client_host_len);
+    request->portions = NULL;
     request->correlation_id = header->correlation_id;
     request->call = (struct call){
         .api_key = header->api_key,
@@ -164,6 +166,48 @@ static void encode(void *data, struct pace *pace)
     }
 }
 
+/* ---- Large calls of the coordinator ---- */
+
+static void admit(struct dispatch *dispatch, struct request *request)
+{
+    struct call *call = &request->call;
+    request->portions = portions_new(request->api, call->request, call->arena);
+    if (request->portions != NULL) {
+        call->request = portions_next(request->portions);
+        call->is_large = false; /* so the response comes straight to dispatch_reply() */
+    }
+    conn_pipeline_hold(request->conn, true);
+    admission_add(&dispatch->admission, call);
+}
+
+/* Takes the response to a portion. Then it makes the next portion, or encodes the whole response.
+ */
+static void follow_portion(void *data, struct pace *pace)
+{
+    struct errand *errand = data;
+    struct portions *portions = errand->request->portions;
+    portions_answer(portions, errand->reply.response);
+    errand->call->request = portions_next(portions);
+    errand->reply.response = errand->call->request == NULL ? portions_response(portions) : NULL;
+    encode(errand, pace);
+}
+
+static void followed_portion(void *data, bool is_whole)
+{
+    struct errand *errand = data;
+    struct request *request = errand->request;
+    request->chore = NULL;
+    if (!is_whole) {
+        conn_reply(request, NULL);
+    } else if (errand->reply.response == NULL) {
+        conn_account_charge(request);
+        admission_add(&errand->dispatch->admission, errand->call);
+    } else {
+        conn_pipeline_hold(request->conn, false);
+        conn_reply(request, errand->reply.response);
+    }
+}
+
 /* ---- Requests ---- */
 
 /* Decodes the request, and makes the response if this node answers by itself. */
@@ -189,8 +233,7 @@ static void hand_over(const struct errand *errand)
         request->conn->is_members = true;
         conn_account_charge(request);
         if (request->call.is_large) {
-            conn_pipeline_hold(request->conn, true);
-            admission_add(&errand->dispatch->admission, &request->call);
+            admit(errand->dispatch, request);
         } else {
             driver_request(errand->dispatch->driver, &request->call);
         }
@@ -287,10 +330,17 @@ void dispatch_make(void *ctx, struct call *call)
 
 void dispatch_reply(void *ctx, struct call *call, const void *response)
 {
-    (void)ctx;
+    static const struct chore_kind following = {follow_portion, charge, followed_portion};
     if (call->answered != NULL) {
         call->answered(call, response);
+        return;
+    }
+    struct request *request = request_of_call(call);
+    if (request->portions != NULL && request->conn != NULL) {
+        struct errand errand = {.dispatch = ctx, .call = call, .request = request};
+        errand.reply.response = response;
+        begin_chore(&errand, &following);
     } else {
-        conn_reply(request_of_call(call), response);
+        conn_reply(request, response);
     }
 }

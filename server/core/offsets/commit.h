@@ -10,9 +10,10 @@
 struct commit {
     /* Names every partition. Those that are not refused yet have the error NONE. */
     struct offset_commit_response *response;
-    uint64_t *topics; /* the id of each topic of the request; 0: there is no such topic */
-    uint64_t group;   /* the group's id; 0: the commit creates the group */
-    uint64_t member;  /* the member's id; 0: the commit names none */
+    uint64_t *topics;      /* the id of each topic of the request; 0: there is no such topic */
+    uint64_t group;        /* the group's id; 0: the commit creates the group */
+    uint64_t member;       /* the member's id; 0: the commit names none */
+    size_t metadata_bytes; /* of the offsets that are to be written */
     bool is_full[ROOM_METADATA + 1]; /* the state has had no room for this use */
 };
 

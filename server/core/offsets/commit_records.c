@@ -77,6 +77,7 @@ static int64_t put_topic(struct coordinator *c,
             continue;
         }
         added += row == NULL;
+        commit->metadata_bytes += from->committed_metadata.len;
         fill_offset(&out->offsets[out->offsets_count++], from);
     }
     return added;
@@ -129,8 +130,11 @@ int16_t commit_records_put(struct coordinator *c,
     if (c->limits.refuses_rewinds && commit->member != 0) {
         record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
-    record_append(records, RECORD_OFFSETS, &record);
-    if (records->len > LIMIT_PROPOSAL_BYTES) {
+    bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;
+    if (may_fit) {
+        record_append(records, RECORD_OFFSETS, &record);
+    }
+    if (!may_fit || records->len > LIMIT_PROPOSAL_BYTES) {
         c->counters.limit_proposal_bytes++;
         return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
     }

@@ -1,0 +1,150 @@
+/* Requests and responses of both APIs have one shape: the last field of the message is the array of
+ * topics, and the last field of a topic is the array of its partitions. */
+#include "server/driver/portions.h"
+
+#include "rpc/ensure.h"
+#include "rpc/schema.h"
+
+/* A message, a topic or a partition. */
+struct item {
+    const struct kafka_schema *schema;
+    uint8_t *bytes;
+};
+
+struct place {
+    int32_t topic;
+    int32_t partition;
+};
+
+struct portions {
+    struct arena *arena;
+    struct item request;
+    struct item response;
+    struct item portion; /* the present one */
+    struct place begin;  /* of the present portion in the request */
+    struct place end;
+};
+
+/* ---- The array that an item ends with ---- */
+
+static const struct kafka_field *array_of(struct item item)
+{
+    const struct kafka_field *field = &item.schema->fields[item.schema->field_count - 1];
+    ensure(field->kind == KIND_array);
+    return field;
+}
+
+static int32_t count_of(struct item item)
+{
+    int32_t count;
+    memcpy(&count, item.bytes + array_of(item)->count_offset, sizeof count);
+    return count;
+}
+
+static struct item element_of(struct item item, int32_t at)
+{
+    struct item element = {.schema = array_of(item)->element()};
+    memcpy(&element.bytes, item.bytes + array_of(item)->offset, sizeof element.bytes);
+    element.bytes += (size_t)at * element.schema->size;
+    return element;
+}
+
+static void set_array(struct item item, void *elements, int32_t count)
+{
+    memcpy(item.bytes + array_of(item)->offset, &elements, sizeof elements);
+    memcpy(item.bytes + array_of(item)->count_offset, &count, sizeof count);
+}
+
+/* Makes [to] a copy of [from], but with an array of [count] elements that are still to be filled.
+ */
+static void copy_head(struct item to, struct item from, int32_t count, struct arena *arena)
+{
+    memcpy(to.bytes, from.bytes, from.schema->size);
+    set_array(to, arena_alloc_raw(arena, (size_t)count * array_of(to)->element()->size), count);
+}
+
+/* ---- Portions ---- */
+
+static bool fits(struct item request)
+{
+    if (count_of(request) > PORTIONS_TOPICS) {
+        return false;
+    }
+    int64_t partitions = 0;
+    for (int32_t i = 0; i < count_of(request); i++) {
+        partitions += count_of(element_of(request, i));
+    }
+    return partitions <= PORTIONS_PARTITIONS;
+}
+
+struct portions *portions_new(const struct api *api, const void *request, struct arena *arena)
+{
+    struct item whole = {api->request(), (uint8_t *)(uintptr_t)request};
+    if ((api->key != API_OffsetCommit && api->key != API_OffsetDelete) || fits(whole)) {
+        return NULL;
+    }
+    struct portions *portions = arena_alloc(arena, sizeof *portions);
+    portions->arena = arena;
+    portions->request = whole;
+    portions->response.schema = api->response();
+    portions->portion = (struct item){whole.schema, arena_alloc(arena, whole.schema->size)};
+    copy_head(portions->portion, whole, PORTIONS_TOPICS, arena);
+    return portions;
+}
+
+const void *portions_next(struct portions *portions)
+{
+    struct place *end = &portions->end;
+    int32_t topics = 0;
+    int32_t room = PORTIONS_PARTITIONS;
+    portions->begin = *end;
+    while (end->topic < count_of(portions->request) && topics < PORTIONS_TOPICS && room > 0) {
+        struct item whole = element_of(portions->request, end->topic);
+        struct item part = element_of(portions->portion, topics++);
+        int32_t left = count_of(whole) - end->partition;
+        int32_t taken = left < room ? left : room;
+        memcpy(part.bytes, whole.bytes, whole.schema->size);
+        set_array(part, taken == 0 ? NULL : element_of(whole, end->partition).bytes, taken);
+        room -= taken;
+        *end = taken == left ? (struct place){end->topic + 1, 0}
+                             : (struct place){end->topic, end->partition + taken};
+    }
+    set_array(portions->portion, element_of(portions->portion, 0).bytes, topics);
+    return topics == 0 ? NULL : portions->portion.bytes;
+}
+
+static void answer_topic(struct portions *portions, struct place at, struct item part)
+{
+    struct item whole = element_of(portions->response, at.topic);
+    if (at.partition == 0) {
+        copy_head(whole, part, count_of(element_of(portions->request, at.topic)), portions->arena);
+    }
+    if (count_of(part) > 0) {
+        struct item to = element_of(whole, at.partition);
+        memcpy(to.bytes, element_of(part, 0).bytes, (size_t)count_of(part) * to.schema->size);
+    }
+}
+
+void portions_answer(struct portions *portions, const void *response)
+{
+    struct item answer = {portions->response.schema, (uint8_t *)(uintptr_t)response};
+    if (count_of(answer) != count_of(portions->portion)) {
+        portions->response = answer;
+        portions->end.topic = count_of(portions->request);
+        return;
+    }
+    if (portions->response.bytes == NULL) {
+        portions->response.bytes = arena_alloc(portions->arena, answer.schema->size);
+        copy_head(portions->response, answer, count_of(portions->request), portions->arena);
+    }
+    for (int32_t i = 0; i < count_of(answer); i++) {
+        struct place at = {portions->begin.topic + i, i == 0 ? portions->begin.partition : 0};
+        ensure(count_of(element_of(answer, i)) == count_of(element_of(portions->portion, i)));
+        answer_topic(portions, at, element_of(answer, i));
+    }
+}
+
+const void *portions_response(const struct portions *portions)
+{
+    return portions->response.bytes;
+}

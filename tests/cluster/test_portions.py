@@ -1,0 +1,84 @@
+"""Commits and deletions of many offsets, which a node decides in portions."""
+
+import socket
+import struct
+import unittest
+
+import base
+import groups
+from wire import array, int32, string
+
+PARTITIONS, TOPICS = 2000, 1000  # of a portion
+UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE, GROUP_ID_NOT_FOUND = 3, 12, 69
+
+
+def offsets(topic, count, offset):
+    return {(topic, p): offset + p for p in range(count)}
+
+
+class Portions(base.ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.start(1, {"raft.election.timeout.ms": 10_000,
+                                      "group.min.session.timeout.ms": 40_000})
+        self.cluster.create_topic("a", 3000)
+        self.cluster.create_topic("b", 20_000)
+        self.client = self.enterContext(groups.connect(self.cluster, 1, timeout_s=120))
+
+    def figure(self, name):
+        return int(base.status(self.cluster, 1)[name])
+
+    def portions_of(self, commit):
+        before = self.figure("core_requests")
+        self.assertEqual(list(self.client.commit("g", commit)), list(commit))
+        return self.figure("core_requests") - before
+
+    def test_the_limits(self):
+        for more in 0, 1:
+            self.assertEqual(self.portions_of(offsets("a", PARTITIONS + more, 1)), 1 + more)
+            self.assertEqual(self.portions_of({(f"t{i}", 0): 1 for i in range(TOPICS + more)}),
+                             1 + more)
+
+    def test_each_partition_has_its_answer(self):
+        commit = offsets("a", 3001, 10) | offsets("none", 999, 0) | offsets("b", 2500, 20)
+        commit["b", 2000] = (1, -1, "x" * 5000)
+        refused = dict.fromkeys([("a", 3000), *offsets("none", 999, 0)], UNKNOWN_TOPIC_OR_PARTITION)
+        errors = {key: refused.get(key, 0) for key in commit}
+        self.assertEqual(self.client.commit("g", commit),
+                         errors | {("b", 2000): OFFSET_METADATA_TOO_LARGE})
+        stored = {key: commit[key] for key in commit.keys() - refused.keys() - {("b", 2000)}}
+        self.assertEqual(self.client.fetch("g"), (0, stored))
+
+        self.client.delete_offsets_begin("nobody", commit)
+        self.assertEqual(self.client.delete_offsets_end(), (GROUP_ID_NOT_FOUND, []))
+        del errors["a", 7]
+        self.client.delete_offsets_begin("g", errors)
+        self.assertEqual(self.client.delete_offsets_end(),
+                         (0, [(*key, error) for key, error in errors.items()]))
+        self.assertEqual(self.client.fetch("g"), (0, {("a", 7): 17}))
+
+    def test_topics_without_partitions(self):
+        self.client.commit("g", {("a", 0): 1})
+        self.client.send(groups.OFFSET_DELETE, 0,
+                         string("g") + array([string("a") + int32(0)] * 2500))
+        self.assertEqual(self.client.delete_offsets_end(), (0, []))
+
+    def test_a_later_commit_does_not_overtake_the_last_portion(self):
+        self.client.commit_begin("g", offsets("b", 20_000, 1))
+        self.client.commit_begin("g", {("b", 19_999): 5})
+        for _ in range(2):
+            self.assertEqual(set(self.client.commit_end().values()), {0})
+        self.assertEqual(self.client.fetch("g")[1]["b", 19_999], 5)
+
+    def test_a_client_leaves_between_portions(self):
+        for i in range(5):
+            with groups.connect(self.cluster, 1, timeout_s=120) as client:
+                client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
+                                         struct.pack("ii", 1, 0))
+                client.commit_begin(f"g{i}", offsets("b", 20_000, 1))
+                self.wait(lambda: self.figure("groups") > i, 20, "no portion is applied")
+        self.wait(lambda: self.figure("requests_in_use") == 0, 20, "requests are left over")
+
+
+if __name__ == "__main__":
+    unittest.main()
