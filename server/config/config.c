@@ -215,6 +215,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .percent_per_ip_max = (int32_t)c->percent_per_ip_max,
         .state_bytes_max = c->state_bytes_max,
         .member_metadata_bytes_max = (int32_t)c->member_metadata_bytes_max,
+        .consumer_metadata_bytes_max = c->consumer_metadata_bytes_max,
         .group_metadata_bytes_max = c->group_metadata_bytes_max,
         .consumer_session_timeout_ms = (int32_t)c->consumer_session_timeout_ms,
         .consumer_heartbeat_interval_ms = (int32_t)c->consumer_heartbeat_interval_ms,

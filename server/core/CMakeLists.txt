@@ -46,6 +46,7 @@ add_library(core STATIC
     classic/removal.c
     classic/sync_group.c
     consumer/batch.c
+    consumer/catalog.c
     consumer/census.c
     consumer/consumer_advance.c
     consumer/consumer_compute.c
@@ -120,6 +121,7 @@ add_library(core STATIC
     live/seat_fence.c
     live/seat_session.c
     live/seat_view.c
+    live/throttle.c
     mixed/downgrade.c
     mixed/joiner.c
     mixed/kinds.c

@@ -11,6 +11,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/leadership.h"
 #include "server/core/live/live.h"
+#include "server/core/live/throttle.h"
 #include "server/core/mixed/kinds.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
@@ -69,6 +70,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     expiry_init(c);
     retirement_init(c);
     nodes_init(c);
+    throttle_init(c);
     return c;
 }
 
@@ -82,6 +84,7 @@ void coordinator_free(struct coordinator *c)
     expiry_close(c);
     retirement_close(c);
     nodes_close(c);
+    throttle_close(c);
     deadlines_close(&c->deadlines);
     effects_close(&c->effects);
     usage_ledger_close(&c->promises.by_creator);

@@ -3,6 +3,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/coordinator.h"
 #include "server/core/live/live.h"
 #include "server/core/nodes.h"
@@ -170,6 +171,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     }
     proposals_drop(c);
     live_drop_all(c);
+    catalog_forget(c);
 }
 
 void coordinator_leader(struct coordinator *c, uint64_t node_id)

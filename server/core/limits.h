@@ -36,6 +36,7 @@ enum {
                                     * COORDINATOR_NOT_AVAILABLE */
     LIMIT_UNSETTLED_CALLS = 20000, /* calls that wait for a new leader: NOT_COORDINATOR */
     LIMIT_PAST_OFFSETS = 1 << 17,  /* none: the oldest are forgotten (offsets/past.h) */
+    LIMIT_CATALOGS = 4,            /* none: copies of all topic names (consumer/catalog.h) */
     LIMIT_NODES = 64,              /* none: the log says which node is ignored */
 
     /* Each reserve beyond coordinator.max.state.bytes is that limit divided by this (call/room.h).
@@ -69,8 +70,13 @@ enum {
     LIMIT_SLICE_SHARES = 2500,    /* members, to prepare a job */
     LIMIT_SLICE_LOOKS = 20000,    /* members and shards, to compare groups with the topics */
     LIMIT_SLICE_NAMES = 20000,    /* topics in subscriptions, to find out who may have them */
+    LIMIT_SLICE_CATALOG = 5000,   /* topics, to copy their names for regular expressions */
     LIMIT_EXPIRE_ROWS = 1000,     /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass of their retirement */
+
+    /* Costly calls of members take turns (live/throttle.h). */
+    LIMIT_CHEAP_STEPS = 2000,
+    LIMIT_STEPS_PER_MS = 1000,
 
     /* A decision that the log had no room for is made again after this time. */
     LIMIT_RETRY_MS = 100,
@@ -141,6 +147,7 @@ struct coordinator_limits {
     int32_t consumer_session_timeout_ms;     /* group.consumer.session.timeout.ms */
     int32_t consumer_heartbeat_interval_ms;  /* group.consumer.heartbeat.interval.ms */
     int32_t consumer_group_size_max;         /* group.consumer.max.size: GROUP_MAX_SIZE_REACHED */
+    int64_t consumer_metadata_bytes_max;     /* group.consumer.max.metadata.bytes: the same */
     int32_t consumer_assignment_interval_ms; /* group.consumer.assignment.interval.ms */
     int32_t consumer_migration; /* group.consumer.migration.policy: enum limits_migration */
     /* group.consumer.assignors. The first is the default. The strings outlive the coordinator. */

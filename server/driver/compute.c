@@ -3,8 +3,11 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job.h"
+#include "server/core/store/editions.h"
 #include "server/driver/pattern.h"
+#include "server/system/clock.h"
 
 /* Time for matching all patterns of a job with all topics. */
 enum { PATTERNS_BUDGET_MS = 1000 };
@@ -26,14 +29,16 @@ static void match(struct job *job, struct job_pattern *out, int64_t deadline_ms)
         buf_close(&error);
         return;
     }
-    size_t count = (size_t)job->names_count;
-    bool *matches = arena_alloc(&job->arena, count * sizeof *matches);
-    if (pattern_match(pattern, job->names, count, deadline_ms, matches) == PATTERN_MATCHED) {
+    size_t count = (size_t)job->catalog->count;
+    bool *matches = memory_new(count + 1);
+    if (pattern_match(pattern, job->catalog->names, count, deadline_ms, matches) ==
+        PATTERN_MATCHED) {
         job_set_matches(job, out, matches);
     } else {
         set_message(job, out,
                     SPAN_LITERAL("The regular expression takes too long to match all topics."));
     }
+    free(matches);
     pattern_free(pattern);
     buf_close(&error);
 }
@@ -52,26 +57,75 @@ void compute_run(struct job *job)
 
 /* ---- The pool ---- */
 
+/* Most jobs take microseconds. So a thread gets several, and gives those back that it has not begun
+ * after TASK_MS. */
+enum { TASK_JOBS = 32, TASK_MS = 5 };
+
 struct task {
     uv_work_t work;
     struct compute *compute;
-    struct job *job;
+    struct compute_queue *queue;
+    struct job *jobs[TASK_JOBS];
+    int count;
+    int done;
 };
 
 static void run(uv_work_t *work)
 {
-    compute_run(((struct task *)work->data)->job);
+    struct task *task = work->data;
+    int64_t end_ms = clock_thread_cpu_ms() + TASK_MS;
+    do {
+        compute_run(task->jobs[task->done++]);
+    } while (task->done < task->count && clock_thread_cpu_ms() < end_ms);
+}
+
+static struct job *pop(struct compute_queue *queue)
+{
+    struct job *job = queue->first;
+    queue->first = job->next;
+    return job;
+}
+
+static void put_back(struct compute_queue *queue, struct job *job)
+{
+    queue->last = queue->first == NULL ? job : queue->last;
+    job->next = queue->first;
+    queue->first = job;
+}
+
+static void after(uv_work_t *work, int status);
+
+static void begin_tasks(struct compute *compute, struct compute_queue *queue)
+{
+    while (compute->is_stopped && queue->first != NULL) {
+        job_free(pop(queue));
+        compute->running--;
+    }
+    for (; queue->first != NULL && queue->threads < COMPUTE_THREADS; queue->threads++) {
+        struct task *task = memory_new(sizeof *task);
+        *task = (struct task){.work.data = task, .compute = compute, .queue = queue};
+        while (queue->first != NULL && task->count < TASK_JOBS) {
+            task->jobs[task->count++] = pop(queue);
+        }
+        ensure(uv_queue_work(compute->loop, &task->work, run, after) == 0);
+    }
 }
 
 static void after(uv_work_t *work, int status)
 {
     struct task *task = work->data;
     struct compute *compute = task->compute;
-    struct job *job = task->job;
     ensure(status == 0); /* nobody cancels this work */
+    while (task->count > task->done) {
+        put_back(task->queue, task->jobs[--task->count]);
+    }
+    task->queue->threads--;
+    begin_tasks(compute, task->queue);
+    for (int i = 0; i < task->done; i++) {
+        compute->running--;
+        compute->done(compute->ctx, task->jobs[i]);
+    }
     free(task);
-    compute->running--;
-    compute->done(compute->ctx, job);
 }
 
 void compute_init(struct compute *compute,
@@ -84,11 +138,15 @@ void compute_init(struct compute *compute,
 
 void compute_start(struct compute *compute, struct job *job)
 {
-    struct task *task = calloc(1, sizeof *task);
-    ensure(task != NULL);
-    task->work.data = task;
-    task->compute = compute;
-    task->job = job;
+    struct compute_queue *queue = job->kind == JOB_TARGET ? &compute->targets : &compute->patterns;
+    job->next = NULL;
+    *(queue->first == NULL ? &queue->first : &queue->last->next) = job;
+    queue->last = job;
     compute->running++;
-    ensure(uv_queue_work(compute->loop, &task->work, run, after) == 0);
+    begin_tasks(compute, queue);
+}
+
+void compute_stop(struct compute *compute)
+{
+    compute->is_stopped = true;
 }

@@ -185,6 +185,7 @@ static void on_log_closed(void *ctx)
 
 void driver_log_close(struct driver *driver, void (*closed)(void *ctx), void *ctx)
 {
+    compute_stop(&driver->compute);
     driver->closed = closed;
     driver->closed_ctx = ctx;
     raftlog_close(driver->log, on_log_closed);

@@ -40,9 +40,10 @@ class Portions(base.ClusterTest):
                              1 + more)
 
     def test_each_partition_has_its_answer(self):
-        commit = offsets("a", 3001, 10) | offsets("none", 999, 0) | offsets("b", 2500, 20)
+        commit = offsets("a", 3001, 10) | offsets("absent", 999, 0) | offsets("b", 2500, 20)
         commit["b", 2000] = (1, -1, "x" * 5000)
-        refused = dict.fromkeys([("a", 3000), *offsets("none", 999, 0)], UNKNOWN_TOPIC_OR_PARTITION)
+        refused = dict.fromkeys([("a", 3000), *offsets("absent", 999, 0)],
+                                UNKNOWN_TOPIC_OR_PARTITION)
         errors = {key: refused.get(key, 0) for key in commit}
         self.assertEqual(self.client.commit("g", commit),
                          errors | {("b", 2000): OFFSET_METADATA_TOO_LARGE})

@@ -24,6 +24,7 @@ static const struct coordinator_limits test_limits = {
     .state_bytes_max = 536870912,
     .member_metadata_bytes_max = 1 << 20,
     .group_metadata_bytes_max = 64 << 20,
+    .consumer_metadata_bytes_max = 64 << 20,
     .consumer_session_timeout_ms = 45000,
     .consumer_heartbeat_interval_ms = 5000,
     .consumer_group_size_max = INT32_MAX,

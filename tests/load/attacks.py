@@ -215,7 +215,7 @@ def _(e, measured):
 def life_of_classic(api, count, size, e, measured):
     group, content = e.new_name(), bytes(size)
     with measured(api == "JoinGroup"):
-        joined = e.gather(group, e.part(count), content)
+        joined = e.gather(group, max(6, e.part(count)), content)
     with measured(api == "SyncGroup"):
         e.assign(group, joined, content)
     with measured(api == "LeaveGroup"), e.connect() as client:
@@ -225,8 +225,8 @@ def life_of_classic(api, count, size, e, measured):
 for name in "JoinGroup", "SyncGroup", "LeaveGroup":
     attack(name, "a group of 9,000 members")(functools.partial(life_of_classic, name, 9000, 100))
 for name in "JoinGroup", "SyncGroup":
-    attack(name, "60 members with 700 kB each")(
-        functools.partial(life_of_classic, name, 60, 700_000))
+    attack(name, "23 members with 700 kB each")(
+        functools.partial(life_of_classic, name, 23, 700_000))
 
 
 def life_of_subscribers(make_wishes, e, measured):
@@ -244,6 +244,29 @@ attack("ConsumerGroupHeartbeat", "24 members name 40,000 topics each")(functools
     life_of_subscribers, lambda e: [{"names": e.topics[i:i + e.part(40_000)]} for i in range(24)]))
 attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(functools.partial(
     life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)]))
+
+
+@attack("ConsumerGroupHeartbeat", "64 short ones ask for a share of 40,000 topics")
+def _(e, measured):
+    group = e.new_name()
+    members = e.subscribe(group, [{"regex": "t[0-3].*"}])
+    with measured():
+        for member in members:
+            body = consumers.heartbeat(group, *member, rebalance_ms=LONG_MS, regex="t[0-3].*",
+                                       owned=[])
+            e.send(consumers.HEARTBEAT, 1, [body] * 64, True)
+    e.dismiss(group, members)
+
+
+@attack("ConsumerGroupHeartbeat", "50 groups bring a slow expression each")
+def _(e, measured):
+    names = [e.new_name() for _ in range(e.part(50))]
+    with measured():
+        e.send(consumers.HEARTBEAT, 1, [
+            consumers.heartbeat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], regex="(.*){5}x")
+            for group in names], True)
+    for group in names:
+        e.dismiss(group, [("m", 0)])
 
 
 @attack("JoinGroup", "a classic member names 700 kB of topics in a server-assigned group")

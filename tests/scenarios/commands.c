@@ -423,6 +423,7 @@ static void run_config(struct command *cmd)
         KEY("coordinator.max.offsets", offsets_max),
         KEY("coordinator.max.state.bytes", state_bytes_max),
         KEY("group.max.member.metadata.bytes", member_metadata_bytes_max),
+        KEY("group.consumer.max.metadata.bytes", consumer_metadata_bytes_max),
         KEY("group.max.metadata.bytes", group_metadata_bytes_max),
         KEY("group.consumer.session.timeout.ms", consumer_session_timeout_ms),
         KEY("group.consumer.heartbeat.interval.ms", consumer_heartbeat_interval_ms),

@@ -78,8 +78,10 @@ struct coordinator {
     struct past *past;      /* offsets/past.c */
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
-    struct retirement *retirement; /* topics/retirement.c */
-    struct roster *announced;      /* nodes.c */
+    struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
+    struct throttle *throttle;                /* live/throttle.c */
+    struct retirement *retirement;            /* topics/retirement.c */
+    struct roster *announced;                 /* nodes.c */
 };
 
 #endif

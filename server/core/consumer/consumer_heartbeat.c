@@ -16,6 +16,7 @@
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/live/throttle.h"
 
 /* ---- Whose heartbeat it is ---- */
 
@@ -55,6 +56,46 @@ static void refuse_epoch(struct coordinator *c, const struct member *member, str
                                     "The member's epoch (%d) is %s than the coordinator's (%d). It "
                                     "must give up all its partitions and rejoin.",
                                     request->member_epoch, is_how, member->consumer->epoch));
+}
+
+/* ---- What it costs ---- */
+
+/* [member] may be NULL. */
+static int64_t steps_of(const struct live_group *live,
+                        const struct member *member,
+                        const struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    int64_t steps = throttle_steps_of_member(live->slot->facts, member);
+    steps += request->subscribed_topic_names_count > 0 ? request->subscribed_topic_names_count : 0;
+    for (int32_t i = 0; i < request->topic_partitions_count; i++) {
+        steps += 1 + request->topic_partitions[i].partitions_count / 8;
+    }
+    return steps;
+}
+
+/* A heartbeat without news from a member that has all it should have costs little, however much
+ * that is. A member whose heartbeat has to wait is alive all the same. */
+static bool is_throttled(struct coordinator *c,
+                         struct seat *seat,
+                         const struct member *member,
+                         struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    bool is_current =
+        request->member_epoch == member->consumer->epoch && !member->consumer->is_away;
+    bool is_quiet = is_current && call->done == 0 && request->subscribed_topic_names_count < 0 &&
+                    request->topic_partitions_count < 0 &&
+                    consumer_is_settled(seat->live->slot->facts, member);
+    int64_t steps =
+        is_quiet ? consumer_report_count_open(seat, member) : steps_of(seat->live, member, call);
+    if (!throttle_holds(c, seat->live, call, steps)) {
+        return false;
+    }
+    if (is_current && call->arrived_ms == c->now_ms) {
+        consumer_seat_touch(c, seat, member);
+    }
+    return true;
 }
 
 /* ---- A member leaves ---- */
@@ -127,6 +168,9 @@ static void change(struct coordinator *c,
     }
     if (batch_has_seat(live, seat)) {
         gate_wait(c, live, call);
+        return;
+    }
+    if (throttle_holds(c, live, call, steps_of(live, seat_member(seat), call))) {
         return;
     }
     record->epoch = raises ? batch_next_epoch(live) : batch_epoch(live);
@@ -213,6 +257,8 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
     struct seat *seat = seat_find(live, member->member_id);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
+    } else if (is_throttled(c, seat, member, call)) {
+        return;
     } else if (request->member_epoch == -1) {
         leave(c, live, seat, call);
     } else if (request->member_epoch == -2) {
@@ -230,9 +276,12 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct c
         request->member_epoch > 0 ? NULL : group_find_member(slot->facts, consumer_member_id(call));
     if (named != NULL && consumer_is_dismissed(named)) {
         dismissal_hear(c, seat_find(slot->live, named->member_id), call);
-    } else if (request->member_epoch == 0) {
-        consumer_join(c, slot, call);
-    } else {
+    } else if (request->member_epoch != 0) {
         as_member(c, slot, call);
+    } else {
+        named = named != NULL ? named : group_member_by_instance(slot->facts, request->instance_id);
+        if (!throttle_holds(c, slot->live, call, steps_of(slot->live, named, call))) {
+            consumer_join(c, slot, call);
+        }
     }
 }

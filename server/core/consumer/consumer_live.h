@@ -54,6 +54,7 @@ struct consumer_live {
     struct job *patterns;         /* the last result; owned */
     int64_t patterns_ms;          /* when it came; INT64_MIN: none has */
     bool has_new_pattern;         /* a call waits with one that the group does not have */
+    uint64_t catalog_version;     /* the next job waits for a catalog of it; 0: it does not */
     struct deadline patterns_due; /* the next job may begin */
 
     /* The topics (topic_changes.h, consumer_shards.h). */

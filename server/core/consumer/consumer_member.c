@@ -154,15 +154,15 @@ bool consumer_member_is_too_heavy(struct coordinator *c,
     }
     int64_t gathered = (int64_t)live->consumer->batch.records.len;
     if (more <= 0 ||
-        (int64_t)group->bytes + gathered + more <= c->limits.group_metadata_bytes_max) {
+        (int64_t)group->bytes + gathered + more <= c->limits.consumer_metadata_bytes_max) {
         return false;
     }
 
-    join_request_log_refused(c, &c->counters.limit_group_metadata, "group.max.metadata.bytes",
-                             group->name, call);
+    join_request_log_refused(c, &c->counters.limit_group_metadata,
+                             "group.consumer.max.metadata.bytes", group->name, call);
     consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED,
                          SPAN_LITERAL("The subscriptions of the group's members are larger than "
-                                      "group.max.metadata.bytes."));
+                                      "group.consumer.max.metadata.bytes."));
     return true;
 }
 

@@ -26,7 +26,8 @@ enum consumer_member_change consumer_member_compare(struct call *call,
                                                     const struct member *member,
                                                     struct record_consumer_member *record);
 
-/* True: the group would become larger than group.max.metadata.bytes, and the call is answered. */
+/* True: the group would become larger than group.consumer.max.metadata.bytes, and the call is
+ * answered. */
 bool consumer_member_is_too_heavy(struct coordinator *c,
                                   struct live_group *live,
                                   struct call *call,

@@ -90,6 +90,16 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
     return run_set_or(arena, &owned, &revoking);
 }
 
+int32_t consumer_report_count_open(const struct seat *seat, const struct member *member)
+{
+    struct held_runs owned = consumer_owned(member);
+    int32_t count = 0;
+    for (int32_t i = 0; i < owned.count; i++) {
+        count += owned.at[i].position > seat->share->acknowledged;
+    }
+    return count;
+}
+
 void consumer_report_hear(struct coordinator *c,
                           struct seat *seat,
                           const struct member *member,

@@ -49,5 +49,7 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
 bool consumer_report_is_told_again(struct coordinator *c,
                                    struct seat *seat,
                                    const struct member *member);
+/* How many runs that function has to look up: those that the client has not acknowledged. */
+int32_t consumer_report_count_open(const struct seat *seat, const struct member *member);
 
 #endif

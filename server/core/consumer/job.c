@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state.h"
@@ -30,6 +31,7 @@ void job_free(struct job *job)
         buf_close(&job->chunks[i]);
     }
     job_subscriptions_free(job->subscriptions);
+    catalog_release(job->catalog);
     arena_close(&job->arena);
     free(job);
 }
@@ -150,18 +152,13 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
 
 /* ---- Patterns ---- */
 
-struct job *job_new_patterns(const struct state *state, const struct group *group)
+struct job *job_new_patterns(const struct state *state,
+                             const struct group *group,
+                             struct catalog *catalog)
 {
     struct job *job = job_new(state, group, JOB_PATTERNS);
-    size_t count = (size_t)state_totals(state)->topics;
-    const struct topic *topic;
-    uint64_t at = 0;
-    job->names = arena_alloc(&job->arena, count * sizeof *job->names);
-    job->topics = arena_alloc(&job->arena, count * sizeof *job->topics);
-    while ((topic = state_next_topic(state, &at)) != NULL) {
-        job->names[job->names_count] = arena_copy(&job->arena, topic->name);
-        job->topics[job->names_count++] = topic->id;
-    }
+    job->catalog = catalog;
+    job->topics_version = catalog->topics_version;
     return job;
 }
 
@@ -188,15 +185,14 @@ void job_add_pattern(struct job *job, struct span text)
 void job_set_matches(struct job *job, struct job_pattern *pattern, const bool *matches)
 {
     int32_t count = 0;
-    for (int32_t i = 0; i < job->names_count; i++) {
+    for (int32_t i = 0; i < job->catalog->count; i++) {
         count += matches[i];
     }
     pattern->is_valid = true;
     pattern->topics = arena_alloc(&job->arena, (size_t)count * sizeof *pattern->topics);
-    for (int32_t i = 0; i < job->names_count; i++) {
+    for (int32_t i = 0; i < job->catalog->count; i++) {
         if (matches[i]) {
-            pattern->topics[pattern->topics_count++] = job->topics[i];
+            pattern->topics[pattern->topics_count++] = job->catalog->topics[i];
         }
     }
-    pattern->topics_count = ids_sort(pattern->topics, pattern->topics_count);
 }

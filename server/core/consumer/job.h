@@ -16,6 +16,7 @@
 #include "rpc/span.h"
 #include "server/core/assignor/assignor.h"
 
+struct catalog;
 struct group;
 struct job_subscriptions;
 struct state;
@@ -33,6 +34,7 @@ struct job_pattern {
 };
 
 struct job {
+    struct job *next; /* for the driver */
     enum job_kind kind;
     uint64_t number; /* counts the jobs of its coordinator */
     uint64_t term;   /* the coordinator's term when it made the job */
@@ -60,8 +62,7 @@ struct job {
     /* JOB_PATTERNS */
     struct job_pattern *patterns;
     int32_t patterns_count;
-    struct span *names; /* of all topics, beside their ids in [topics] */
-    int32_t names_count;
+    struct catalog *catalog; /* the topics to match; the job is one of its users */
 };
 
 /* Makes a JOB_TARGET with the subscriptions of the group's members, which it then owns.
@@ -75,10 +76,13 @@ struct job *job_new_target(const struct state *state,
  * and members of the group must be the same as at first, but static members may have been replaced.
  */
 bool job_add_members(struct job *job, const struct group *group, int32_t most);
-/* Makes a JOB_PATTERNS with all topics. job_add_pattern() adds the regular expressions. */
-struct job *job_new_patterns(const struct state *state, const struct group *group);
+/* Makes a JOB_PATTERNS, which takes over the catalog. job_add_pattern() adds the regular
+ * expressions. */
+struct job *job_new_patterns(const struct state *state,
+                             const struct group *group,
+                             struct catalog *catalog);
 void job_add_pattern(struct job *job, struct span text);
-/* Notes that the regular expression is valid, and which of the job's names it matches; in any
+/* Notes that the regular expression is valid, and which of the catalog's names it matches; in any
  * thread. */
 void job_set_matches(struct job *job, struct job_pattern *pattern, const bool *matches);
 void job_free(struct job *job);

@@ -4,12 +4,15 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/room.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/job.h"
 #include "server/core/consumer/topic_changes.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/live.h"
+
+enum { CATALOG_WAIT_MS = 5 };
 
 /* ---- What has to be looked at ---- */
 
@@ -81,6 +84,7 @@ void patterns_look(struct coordinator *c, struct live_group *live)
     struct consumer_live *own = live->consumer;
     bool has_any = live->slot->facts->consumer->patterns_count > 0 || own->has_new_pattern;
     if (!has_any || own->patterns_job != 0 || !list_patterns(c, live, NULL)) {
+        own->catalog_version = 0;
         return;
     }
     int64_t due_ms =
@@ -89,7 +93,16 @@ void patterns_look(struct coordinator *c, struct live_group *live)
         deadline_set(&c->deadlines, &own->patterns_due, due_ms);
         return;
     }
-    struct job *job = job_new_patterns(c->state, live->slot->facts);
+    if (own->catalog_version == 0) { /* later changes do not count, or it might wait for ever */
+        own->catalog_version = state_totals(c->state)->topics_version;
+    }
+    struct catalog *catalog = catalog_take(c, own->catalog_version);
+    if (catalog == NULL) {
+        deadline_set(&c->deadlines, &own->patterns_due, c->now_ms + CATALOG_WAIT_MS);
+        return;
+    }
+    own->catalog_version = 0;
+    struct job *job = job_new_patterns(c->state, live->slot->facts, catalog);
     list_patterns(c, live, job);
     submit(c, own, job);
 }
@@ -125,6 +138,8 @@ void patterns_computed(struct coordinator *c, struct live_group *live, struct jo
     struct consumer_live *own = live->consumer;
     job_free(own->patterns);
     own->patterns = job;
+    catalog_release(job->catalog);
+    job->catalog = NULL;
     own->patterns_job = 0;
     own->patterns_ms = c->now_ms;
     own->has_new_pattern = false;

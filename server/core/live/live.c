@@ -9,6 +9,7 @@
 #include "server/core/live/gate.h"
 #include "server/core/live/kind.h"
 #include "server/core/live/leavers.h"
+#include "server/core/live/throttle.h"
 
 static const struct live_kind *kind_of(const struct coordinator *c, const struct live_group *live)
 {
@@ -126,7 +127,8 @@ static void live_free(struct coordinator *c, struct live_group *live)
 static bool is_idle(const struct coordinator *c, const struct live_group *live)
 {
     return live->seats == NULL && live->gates == 0 && live->waiting.count == 0 &&
-           live->pending_proposed == 0 && live->generation_tried <= live->slot->facts->generation &&
+           live->lane == NULL && live->pending_proposed == 0 &&
+           live->generation_tried <= live->slot->facts->generation &&
            kind_of(c, live)->is_idle(live);
 }
 
@@ -137,6 +139,7 @@ static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t er
         return;
     }
     brake_release(c, live);
+    throttle_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         reply_error(c, call, error);
     }
@@ -153,6 +156,7 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
         return;
     }
     brake_release(c, live);
+    throttle_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         call_list_push(&c->orphans, call);
     }
@@ -268,6 +272,7 @@ void live_touch(struct coordinator *c, struct group_slot *slot, const struct mem
 void live_stop(struct coordinator *c, struct live_group *live)
 {
     brake_release(c, live);
+    throttle_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         reply_error(c, call, KAFKA_NOT_COORDINATOR);
     }

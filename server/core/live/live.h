@@ -82,6 +82,8 @@ struct live_group {
     bool is_second_round; /* that rebalance only completed the one before it */
     struct brake *brake;  /* live/brake.h; NULL: no client was counted in the last minute */
 
+    struct throttle_lane *lane; /* live/throttle.h; NULL: no call waits there */
+
     /* The members' protocols (live/protocols.h). */
     struct buf candidates_type; /* the protocol type of the candidates */
     struct span *common;        /* names that all support; their text stands behind them */

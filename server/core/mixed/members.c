@@ -22,7 +22,22 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/live.h"
 #include "server/core/live/refusal_log.h"
+#include "server/core/live/throttle.h"
 #include "server/core/mixed/mixed.h"
+
+/* Whether a call of a classic member of a server-assigned group waits for its turn. */
+static bool is_throttled(struct coordinator *c,
+                         struct group_slot *slot,
+                         struct call *call,
+                         struct span member_id,
+                         struct span instance_id)
+{
+    const struct group *group = slot->facts;
+    const struct member *member = member_id.len > 0 ? group_find_member(group, member_id)
+                                                    : group_member_by_instance(group, instance_id);
+    return member != NULL &&
+           throttle_holds(c, live_of(c, slot), call, throttle_steps_of_member(group, member));
+}
 
 /* ---- JoinGroup ---- */
 
@@ -37,10 +52,10 @@ void join_group_handle(struct coordinator *c, struct call *call)
         join_missing_group(c, call);
     } else if (slot->facts->consumer == NULL) {
         join_group(c, slot, call);
-    } else if (slot->facts->members_count > 0) {
-        mixed_join(c, slot, call);
-    } else {
+    } else if (slot->facts->members_count == 0) {
         downgrade_empty(c, slot, call);
+    } else if (!is_throttled(c, slot, call, request->member_id, request->group_instance_id)) {
+        mixed_join(c, slot, call);
     }
 }
 
@@ -75,10 +90,10 @@ void sync_group_handle(struct coordinator *c, struct call *call)
         return;
     }
     struct group_slot *slot = find_group(c, call, request->group_id);
-    if (slot != NULL && slot->facts->consumer != NULL) {
-        mixed_sync(c, slot, call);
-    } else if (slot != NULL) {
+    if (slot != NULL && slot->facts->consumer == NULL) {
         sync_group(c, slot, call);
+    } else if (slot != NULL && !is_throttled(c, slot, call, request->member_id, SPAN_NULL)) {
+        mixed_sync(c, slot, call);
     }
 }
 

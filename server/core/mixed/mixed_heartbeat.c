@@ -1,5 +1,5 @@
 /* Heartbeat at a server-assigned group. It waits only while the member is being removed (R6,
- * removal in flight). */
+ * removal in flight), or if it has to look at very many partitions. */
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
@@ -8,6 +8,7 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/live/throttle.h"
 #include "server/core/mixed/mixed.h"
 
 /* Whether no other member holds any partition of the target. */
@@ -56,9 +57,13 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct call
         refuse(c, call, KAFKA_ILLEGAL_GENERATION);
         return;
     }
-    c->counters.heartbeats++;
     consumer_seat_touch(c, seat, member);
     seat->share->named_epoch = member->consumer->epoch;
+    if (member->consumer->state == CONSUMER_UNRELEASED &&
+        throttle_holds(c, live, call, throttle_steps_of_member(group, member))) {
+        return;
+    }
+    c->counters.heartbeats++;
     if (must_rejoin(group, member)) {
         mixed_seat_expect(c, seat, member);
         refuse(c, call, KAFKA_REBALANCE_IN_PROGRESS);

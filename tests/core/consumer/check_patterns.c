@@ -6,6 +6,7 @@
 
 #include "rpc/api.h"
 #include "rpc/ensure.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
@@ -220,6 +221,42 @@ static void check_parts(void)
     arena_close(&arena);
 }
 
+static struct catalog *take_catalog(void)
+{
+    return catalog_take(core, state_totals(coordinator_state(core))->topics_version);
+}
+
+static void check_catalogs(void)
+{
+    struct catalog *taken[LIMIT_CATALOGS];
+    lead();
+    while (topics < LIMIT_SLICE_CATALOG - LIMIT_CATALOGS) {
+        add_topic();
+    }
+    for (int i = 0; i < LIMIT_CATALOGS; i++) {
+        add_topic();
+        taken[i] = take_catalog();
+        ensure(taken[i]->count == topics && take_catalog() == taken[i]);
+        catalog_release(taken[i]);
+    }
+    add_topic();
+    for (int i = 0; i < 3; i++) {
+        coordinator_tick(core, ++now_ms, -1);
+        ensure(take_catalog() == NULL); /* all places are in use */
+    }
+    catalog_release(taken[0]);
+    ensure(take_catalog() == NULL && take_catalog() == NULL); /* one name is left to copy */
+    uint64_t version = state_totals(coordinator_state(core))->topics_version;
+    add_topic();
+    coordinator_tick(core, ++now_ms, -1);
+    taken[0] = catalog_take(core, version);
+    ensure(taken[0]->count == LIMIT_SLICE_CATALOG + 1 && taken[0]->topics_version == version);
+    for (int i = 0; i < LIMIT_CATALOGS; i++) {
+        catalog_release(taken[i]);
+    }
+    topics = 0;
+}
+
 static void begin(void)
 {
     struct coordinator_limits limits = test_limits;
@@ -229,6 +266,9 @@ static void begin(void)
 
 int main(void)
 {
+    begin();
+    check_catalogs();
+    coordinator_free(core);
     begin();
     check_parts();
     coordinator_free(core);

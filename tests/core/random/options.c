@@ -28,6 +28,7 @@ static void draw_limits(struct options *options, struct chance *chance)
         limits->partitions_max = chance_between(chance, 8, 20);
         limits->offsets_max = chance_between(chance, 3, 40);
         limits->group_metadata_bytes_max = chance_between(chance, 400, 4000);
+        limits->consumer_metadata_bytes_max = limits->group_metadata_bytes_max;
         limits->state_bytes_max = 2000 + limits->group_metadata_bytes_max * 3;
     }
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job.h"
 #include "tests/sim/clients/subscriber.h"
 
@@ -20,14 +21,14 @@ static void match(struct job *job)
 {
     for (int32_t i = 0; i < job->patterns_count; i++) {
         struct job_pattern *pattern = &job->patterns[i];
-        bool *matches = arena_alloc(&job->arena, (size_t)job->names_count + 1);
+        bool *matches = arena_alloc(&job->arena, (size_t)job->catalog->count + 1);
         bool is_any;
         if (!subscriber_matches(pattern->text, SPAN_EMPTY, &is_any)) {
             pattern->message = SPAN_LITERAL("not valid");
             continue;
         }
-        for (int32_t k = 0; k < job->names_count; k++) {
-            subscriber_matches(pattern->text, job->names[k], &matches[k]);
+        for (int32_t k = 0; k < job->catalog->count; k++) {
+            subscriber_matches(pattern->text, job->catalog->names[k], &matches[k]);
         }
         job_set_matches(job, pattern, matches);
     }

@@ -94,7 +94,7 @@ static void configure(struct life *life, struct chance *chance)
         "coordinator.max.groups=%d\ncoordinator.max.topics=%d\ncoordinator.max.partitions=%" PRId64
         "\ncoordinator.max.offsets=%" PRId64
         "\ngroup.max.member.metadata.bytes=%d\n"
-        "group.max.metadata.bytes=%" PRId64
+        "group.max.metadata.bytes=%" PRId64 "\ngroup.consumer.max.metadata.bytes=%" PRId64
         "\nraft.election.timeout.ms=%d\n"
         "raft.heartbeat.interval.ms=%d\nraft.snapshot.threshold.bytes=%" PRId64
         "\nraft.snapshot.trailing.bytes=%" PRId64 "\nraft.batch.max.bytes=%" PRId64
@@ -105,8 +105,9 @@ static void configure(struct life *life, struct chance *chance)
         limits->offsets_retention_ms / 60000, limits->offsets_check_interval_ms, limits->groups_max,
         limits->topics_max, limits->partitions_max, limits->offsets_max,
         limits->member_metadata_bytes_max, limits->group_metadata_bytes_max,
-        limits->election_timeout_ms, limits->election_timeout_ms / 6, threshold, trailing, batch,
-        8 << 20, shutdown_ms, linger_ms, limits->percent_per_ip_max);
+        limits->group_metadata_bytes_max, limits->election_timeout_ms,
+        limits->election_timeout_ms / 6, threshold, trailing, batch, 8 << 20, shutdown_ms,
+        linger_ms, limits->percent_per_ip_max);
     ensure(len > 0 && (size_t)len < sizeof cluster->config);
 }
 

@@ -1,0 +1,94 @@
+#include "server/core/consumer/catalog.h"
+
+#include <stdlib.h>
+
+#include "server/core/store/editions.h"
+
+static struct catalog *catalog_new(const struct state *state)
+{
+    const struct state_totals *totals = state_totals(state);
+    struct catalog *catalog = memory_new(sizeof *catalog);
+    arena_init(&catalog->arena, SIZE_MAX);
+    catalog->topics_version = totals->topics_version;
+    catalog->names = arena_alloc_raw(&catalog->arena, totals->topics * sizeof *catalog->names);
+    catalog->topics = arena_alloc_raw(&catalog->arena, totals->topics * sizeof *catalog->topics);
+    catalog->cap = (int32_t)totals->topics;
+    catalog->copied_ms = -1;
+    catalog->users = 1;
+    return catalog;
+}
+
+static bool is_complete(const struct catalog *catalog)
+{
+    return catalog->count == catalog->cap;
+}
+
+static void copy_slice(struct catalog *catalog, const struct state *state)
+{
+    for (int i = 0; i < LIMIT_SLICE_CATALOG && !is_complete(catalog); i++) {
+        const struct topic *topic = state_next_topic(state, &catalog->at);
+        if (topic == NULL) {
+            catalog->cap = catalog->count;
+            return;
+        }
+        catalog->names[catalog->count] = arena_copy(&catalog->arena, topic->name);
+        catalog->topics[catalog->count++] = topic->id;
+    }
+}
+
+/* Returns the place of a catalog that will do, or else of the one that is being copied, or else one
+ * that no job uses; NULL: there is none. */
+static struct catalog **choose(struct coordinator *c, uint64_t topics_version)
+{
+    struct catalog **growing = NULL;
+    struct catalog **unused = NULL;
+    for (int i = LIMIT_CATALOGS - 1; i >= 0; i--) {
+        struct catalog *catalog = c->catalogs[i];
+        if (catalog != NULL && !is_complete(catalog)) {
+            growing = &c->catalogs[i];
+        } else if (catalog != NULL && catalog->topics_version >= topics_version) {
+            return &c->catalogs[i];
+        } else if (catalog == NULL || catalog->users == 1) {
+            unused = &c->catalogs[i];
+        }
+    }
+    return growing != NULL ? growing : unused;
+}
+
+struct catalog *catalog_take(struct coordinator *c, uint64_t topics_version)
+{
+    struct catalog **place = choose(c, topics_version);
+    if (place == NULL) {
+        return NULL;
+    }
+    if (*place == NULL || (is_complete(*place) && (*place)->topics_version < topics_version)) {
+        catalog_release(*place);
+        *place = catalog_new(c->state);
+    }
+    struct catalog *catalog = *place;
+    if (!is_complete(catalog) && catalog->copied_ms != c->now_ms) {
+        catalog->copied_ms = c->now_ms;
+        copy_slice(catalog, c->state);
+    }
+    if (!is_complete(catalog) || catalog->topics_version < topics_version) {
+        return NULL;
+    }
+    catalog->users++;
+    return catalog;
+}
+
+void catalog_release(struct catalog *catalog)
+{
+    if (catalog != NULL && --catalog->users == 0) {
+        arena_close(&catalog->arena);
+        free(catalog);
+    }
+}
+
+void catalog_forget(struct coordinator *c)
+{
+    for (int i = 0; i < LIMIT_CATALOGS; i++) {
+        catalog_release(c->catalogs[i]);
+        c->catalogs[i] = NULL;
+    }
+}

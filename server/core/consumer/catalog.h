@@ -1,0 +1,33 @@
+/* A copy of the names of all topics, which the jobs of all groups share to match regular
+ * expressions. Once it is complete it never changes, so any thread may read it. */
+#ifndef SERVER_CORE_CONSUMER_CATALOG_H
+#define SERVER_CORE_CONSUMER_CATALOG_H
+
+#include "rpc/arena.h"
+#include "server/core/call/internal.h"
+
+struct catalog {
+    /* Of the registry, when the copy began. It has every topic of then that was not deleted since.
+     */
+    uint64_t topics_version;
+    struct span *names;
+    uint64_t *topics; /* topic.id of each name, ascending */
+    int32_t count;
+
+    int32_t cap;       /* equal to [count] once it is complete */
+    uint64_t at;       /* where the copy goes on */
+    int64_t copied_ms; /* when it last did */
+    int32_t users;
+    struct arena arena;
+};
+
+/* Returns a catalog of this version of the registry or a later one, which the caller releases.
+ * NULL: ask again in a moment, with the same version. A millisecond copies LIMIT_SLICE_CATALOG
+ * names, and no copy begins while jobs use LIMIT_CATALOGS older ones. */
+struct catalog *catalog_take(struct coordinator *c, uint64_t topics_version);
+/* [catalog] may be NULL. */
+void catalog_release(struct catalog *catalog);
+/* Releases those that the coordinator keeps. */
+void catalog_forget(struct coordinator *c);
+
+#endif

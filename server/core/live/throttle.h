@@ -1,0 +1,34 @@
+/* Lets costly calls of members take turns, and leaves the loop to others in between.
+ *
+ * A call of a few bytes can cost much: its member may have 100,000 topics, or its answer may list a
+ * large group. Such a call is decided as a whole. So its handler estimates the work first, in steps
+ * of about half a microsecond. A call of LIMIT_CHEAP_STEPS or less never waits. All others together
+ * get LIMIT_STEPS_PER_MS, which is about half of the loop's time.
+ *
+ * Each group has a lane for its calls, and the lanes take turns, however long one of them is. */
+#ifndef SERVER_CORE_THROTTLE_H
+#define SERVER_CORE_THROTTLE_H
+
+#include "server/core/live/live.h"
+
+void throttle_init(struct coordinator *c);
+/* No live group may be left. */
+void throttle_close(struct coordinator *c);
+
+/* True: the call waits, and is decided anew in its turn. Like a call at the gate, it gets an error
+ * if too many wait or its time is up: R11 (deadlines). One decision may ask several times. */
+bool throttle_holds(struct coordinator *c,
+                    struct live_group *live,
+                    struct call *call,
+                    int64_t steps);
+
+/* The calls that wait here go to the group's gate, because the live group is about to end. */
+void throttle_release(struct coordinator *c, struct live_group *live);
+
+/* The steps that it takes to go over the subscription and the partitions of a member of a
+ * server-assigned group. [member] may be NULL. */
+int64_t throttle_steps_of_member(const struct group *group, const struct member *member);
+/* The steps that it takes to tell a member of a classic group the present generation. */
+int64_t throttle_steps_of_generation(const struct group *group, const struct member *member);
+
+#endif
