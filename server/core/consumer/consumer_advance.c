@@ -34,8 +34,8 @@ static const struct topic *subscribed(const struct view *view, uint64_t id)
 
 static struct run_set wanted_of(const struct view *view, struct arena *arena)
 {
-    struct run_set set = {0};
     struct runs target = consumer_target_of(view->group, view->member);
+    struct run_set set = run_set_new(arena, target.count);
     const struct topic *topic = NULL;
     for (int32_t i = 0; i < target.count; i++) {
         struct run run = target.at[i];

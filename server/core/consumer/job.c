@@ -100,7 +100,8 @@ static bool make_current(struct job *job,
     for (int32_t i = 0; i < target.count; i++) {
         if (target.at[i].topic != topic) {
             topic = target.at[i].topic;
-            at = ids_find(subscriptions->topics, subscriptions->topics_count, topic);
+            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at < 0 ? 0 : at,
+                               topic);
         }
         if (at >= 0) {
             current[member->current_count++] =

@@ -18,6 +18,12 @@ static int compare(const void *left, const void *right)
     return a->first < b->first ? -1 : a->first > b->first;
 }
 
+struct run_set run_set_new(struct arena *arena, int32_t cap)
+{
+    struct run *runs = cap == 0 ? NULL : arena_alloc_raw(arena, (size_t)cap * sizeof *runs);
+    return (struct run_set){.runs = runs, .cap = cap};
+}
+
 void run_set_push(struct run_set *set, struct arena *arena, struct run run)
 {
     struct run *last = set->count > 0 ? &set->runs[set->count - 1] : NULL;
@@ -30,7 +36,7 @@ void run_set_push(struct run_set *set, struct arena *arena, struct run run)
     }
     if (set->count == set->cap) {
         set->cap = set->cap == 0 ? 8 : 2 * set->cap;
-        struct run *grown = arena_alloc(arena, (size_t)set->cap * sizeof *grown);
+        struct run *grown = arena_alloc_raw(arena, (size_t)set->cap * sizeof *grown);
         if (set->count > 0) {
             memcpy(grown, set->runs, (size_t)set->count * sizeof *grown);
         }
@@ -54,7 +60,7 @@ static void push_rest(struct run_set *set, struct arena *arena, struct run run)
 
 struct run_set run_set_of_held(struct arena *arena, const struct held_run *owned, int32_t count)
 {
-    struct run_set set = {0};
+    struct run_set set = run_set_new(arena, count);
     for (int32_t i = 0; i < count; i++) {
         run_set_push(&set, arena, (struct run){owned[i].topic, owned[i].first, owned[i].count});
     }
@@ -150,7 +156,7 @@ struct run_set run_set_minus(struct arena *arena, const struct run_set *a, const
 
 struct run_set run_set_or(struct arena *arena, const struct run_set *a, const struct run_set *b)
 {
-    struct run_set set = {0};
+    struct run_set set = run_set_new(arena, a->count + b->count);
     int32_t at_a = 0;
     int32_t at_b = 0;
     while (at_a < a->count || at_b < b->count) {

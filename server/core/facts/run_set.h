@@ -16,6 +16,8 @@ struct run_set {
     int32_t cap;
 };
 
+/* An empty set that takes [cap] runs before it has to grow. */
+struct run_set run_set_new(struct arena *arena, int32_t cap);
 /* Adds a run that lies behind all others. */
 void run_set_push(struct run_set *set, struct arena *arena, struct run run);
 

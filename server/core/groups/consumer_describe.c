@@ -71,8 +71,8 @@ static void fill_member(struct reading *reading,
     struct runs target = consumer_target_of(group, member);
     struct run_set kept = run_set_of_held(arena, owned.at, owned.count);
     struct run_set given_up = run_set_of_held(arena, revoking.at, revoking.count);
-    struct run_set has = run_set_or(arena, &kept, &given_up);
-    struct run_set gets = {0};
+    struct run_set has = given_up.count == 0 ? kept : run_set_or(arena, &kept, &given_up);
+    struct run_set gets = run_set_new(arena, target.count);
     for (int32_t i = 0; i < target.count; i++) {
         run_set_push(&gets, arena, target.at[i]);
     }
