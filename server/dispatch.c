@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/codec.h"
+#include "rpc/errors.h"
 #include "rpc/frame.h"
 #include "server/core/coordinator.h"
 #include "server/driver/portions.h"
@@ -186,9 +187,17 @@ static void follow_portion(void *data, struct pace *pace)
 {
     struct errand *errand = data;
     struct portions *portions = errand->request->portions;
-    portions_answer(portions, errand->reply.response);
-    errand->call->request = portions_next(portions);
-    errand->reply.response = errand->call->request == NULL ? portions_response(portions) : NULL;
+    struct call *call = errand->call;
+    int16_t error = portions_answer(portions, errand->reply.response);
+    if (errand->request->conn->is_shut) {
+        error =
+            KAFKA_REQUEST_TIMED_OUT; /* the rest must not overwrite what the client sends next */
+    }
+    while ((call->request = portions_next(portions)) != NULL && error != KAFKA_NONE) {
+        portions_answer(portions, call->kind->error(call, error));
+        pace_steps(pace, PORTIONS_PARTITIONS);
+    }
+    errand->reply.response = call->request == NULL ? portions_response(portions) : NULL;
     encode(errand, pace);
 }
 

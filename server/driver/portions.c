@@ -1,8 +1,10 @@
 /* Requests and responses of both APIs have one shape: the last field of the message is the array of
- * topics, and the last field of a topic is the array of its partitions. */
+ * topics, and the last field of a topic is the array of its partitions. In a response, that of a
+ * partition is its error. */
 #include "server/driver/portions.h"
 
 #include "rpc/ensure.h"
+#include "rpc/errors.h"
 #include "rpc/schema.h"
 
 /* A message, a topic or a partition. */
@@ -27,11 +29,16 @@ struct portions {
 
 /* ---- The array that an item ends with ---- */
 
-static const struct kafka_field *array_of(struct item item)
+static const struct kafka_field *last_of(struct item item, enum kafka_kind kind)
 {
     const struct kafka_field *field = &item.schema->fields[item.schema->field_count - 1];
-    ensure(field->kind == KIND_array);
+    ensure(field->kind == kind);
     return field;
+}
+
+static const struct kafka_field *array_of(struct item item)
+{
+    return last_of(item, KIND_array);
 }
 
 static int32_t count_of(struct item item)
@@ -125,23 +132,42 @@ static void answer_topic(struct portions *portions, struct place at, struct item
     }
 }
 
-void portions_answer(struct portions *portions, const void *response)
+/* The error of a partition that says that the node cannot serve now; NONE: there is none. */
+static int16_t find_outage(struct item topic)
+{
+    for (int32_t i = 0; i < count_of(topic); i++) {
+        struct item partition = element_of(topic, i);
+        int16_t error;
+        memcpy(&error, partition.bytes + last_of(partition, KIND_i16)->offset, sizeof error);
+        if (error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_NOT_COORDINATOR ||
+            error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
+            error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
+            return error;
+        }
+    }
+    return KAFKA_NONE;
+}
+
+int16_t portions_answer(struct portions *portions, const void *response)
 {
     struct item answer = {portions->response.schema, (uint8_t *)(uintptr_t)response};
     if (count_of(answer) != count_of(portions->portion)) {
         portions->response = answer;
         portions->end.topic = count_of(portions->request);
-        return;
+        return KAFKA_NONE;
     }
     if (portions->response.bytes == NULL) {
         portions->response.bytes = arena_alloc(portions->arena, answer.schema->size);
         copy_head(portions->response, answer, count_of(portions->request), portions->arena);
     }
+    int16_t outage = KAFKA_NONE;
     for (int32_t i = 0; i < count_of(answer); i++) {
         struct place at = {portions->begin.topic + i, i == 0 ? portions->begin.partition : 0};
         ensure(count_of(element_of(answer, i)) == count_of(element_of(portions->portion, i)));
         answer_topic(portions, at, element_of(answer, i));
+        outage = outage != KAFKA_NONE ? outage : find_outage(element_of(answer, i));
     }
+    return outage;
 }
 
 const void *portions_response(const struct portions *portions)

@@ -22,8 +22,9 @@ struct portions *portions_new(const struct api *api, const void *request, struct
 /* Returns the request of the next portion; NULL: all have been answered. */
 const void *portions_next(struct portions *portions);
 /* Takes the response to that request, which must stay valid. A response that refuses the portion
- * without naming its topics becomes the response to the whole request. */
-void portions_answer(struct portions *portions, const void *response);
+ * without naming its topics becomes the response to the whole request.
+ * Returns its error if the node could not serve the portion, and otherwise NONE. */
+int16_t portions_answer(struct portions *portions, const void *response);
 /* The response to the whole request, once all portions have been answered. */
 const void *portions_response(const struct portions *portions);
 

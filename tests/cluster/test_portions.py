@@ -1,5 +1,6 @@
 """Commits and deletions of many offsets, which a node decides in portions."""
 
+import signal
 import socket
 import struct
 import unittest
@@ -10,6 +11,7 @@ from wire import array, int32, string
 
 PARTITIONS, TOPICS = 2000, 1000  # of a portion
 UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE, GROUP_ID_NOT_FOUND = 3, 12, 69
+REQUEST_TIMED_OUT = 7
 
 
 def offsets(topic, count, offset):
@@ -70,6 +72,15 @@ class Portions(base.ClusterTest):
         for _ in range(2):
             self.assertEqual(set(self.client.commit_end().values()), {0})
         self.assertEqual(self.client.fetch("g")[1]["b", 19_999], 5)
+
+    def test_the_rest_is_refused_once_the_client_has_given_up(self):
+        self.cluster.kill(1, signal.SIGSTOP)  # so that the end has come before the first portion
+        self.client.commit_begin("g", offsets("b", PARTITIONS + 1, 1))
+        self.client.socket.shutdown(socket.SHUT_WR)
+        self.cluster.kill(1, signal.SIGCONT)
+        self.assertEqual(list(self.client.commit_end().values()),
+                         [0] * PARTITIONS + [REQUEST_TIMED_OUT])
+        self.assertEqual(self.figure("offsets"), PARTITIONS)
 
     def test_a_client_leaves_between_portions(self):
         for i in range(5):

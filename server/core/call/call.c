@@ -17,6 +17,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->deadline_ms = INT64_MAX;
     call->promised = (struct promise){0};
     call->done = 0;
+    call->is_admitted = false;
     call->attempts = 0;
     call->epoch = 0;
     call->sequence = c->next_sequence++;

@@ -50,6 +50,7 @@ struct call {
     struct seat *seat;   /* the member that waits with it; NULL: none */
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
+    bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
     int32_t attempts;        /* how often records were proposed for it */
     int32_t epoch;           /* the group epoch that its join made */
     call_maker *make;        /* since EFFECT_MAKE */

@@ -84,6 +84,11 @@ static bool is_throttled(struct coordinator *c,
     const struct consumer_group_heartbeat_request *request = call->request;
     bool is_current =
         request->member_epoch == member->consumer->epoch && !member->consumer->is_away;
+    bool is_late =
+        request->member_epoch == member->consumer->previous_epoch && !member->consumer->is_away;
+    if (request->member_epoch > 0 && !is_current && !is_late) {
+        return false; /* to refuse it costs nothing */
+    }
     bool is_quiet = is_current && call->done == 0 && request->subscribed_topic_names_count < 0 &&
                     request->topic_partitions_count < 0 &&
                     consumer_is_settled(seat->live->slot->facts, member);
@@ -92,7 +97,7 @@ static bool is_throttled(struct coordinator *c,
     if (!throttle_holds(c, seat->live, call, steps)) {
         return false;
     }
-    if (is_current && call->arrived_ms == c->now_ms) {
+    if (request->member_epoch > 0 && call->arrived_ms == c->now_ms) {
         consumer_seat_touch(c, seat, member);
     }
     return true;
@@ -257,6 +262,8 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
     struct seat *seat = seat_find(live, member->member_id);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
+    } else if (request->member_epoch < 0 && call->sequence < seat->share->joined) {
+        consumer_reply_left(c, call); /* the client has joined again since, and keeps its place */
     } else if (is_throttled(c, seat, member, call)) {
         return;
     } else if (request->member_epoch == -1) {

@@ -11,6 +11,7 @@
 #include "server/core/consumer/job.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/live.h"
+#include "server/core/live/throttle.h"
 
 static void slice_due(void *ctx, struct deadline *deadline)
 {
@@ -179,9 +180,15 @@ static void decide_some(struct coordinator *c,
                         int32_t *left)
 {
     for (size_t n = list->count; n > 0 && *left > 0 && batch_is_open(live); n--) {
+        if (throttle_is_busy(c, list->first)) {
+            deadline_set(&c->deadlines, &live->consumer->slice, c->now_ms + 1);
+            *left = 0;
+            return;
+        }
         struct call *call = call_list_pop(list);
         *left -= 1 + (call->is_large ? (int32_t)(call->arena->used / CALL_BYTES) : 0);
         call_decide(c, call);
+        *left = call->is_admitted ? 0 : *left;
     }
 }
 

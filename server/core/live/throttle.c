@@ -11,7 +11,8 @@
 /* What takes one step. */
 enum { SUBSCRIPTION_BYTES = 32, COPIED_BYTES = 256, PARTITIONS = 8 };
 
-/* A group has this while calls of it wait. The lanes of all groups form a ring. */
+/* A group has this from when a call of it waits, until its turn finds none. So a client that tries
+ * again does not lose its place. The lanes of all groups form a ring. */
 struct throttle_lane {
     struct throttle_lane *next;
     struct throttle_lane *previous;
@@ -23,33 +24,39 @@ struct throttle_lane {
 struct throttle {
     struct throttle_lane *lane; /* the one whose turn comes next; NULL: no call waits */
     struct deadline rest;       /* while it is set, no further call is admitted */
-    const struct call *called;  /* its turn has come, and it is being decided */
-    uint64_t admitted;          /* the sequence of the call that has begun the rest */
-    int64_t admitted_ms;
+    uint64_t charged;           /* the sequence of the call that has last added to the rest */
+    int64_t charged_ms;         /* when it did */
 };
 
 /* ---- Lanes ---- */
 
-/* Takes the group's first call, and frees the lane with the last. */
+/* NULL: no call of the group waits. */
 static struct call *take(struct coordinator *c, struct live_group *live)
 {
     struct throttle_lane *lane = live->lane;
     struct call *call = call_list_pop(&lane->waiting);
-    call->deadline_ms = INT64_MAX;
+    if (call != NULL) {
+        call->deadline_ms = INT64_MAX;
+    }
     if (lane->waiting.first != NULL) {
         deadline_set(&c->deadlines, &lane->expiry, lane->waiting.first->deadline_ms);
-        return call;
+    } else {
+        deadline_clear(&c->deadlines, &lane->expiry);
     }
+    return call;
+}
+
+static void remove_lane(struct coordinator *c, struct live_group *live)
+{
+    struct throttle_lane *lane = live->lane;
     if (c->throttle->lane == lane) {
         c->throttle->lane = lane->next == lane ? NULL : lane->next;
     }
     lane->previous->next = lane->next;
     lane->next->previous = lane->previous;
-    deadline_clear(&c->deadlines, &lane->expiry);
     free(lane);
     live->lane = NULL;
     live_mark(c, live); /* the group may be idle now */
-    return call;
 }
 
 static void expire(void *ctx, struct deadline *deadline)
@@ -70,7 +77,8 @@ static void add_lane(struct throttle *throttle, struct live_group *live)
     }
     lane->next = throttle->lane;
     lane->previous = throttle->lane->previous;
-    lane->previous->next = lane->next->previous = lane;
+    lane->previous->next = lane;
+    lane->next->previous = lane;
 }
 
 static void park(struct coordinator *c, struct live_group *live, struct call *call)
@@ -79,6 +87,8 @@ static void park(struct coordinator *c, struct live_group *live, struct call *ca
     call->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     if (live->lane == NULL) {
         add_lane(c->throttle, live);
+    }
+    if (live->lane->waiting.count == 0) {
         deadline_set(&c->deadlines, &live->lane->expiry, call->deadline_ms);
     }
     call_list_push(&live->lane->waiting, call);
@@ -96,10 +106,26 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
     }
     throttle->lane = lane->next;
     struct call *call = take(c, lane->live);
-    deadline_set(&c->deadlines, deadline, c->now_ms); /* in case the call has become cheap */
-    throttle->called = call;
-    call_decide(c, call);
-    throttle->called = NULL;
+    deadline_set(&c->deadlines, deadline, c->now_ms); /* the call adds its cost to this */
+    if (call == NULL) {
+        remove_lane(c, lane->live);
+    } else {
+        call->is_admitted = true;
+        call_decide(c, call);
+    }
+}
+
+/* One decision may ask several times, and pays once. */
+static void charge(struct coordinator *c, const struct call *call, int64_t steps)
+{
+    struct throttle *throttle = c->throttle;
+    if (throttle->charged != call->sequence || throttle->charged_ms != c->now_ms) {
+        bool is_resting = deadline_is_set(&throttle->rest) && throttle->rest.at_ms > c->now_ms;
+        int64_t from_ms = is_resting ? throttle->rest.at_ms : c->now_ms;
+        deadline_set(&c->deadlines, &throttle->rest, from_ms + steps / LIMIT_STEPS_PER_MS);
+        throttle->charged = call->sequence;
+        throttle->charged_ms = c->now_ms;
+    }
 }
 
 bool throttle_holds(struct coordinator *c,
@@ -107,15 +133,12 @@ bool throttle_holds(struct coordinator *c,
                     struct call *call,
                     int64_t steps)
 {
-    struct throttle *throttle = c->throttle;
-    if (steps <= LIMIT_CHEAP_STEPS ||
-        (throttle->admitted == call->sequence && throttle->admitted_ms == c->now_ms)) {
+    if (steps <= LIMIT_CHEAP_STEPS) {
         return false;
     }
-    if (throttle->called == call || !deadline_is_set(&throttle->rest)) {
-        throttle->admitted = call->sequence;
-        throttle->admitted_ms = c->now_ms;
-        deadline_set(&c->deadlines, &throttle->rest, c->now_ms + steps / LIMIT_STEPS_PER_MS);
+    if (call->is_admitted || call->done != 0 || !deadline_is_set(&c->throttle->rest)) {
+        call->is_admitted = true;
+        charge(c, call, steps);
         return false;
     }
     if (c->is_stopping) {
@@ -131,19 +154,26 @@ bool throttle_holds(struct coordinator *c,
     return true;
 }
 
+bool throttle_is_busy(const struct coordinator *c, const struct call *call)
+{
+    return call->is_admitted && c->throttle->charged_ms == c->now_ms &&
+           c->throttle->charged != call->sequence;
+}
+
 void throttle_release(struct coordinator *c, struct live_group *live)
 {
-    while (live->lane != NULL) {
-        struct call *call = take(c, live);
-        call->done = 0;
-        gate_wait(c, live, call);
+    if (live->lane != NULL) {
+        for (struct call *call; (call = take(c, live)) != NULL;) {
+            gate_wait(c, live, call);
+        }
+        remove_lane(c, live);
     }
 }
 
 void throttle_init(struct coordinator *c)
 {
     c->throttle = memory_new(sizeof *c->throttle);
-    c->throttle->admitted_ms = -1;
+    c->throttle->charged_ms = -1;
     deadline_init(&c->throttle->rest, rest_is_over);
 }
 

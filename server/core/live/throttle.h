@@ -16,11 +16,14 @@ void throttle_init(struct coordinator *c);
 void throttle_close(struct coordinator *c);
 
 /* True: the call waits, and is decided anew in its turn. Like a call at the gate, it gets an error
- * if too many wait or its time is up: R11 (deadlines). One decision may ask several times. */
+ * if too many wait or its time is up: R11 (deadlines). A call waits here once at most,
+ * and not after it has changed something. Its later decisions make other calls wait longer. */
 bool throttle_holds(struct coordinator *c,
                     struct live_group *live,
                     struct call *call,
                     int64_t steps);
+/* Whether the call is costly, and another such call has been decided in this millisecond. */
+bool throttle_is_busy(const struct coordinator *c, const struct call *call);
 
 /* The calls that wait here go to the group's gate, because the live group is about to end. */
 void throttle_release(struct coordinator *c, struct live_group *live);

@@ -18,7 +18,8 @@ static bool is_due(const struct coordinator *c, const struct live_group *live)
            consumer->classic_count == group->members_count &&
            consumer->settled_count == group->members_count &&
            consumer->assignment_epoch == group->generation &&
-           group->members_count <= c->limits.group_size_max && live->removals == NULL &&
+           group->members_count <= c->limits.group_size_max &&
+           (int64_t)group->bytes <= c->limits.group_metadata_bytes_max && live->removals == NULL &&
            live->waiting.count == 0 && live->consumer->target_job == 0 &&
            consumer_live_is_idle(live);
 }

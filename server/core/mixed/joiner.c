@@ -121,9 +121,9 @@ static bool is_full(struct coordinator *c,
                                  group->name, call);
         return true;
     }
-    if (bytes > 0 && (int64_t)group->bytes + bytes > c->limits.group_metadata_bytes_max) {
-        join_request_log_refused(c, &c->counters.limit_group_metadata, "group.max.metadata.bytes",
-                                 group->name, call);
+    if (bytes > 0 && (int64_t)group->bytes + bytes > c->limits.consumer_metadata_bytes_max) {
+        join_request_log_refused(c, &c->counters.limit_group_metadata,
+                                 "group.consumer.max.metadata.bytes", group->name, call);
         return true;
     }
     return false;

@@ -35,8 +35,14 @@ static bool is_throttled(struct coordinator *c,
     const struct group *group = slot->facts;
     const struct member *member = member_id.len > 0 ? group_find_member(group, member_id)
                                                     : group_member_by_instance(group, instance_id);
-    return member != NULL &&
-           throttle_holds(c, live_of(c, slot), call, throttle_steps_of_member(group, member));
+    if (member == NULL || !member->consumer->is_classic ||
+        !throttle_holds(c, live_of(c, slot), call, throttle_steps_of_member(group, member))) {
+        return false;
+    }
+    if (member_id.len > 0 && !consumer_is_dismissed(member)) {
+        live_touch(c, slot, member); /* it sends no heartbeats while it waits */
+    }
+    return true;
 }
 
 /* ---- JoinGroup ---- */
