@@ -38,14 +38,19 @@ class Crashes(unittest.TestCase):
 
     # Programs of which it is known what is durable
 
+    def start_writer(self, how):
+        """Returns the program when it is at work, and the numbers that it has acknowledged."""
+        writer = subprocess.Popen([str(PROGRAMS.disk_writer), how, str(self.mount)],
+                                  stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        return writer, [int(writer.stdout.readline()) for _ in range(6)]
+
     def crash_writer(self, how, milliseconds, torn=None):
         """Runs the program, kills it, and takes the power away. Returns (the last number that it
         acknowledged, what is left)."""
-        writer = subprocess.Popen([str(PROGRAMS.disk_writer), how, str(self.mount)],
-                                  stdout=subprocess.PIPE)
+        writer, said = self.start_writer(how)
         time.sleep(milliseconds / 1000)
         writer.kill()
-        said = writer.stdout.read().split()
+        said += writer.stdout.read().split()
         writer.stdout.close()
         writer.wait()
         if torn is None:
@@ -56,7 +61,7 @@ class Crashes(unittest.TestCase):
         for path in self.mount.iterdir():
             path.unlink()
         sync_directory(self.mount)
-        return (int(said[-1]) if said else 0), found
+        return int(said[-1]), found
 
     def whole_records(self):
         path = self.mount / "log"
@@ -82,9 +87,6 @@ class Crashes(unittest.TestCase):
             with self.subTest(how=how, number=number):
                 said, found = self.crash_writer(how, 15 + number % 20, torn)
                 self.assertGreaterEqual(found, said)
-        # and it was a test
-        for how in ways:
-            self.assertGreater(self.crash_writer(how, 100)[0], 5, how)
 
     def test_who_does_not_sync_loses(self):
         for how in ("none", "rename-careless"):
@@ -117,13 +119,12 @@ class Crashes(unittest.TestCase):
                     self.assertGreaterEqual(found, said)
 
     def cut_writer(self, how, torn):
-        writer = subprocess.Popen([str(PROGRAMS.disk_writer), how, str(self.mount)],
-                                  stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        writer, said = self.start_writer(how)
         time.sleep(0.04)
         self.disk.cut(torn)
         time.sleep(0.02)  # it acknowledges nothing any more, because its next write fails
         writer.kill()
-        said = writer.stdout.read().split()
+        said += writer.stdout.read().split()
         writer.stdout.close()
         writer.wait()
         self.disk.heal()

@@ -23,6 +23,7 @@ import subprocess
 import threading
 import time
 
+import timing
 from cluster import Cluster, ClusterError
 from lab import archive, clock, health, room
 from lab.cgroup import Cgroup
@@ -182,7 +183,7 @@ class Lab(Cluster):
         if sig in (signal.SIGSTOP, signal.SIGCONT):
             return None
         try:
-            status = self.processes[i].wait(timeout_s)
+            status = self.processes[i].wait(timeout_s * timing.PATIENCE)
         except subprocess.TimeoutExpired:
             raise ClusterError(f"node {i} still runs {timeout_s} s after signal {sig}") from None
         with self.lock:
@@ -248,6 +249,17 @@ class Lab(Cluster):
         if i in self.damaged:
             self.rejoin(i)
             self._wait(lambda: self._serves(i), timeout_s, f"node {i} does not come back")
+
+    def wait_whole(self):
+        """Waits until all nodes follow one leader and have their votes, and the watch has seen that
+        leader."""
+        def is_rejoining(i):
+            text = self.log(i).read_bytes()
+            return text.rfind(b"standing=rejoining") > max(text.rfind(b"standing=voter"),
+                                                           text.rfind(b"raftlog_rejoined"))
+
+        self._wait(lambda: self.wait_agreed(self.ids) == self.watch.led_by
+                   and not any(map(is_rejoining, self.ids)), REJOIN_S, "the cluster is not whole")
 
     def wait_line(self, i, text, since, timeout_s=REJOIN_S):
         """Waits until the node's log has [text] after the byte [since]."""

@@ -8,6 +8,7 @@ import sys
 import time
 import unittest
 
+import timing
 from lab import health, room
 
 JEPSEN = pathlib.Path(__file__).resolve().parent.parent
@@ -18,7 +19,8 @@ from lab import room
 from lab.cgroup import Cgroup
 room.enter()
 sleeper = subprocess.Popen([*Cgroup("n1").joining(), "sleep", "987654"])
-time.sleep(0.3)
+while not pathlib.Path(f"/proc/{{sleeper.pid}}/cmdline").read_bytes().startswith(b"sleep"):
+    time.sleep(0.02)
 print(room.name(), flush=True)
 time.sleep(60)
 """
@@ -73,7 +75,7 @@ class Rooms(unittest.TestCase):
         return False
 
     def assert_gone(self, name, has_rests=False):
-        deadline = time.monotonic() + 5
+        deadline = time.monotonic() + 5 * timing.PATIENCE
         while self.sleeps() and time.monotonic() < deadline:
             time.sleep(0.02)
         self.assertFalse(self.sleeps())
@@ -84,13 +86,13 @@ class Rooms(unittest.TestCase):
     def test_the_orderly_end(self):
         process, name = self.start()
         process.send_signal(signal.SIGTERM)
-        process.wait(10)
+        process.wait(10 * timing.PATIENCE)
         self.assert_gone(name)
 
     def test_a_controller_that_is_killed(self):
         process, name = self.start()
         process.kill()
-        process.wait(10)
+        process.wait(10 * timing.PATIENCE)
         self.assert_gone(name, has_rests=True)
         self.assertIn(name, room.clean())
         self.assert_gone(name)
@@ -101,7 +103,7 @@ class Rooms(unittest.TestCase):
         self.assertTrue(self.sleeps())
         self.assertTrue((room.SCRATCH / name).exists())
         process.send_signal(signal.SIGTERM)
-        process.wait(10)
+        process.wait(10 * timing.PATIENCE)
         self.assert_gone(name)
 
 

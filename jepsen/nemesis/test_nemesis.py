@@ -2,6 +2,7 @@
 works again.
 """
 
+import contextlib
 import json
 import pathlib
 import random
@@ -13,6 +14,7 @@ import unittest
 import groups
 import history
 import nemesis
+import timing
 from cluster import ClusterError
 from lab.lab import CLIENT_PORT, Lab
 from lab.net import address
@@ -47,6 +49,7 @@ class Faults(unittest.TestCase):
         cls.lab = Lab(5, PROGRAMS, out, seed=1, writer=cls.writer, clients=2, settings=SETTINGS)
         cls.lab.start()
         cls.lab.create_topic("t", 4)
+        cls.lab.wait_whole()
 
     @classmethod
     def tearDownClass(cls):
@@ -61,16 +64,32 @@ class Faults(unittest.TestCase):
     def commit(self, count=1, size_bytes=4000):
         """Makes this many commits through the leader. The first one waits until there is a
         leader."""
-        deadline = time.monotonic() + 15
+        deadline = time.monotonic() + 15 * timing.PATIENCE
         while count > 0:
             leader = self.lab.wait_leader(10)
             try:
-                with groups.Client(address(self.lab.names[leader]), CLIENT_PORT) as client:
+                with groups.Client(address(self.lab.names[leader]), CLIENT_PORT, 5.0) as client:
                     while count > 0 and self.is_committed(client, count, size_bytes):
                         count -= 1
             except OSError:
                 pass
             self.assertLess(time.monotonic(), deadline)
+
+    @contextlib.contextmanager
+    def committing(self):
+        over = threading.Event()
+
+        def write():
+            while not over.wait(0.02):
+                self.commit(5)
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            yield
+        finally:
+            over.set()
+            writer.join()
 
     @staticmethod
     def is_committed(client, number, size_bytes):
@@ -112,6 +131,7 @@ class Faults(unittest.TestCase):
             self.assertTrue(self.lab.is_healthy(i), (i, self.lab.impairments))
         self.assertEqual(self.lab.core(), list(self.lab.nodes))
         self.commit()
+        self.lab.wait_whole()
 
     def run_family(self, family):
         for kind in nemesis.FAMILIES[family]:
@@ -132,10 +152,8 @@ class Faults(unittest.TestCase):
     def test_crash(self):
         for kind in nemesis.FAMILIES["crash"]:
             with self.subTest(fault=kind.name):
-                writer = threading.Thread(target=self.commit, args=(60,))
-                writer.start()  # so that there is a snapshot to hit, and something to lose
-                self.assertIsNotNone(self.inflict(kind))
-                writer.join()
+                with self.committing():  # so that there is a snapshot to hit, and something to lose
+                    self.assertIsNotNone(self.inflict(kind))
                 self.check_whole()
 
     def test_pause(self):
@@ -155,6 +173,7 @@ class Faults(unittest.TestCase):
                     for i in self.lab.ids:  # what was open is closed
                         self.lab.kill(i)
                         self.lab.run(i)
+                    self.check_whole()
                 refused = self.lab.watch.counts.get("cannot_start", 0)
                 for _ in range(10):  # a snapshot may just have closed the file that the fault needs
                     self.commit(6)

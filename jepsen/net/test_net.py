@@ -1,5 +1,6 @@
 """Tests the switch: an idle line is fast, each rule does what it should, and ends."""
 
+import contextlib
 import pathlib
 import socket
 import subprocess
@@ -12,6 +13,8 @@ import timing
 from lab import control
 from lab.net import Net, address
 from testing import PROGRAMS
+
+QUIET_S = 0.2
 
 
 class Switch(unittest.TestCase):
@@ -31,39 +34,47 @@ class Switch(unittest.TestCase):
     def tearDown(self):
         self.net.clear()
 
-    def ping(self, source="n1", target="n2", count=20, interval_s=0.01, wait_s=0.5):
-        """Returns (replies, fastest round trip in ms) of datagrams that are sent back."""
+    def receive(self, inlet, is_enough):
+        """Yields datagrams until is_enough() is true and nothing more comes."""
+        deadline = time.monotonic() + timing.REPLY_S
+        inlet.settimeout(QUIET_S)
+        while True:
+            was_enough = is_enough()
+            try:
+                yield int.from_bytes(inlet.recv(100), "big")
+            except socket.timeout:
+                if was_enough:
+                    return
+                self.assertLess(time.monotonic(), deadline, self.net.counters())
+
+    def ping(self, source="n1", target="n2", count=20, interval_s=0.01, until=None):
+        """Returns (replies, fastest round trip in ms) of datagrams that are sent back. Waits for
+        all replies, or until until(replies) is true."""
+        until = until or (lambda replies: replies == count)
         with self.net.entered(target):
             echo = socket.socket(type=socket.SOCK_DGRAM)
         with self.net.entered(source):
             out = socket.socket(type=socket.SOCK_DGRAM)
         with echo, out:
             echo.bind((address(target), 7))
-            echo.settimeout(wait_s + interval_s)
-            out.settimeout(wait_s)
-            answerer = threading.Thread(target=self.answer, args=(echo,))
+            times, over = [], threading.Event()
+            answerer = threading.Thread(target=self.answer, args=(echo, over))
             answerer.start()
-            times = []
             sender = threading.Thread(target=self.send_times,
                                       args=(out, (address(target), 7), count, interval_s))
             sender.start()
-            try:
-                while len(times) < count:
-                    sent_ns = int.from_bytes(out.recv(100), "big")
-                    times.append((time.monotonic_ns() - sent_ns) / 1e6)
-            except socket.timeout:
-                pass
-            sender.join()
+            for sent_ns in self.receive(out, lambda: not sender.is_alive() and until(len(times))):
+                times.append((time.monotonic_ns() - sent_ns) / 1e6)
+            over.set()
             answerer.join()
         return len(times), min(times, default=None)
 
     @staticmethod
-    def answer(echo):
-        try:
-            while True:
+    def answer(echo, over):
+        echo.settimeout(QUIET_S)
+        while not over.is_set():
+            with contextlib.suppress(socket.timeout):
                 echo.sendto(*echo.recvfrom(100))
-        except socket.timeout:
-            pass
 
     @staticmethod
     def send_times(out, target, count, interval_s):
@@ -109,8 +120,10 @@ class Switch(unittest.TestCase):
     def test_drop_is_one_way_and_ends(self):
         before = self.net.counters()
         self.net.set(["n1"], ["n2"], drop=1)
-        self.assertEqual(self.ping(count=3, wait_s=0.2)[0], 0)
-        self.assertEqual(self.ping("n2", "n1", count=3, wait_s=0.2)[0], 0)
+        for ends, dropped in ((("n1", "n2"), 3), (("n2", "n1"), 6)):
+            replies, _ = self.ping(*ends, count=3,
+                                   until=lambda _: self.change("dropped", before) >= dropped)
+            self.assertEqual(replies, 0)
         self.assertEqual(self.ping("n1", "n3", count=3)[0], 3)
         # The requests from n2 arrive, and the replies do not.
         self.assertEqual(self.change("dropped", before, ("n2", "n1")), 0)
@@ -122,7 +135,7 @@ class Switch(unittest.TestCase):
 
     def test_loss(self):
         self.net.set(["n1"], ["n2"], loss=300_000)
-        received = self.ping(count=300, interval_s=0.002, wait_s=0.3)[0]
+        received = self.ping(count=300, interval_s=0.002, until=lambda replies: replies > 170)[0]
         self.assertTrue(170 < received < 250, received)
 
     def test_delay_and_jitter_keep_the_order(self):
@@ -138,7 +151,7 @@ class Switch(unittest.TestCase):
         timing.at_most(self, "round trip once healed", self.ping()[1] / 1000, 0.005)
 
     def test_order_and_duplicates(self):
-        sent = 200
+        sent = 120  # with their duplicates, they must fit into the buffer of a socket
         for rule, is_sorted, is_single in (({"jitter_us": 5000, "delay_us": 1000}, True, True),
                                            ({"reorder": 300_000, "reorder_us": 8000}, False, True),
                                            ({"duplicate": 300_000}, True, False)):
@@ -150,24 +163,22 @@ class Switch(unittest.TestCase):
                 self.assertEqual(got == sorted(got), is_sorted)
                 self.assertEqual(len(got) == sent, is_single)
 
-    def datagrams(self, count, pause_s=0.0005):
-        """The numbers of datagrams in the order in which they arrive in n2."""
+    def datagrams(self, count, pause_s=0.0005, until=None):
+        """The numbers of datagrams in the order in which they arrive in n2. Waits for all of them,
+        or until until() is true."""
         with self.net.entered("n2"):
             inlet = socket.socket(type=socket.SOCK_DGRAM)
         with self.net.entered("n1"):
             out = socket.socket(type=socket.SOCK_DGRAM)
         with inlet, out:
             inlet.bind((address("n2"), 5001))
-            inlet.settimeout(0.3)
             for number in range(count):
                 out.sendto(number.to_bytes(4, "big"), (address("n2"), 5001))
                 time.sleep(pause_s)
             got = []
-            try:
-                while True:
-                    got.append(int.from_bytes(inlet.recv(100), "big"))
-            except socket.timeout:
-                return got
+            for number in self.receive(inlet, until or (lambda: len(set(got)) == count)):
+                got.append(number)
+            return got
 
     def test_rate(self):
         self.net.set(["n1"], ["n2"], rate_bytes=500_000)
@@ -177,8 +188,9 @@ class Switch(unittest.TestCase):
         timing.at_most(self, "500 kB at 500 kB/s", seconds, 4)
 
     def test_hold_and_release(self):
+        before = self.net.counters()
         self.net.set(["n1"], ["n2"], hold=1)
-        self.assertEqual(self.datagrams(100), [])
+        self.assertEqual(self.datagrams(100, until=lambda: self.change("held", before) >= 100), [])
         self.net.clear()
         self.net.set(["n1"], ["n2"], hold=1)
         holder = threading.Timer(0.2, self.net.clear)
@@ -208,7 +220,7 @@ class Switch(unittest.TestCase):
             out.connect((address("n2"), 5002))
             peer = listener.accept()[0]
             self.assertGreaterEqual(self.net.reset_connections("n1"), 1)
-            peer.settimeout(2)
+            peer.settimeout(timing.REPLY_S)
             with self.assertRaises(ConnectionError):
                 peer.recv(1)
             peer.close()
