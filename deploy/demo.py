@@ -18,7 +18,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "lib"))
 
 TOPIC, PARTITIONS, GROUP, MEMBERS = "jobs", 6, "crawlers", 3
-SETTLE_S = 30
+SETTLE_S = 120
 AFTER_S = 5  # how long the members are watched after the leader's death
 
 
@@ -145,7 +145,7 @@ def main(binary):
 
     with Cluster(3, binary, free_base_port()) as cluster:
         bootstrap = ",".join(f"127.0.0.1:{port}" for port in cluster.ports.values())
-        print(f"Three nodes run on {bootstrap}; node {cluster.leader()} leads.")
+        print(f"Three nodes run on {bootstrap}; node {cluster.wait_leader()} leads.")
         cluster.create_topic(TOPIC, PARTITIONS)
         print(f"Topic {TOPIC} has {PARTITIONS} partitions; {MEMBERS} consumers join group {GROUP}.")
         print(flush=True)
@@ -153,7 +153,7 @@ def main(binary):
         try:
             before = settled(members)
             owners_before = table(bootstrap, before[0]["generation"])
-            leader = cluster.leader()
+            leader = cluster.wait_leader()
             cluster.kill(leader)
             print(f"Node {leader}, the leader, was killed (SIGKILL). ", end="", flush=True)
             killed = time.monotonic()

@@ -19,6 +19,7 @@ HEARTBEAT_MS = 1_000
 # In the new protocol the server sets the session timeout of all members.
 CONSUMER_SESSION_MS = 15_000
 SETTINGS = {
+    "raft.election.timeout.ms": timing.ELECTION_MS,
     "group.consumer.min.session.timeout.ms": CONSUMER_SESSION_MS,
     "group.consumer.session.timeout.ms": CONSUMER_SESSION_MS,
     "group.consumer.min.heartbeat.interval.ms": HEARTBEAT_MS,
@@ -87,7 +88,7 @@ class Scene:
             body = json.dumps({"shards": [{"partition": partition, "end": end}]}).encode()
             urllib.request.urlopen(urllib.request.Request(
                 f"http://127.0.0.1:{port}/v1/topics/{topic}/shards/{change}", body,
-                {"Content-Type": "application/json"}), timeout=10).close()
+                {"Content-Type": "application/json"}), timeout=timing.REPLY_S).close()
         await asyncio.to_thread(send)
 
     async def split(self, topic, partition, end):
