@@ -34,6 +34,7 @@ for _path in (HERE.parent, HERE.parent.parent / "tests" / "lib"):
         sys.path.insert(0, str(_path))
 
 import clients  # noqa: E402
+import timing  # noqa: E402
 import wire  # noqa: E402
 
 from . import abuse, commits, crowds, probe, simple  # noqa: E402
@@ -55,7 +56,7 @@ WORKLOADS = {
 }
 W8_TOPICS = {"w8": 6}
 TOPIC_S = 30.0
-CALL_S = 60.0
+CALL_S = 60.0 * timing.PATIENCE
 FAMILY_MAX = 8
 
 
