@@ -20,9 +20,11 @@ add_library(admin STATIC
     group_topics.c
     groups.c
     incoming.c
+    lag.c
     listen.c
-    lowest.c
+    member.c
     openapi.c
+    page.c
     percent.c
     ${CMAKE_CURRENT_BINARY_DIR}/openapi_file.c
     port.c

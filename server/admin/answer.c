@@ -3,8 +3,6 @@
 #include <microhttpd.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
@@ -13,39 +11,30 @@
 
 enum { MESSAGE_BYTES = 600 };
 
-static void end(struct exchange *exchange,
-                unsigned status,
-                const char *type,
-                char *text,
-                size_t len)
+void answer_written(struct exchange *exchange, unsigned status, const char *type)
 {
     ensure(!exchange->is_answered);
     exchange->is_answered = true;
     exchange->status = status;
     exchange->type = type;
-    exchange->text = text;
-    exchange->text_len = len;
 }
 
 void answer_json(struct exchange *exchange, unsigned status, json_t *json)
 {
-    char *text = json_dumps(json, JSON_COMPACT);
-    ensure(text != NULL);
-    json_decref(json);
-    end(exchange, status, "application/json", text, strlen(text));
+    exchange->text.len = 0;
+    shape_write(&exchange->text, json);
+    answer_written(exchange, status, "application/json");
 }
 
 void answer_text(struct exchange *exchange, unsigned status, const char *type, struct span text)
 {
-    char *copy = malloc(text.len + 1);
-    ensure(copy != NULL);
-    memcpy(copy, text.data, text.len);
-    end(exchange, status, type, copy, text.len);
+    buf_append(&exchange->text, text.data, text.len);
+    answer_written(exchange, status, type);
 }
 
 void answer_nothing(struct exchange *exchange)
 {
-    end(exchange, MHD_HTTP_NO_CONTENT, NULL, NULL, 0);
+    answer_written(exchange, MHD_HTTP_NO_CONTENT, NULL);
 }
 
 void answer_error(struct exchange *exchange, unsigned status, int16_t code, const char *format, ...)

@@ -15,6 +15,8 @@ struct exchange;
 /* Takes over [json]. */
 void answer_json(struct exchange *exchange, unsigned status, json_t *json);
 void answer_text(struct exchange *exchange, unsigned status, const char *type, struct span text);
+/* The view has written the body into exchange->text. */
+void answer_written(struct exchange *exchange, unsigned status, const char *type);
 /* Status 204, without a body. */
 void answer_nothing(struct exchange *exchange);
 /* [code]: Kafka's number of the error. */

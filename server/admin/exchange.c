@@ -5,10 +5,12 @@
 
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/admin/answer.h"
 #include "server/admin/refusal.h"
 #include "server/core/groups/read.h"
 #include "server/server.h"
 #include "server/system/alarm.h"
+#include "server/system/disposal.h"
 #include "server/system/entropy.h"
 
 struct exchange *exchange_new(struct server *server,
@@ -34,14 +36,61 @@ void exchange_free(struct exchange *exchange)
     ensure(!exchange->is_suspended);
     json_decref(exchange->json);
     buf_close(&exchange->body);
-    arena_close(&exchange->arena);
-    free(exchange->text);
+    buf_close(&exchange->scratch);
+    disposal_arena(&exchange->server->loop, &exchange->arena);
+    disposal_buf(&exchange->server->loop, &exchange->text);
     free(exchange);
 }
 
 const struct state *exchange_state(const struct exchange *exchange)
 {
     return driver_state(&exchange->server->driver);
+}
+
+void exchange_resume(struct exchange *exchange)
+{
+    ensure(exchange->is_answered);
+    if (exchange->is_suspended) {
+        exchange->is_suspended = false;
+        MHD_resume_connection(exchange->connection);
+        alarm_ask(exchange->port_alarm, (int64_t)uv_now(&exchange->server->loop));
+    }
+}
+
+static void show(void *data, struct pace *pace)
+{
+    struct exchange *exchange = data;
+    exchange->pace = pace;
+    if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone */
+        exchange->view(exchange, exchange->response);
+    }
+}
+
+/* admin.max.connections limits the memory of the chores that wait. */
+static void charge_nothing(void *data)
+{
+    (void)data;
+}
+
+static void shown(void *data, bool is_whole)
+{
+    struct exchange *exchange = data;
+    (void)is_whole;
+    if (!exchange->is_answered) {
+        exchange->retry_later = true;
+        answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                     "This node is about to stop. Ask another one.");
+    }
+    exchange_resume(exchange);
+}
+
+void exchange_show_in_slices(struct exchange *exchange,
+                             void (*view)(struct exchange *exchange, const void *response))
+{
+    static const struct chore_kind showing = {show, charge_nothing, shown};
+    exchange->view = view;
+    exchange->is_suspended = true;
+    slicer_add(&exchange->server->dispatch.slicer, &showing, exchange);
 }
 
 static void on_answered(struct call *call, const void *response)
@@ -51,15 +100,14 @@ static void on_answered(struct call *call, const void *response)
     const struct read_response *read = response;
     if (call->api_key == CALL_READ && read->error_code != KAFKA_NONE) {
         refusal_by_coordinator(exchange, read->error_code, SPAN_NULL);
+    } else if (exchange->route->kind == ROUTE_READ) {
+        exchange->response = response;
+        exchange_show_in_slices(exchange, exchange->route->show);
+        return;
     } else {
         exchange->route->show(exchange, response);
     }
-    ensure(exchange->is_answered);
-    if (exchange->is_suspended) {
-        exchange->is_suspended = false;
-        MHD_resume_connection(exchange->connection);
-        alarm_ask(exchange->port_alarm, (int64_t)uv_now(&exchange->server->loop));
-    }
+    exchange_resume(exchange);
 }
 
 void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request)

@@ -5,7 +5,9 @@
  *    '---- answer <--------- show() of the route <-----------------------------'
  *
  * libmicrohttpd suspends the connection while the coordinator works on the call. The coordinator
- * answers each call exactly once and in limited time, R11 (deadlines), so every exchange ends. */
+ * answers each call exactly once and in limited time, R11 (deadlines), so every exchange ends.
+ *
+ * The show() of a read is a chore (system/slicer.h), and the connection waits for that, too. */
 #ifndef SERVER_ADMIN_EXCHANGE_H
 #define SERVER_ADMIN_EXCHANGE_H
 
@@ -41,18 +43,23 @@ struct exchange {
     int64_t began_ms;
     bool is_begun;         /* incoming_head() has been called */
     bool is_body_too_long; /* the rest of the body is read and dropped */
-    bool is_suspended;     /* the coordinator works on the call */
+    bool is_suspended;     /* the coordinator works on the call, or a chore on the answer */
     bool was_suspended;    /* the call may be in the log, even if it failed */
     bool is_answered;
     struct call call;
     char client_host[ADDRESS_TEXT_BYTES];
 
+    /* The chore. */
+    void (*view)(struct exchange *exchange, const void *response);
+    const void *response;
+    struct pace *pace;
+    struct buf scratch; /* for a copy of facts that is needed only for a while */
+
     /* The answer. */
     unsigned status;
     int16_t error; /* Kafka's number, for the log */
     const char *type;
-    char *text; /* from malloc() */
-    size_t text_len;
+    struct buf text;
     const char *location; /* the Location header, or NULL */
     const char *allow;    /* the Allow header, or NULL */
     bool retry_later;     /* adds the Retry-After header */
@@ -71,5 +78,12 @@ const struct state *exchange_state(const struct exchange *exchange);
 /* Makes the exchange's one call to the coordinator. [request] must live in the exchange's arena.
  * The route's show() gets the response, perhaps before this function returns. */
 void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request);
+
+/* Runs [view] as a chore, which counts its steps in exchange->pace. If the node ends, the view is
+ * not continued. So while it pauses, it may hold no memory but that of the exchange. */
+void exchange_show_in_slices(struct exchange *exchange,
+                             void (*view)(struct exchange *exchange, const void *response));
+/* The exchange has been answered: lets its connection go on, if that was suspended. */
+void exchange_resume(struct exchange *exchange);
 
 #endif

@@ -15,5 +15,7 @@ json_t *group_head(struct exchange *exchange, const struct group_slot *slot);
 /* Finds the group that the path names. Returns NULL if there is none; the exchange has then been
  * answered. */
 const struct group_slot *group_head_find(struct exchange *exchange);
+/* Answers that there is no such group. */
+void group_head_refuse(struct exchange *exchange);
 
 #endif

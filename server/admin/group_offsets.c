@@ -1,49 +1,66 @@
 /* GET /v1/groups/{group}/offsets: a page of the partitions of the topics that the group works on,
  * with its committed offsets, in the order of topics' creation and of partitions. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "server/admin/answer.h"
 #include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
 #include "server/admin/group_topics.h"
+#include "server/admin/lag.h"
 #include "server/admin/limits.h"
+#include "server/admin/page.h"
 #include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
-#include "server/core/facts/lineage.h"
+#include "server/core/facts/state.h"
 #include "server/core/offsets/past.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
+/* A copy of what the facts say about one partition. */
 struct place {
     uint64_t topic;
     int32_t partition;
+    int32_t leader_epoch;
+    struct span name;
+    struct span metadata;
+    struct lag lag;
+    int64_t commit_ms;
     int64_t then; /* the offset at the time that the query names; -1: not known */
 };
 
-/* It has one place more than is shown, if there is a next page. */
 struct page {
-    struct place places[ADMIN_PAGE_ITEMS + 1];
+    struct place *places;
     int32_t count;
+    struct group_place next;
 };
 
-static void find_page(struct exchange *exchange, const struct group *group, struct page *page)
+static void copy_page(const struct group_topics *topics,
+                      const struct group *group,
+                      struct page *page)
 {
-    const struct query *query = &exchange->query;
-    const struct topic *found[ADMIN_PAGE_ITEMS + 2]; /* the first may have no partition left */
-    struct group_topics topics = {.state = exchange_state(exchange),
-                                  .from = query->after[0],
-                                  .at = found,
-                                  .cap = query->limit + 2};
-    group_topics_find(&topics, group);
-    page->count = 0;
-    for (int32_t i = 0; i < topics.count; i++) {
-        int32_t p = found[i]->id == query->after[0] ? (int32_t)(query->after[1] & INT32_MAX) : 0;
-        for (; p < found[i]->partitions_count && page->count <= query->limit; p++) {
-            page->places[page->count++] = (struct place){found[i]->id, p, -1};
-        }
+    struct exchange *exchange = topics->exchange;
+    struct arena *arena = &exchange->arena;
+    struct group_place *at = &page->next;
+    int32_t limit = exchange->query.limit;
+    int64_t now_ms = clock_wall_ms();
+    size_t bytes = 0;
+    page->places = arena_alloc(arena, (size_t)limit * sizeof *page->places);
+    while (group_topics_next(topics, at) && page->count < limit && bytes <= ADMIN_PAGE_BYTES) {
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), at->topic);
+        const struct offset_row *row = offsets_find(&group->offsets, at->topic, at->partition);
+        page->places[page->count] = (struct place){
+            .topic = at->topic,
+            .partition = at->partition,
+            .leader_epoch = row == NULL ? -1 : row->leader_epoch,
+            .name = arena_copy(arena, topic->name),
+            .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
+            .lag = lag_of(topic, at->partition, row, now_ms),
+            .commit_ms = row == NULL ? -1 : row->commit_ms,
+            .then = -1,
+        };
+        bytes += page->places[page->count++].metadata.len;
     }
+    pace_steps(exchange->pace, SLICER_SLICE_STEPS);
 }
 
 static int compare(const void *key, const void *element)
@@ -53,76 +70,38 @@ static int compare(const void *key, const void *element)
     return a->topic != b->topic ? (a->topic < b->topic ? -1 : 1) : a->partition - b->partition;
 }
 
-static void find_past(struct exchange *exchange, const struct group *group, struct page *page)
+static void find_past(struct exchange *exchange, uint64_t group, struct page *page)
 {
     const struct past *past = coordinator_past(exchange->server->driver.coordinator);
     const struct past_offset *old;
     uint32_t at = 0;
-    while ((old = past_next(past, group->id, exchange->query.at_ms, &at)) != NULL) {
+    while ((old = past_next(past, group, exchange->query.at_ms, &at)) != NULL) {
         struct place *place =
             bsearch(old, page->places, (size_t)page->count, sizeof *place, compare);
         if (place != NULL) {
             place->then = old->offset;
         }
+        pace_steps(exchange->pace, 1);
     }
 }
 
-/* A worker can commit the time of its last record as metadata: "ts=<ms since 1970>". Gives the time
- * since then, or null if the metadata has no such time. */
-static json_t *time_lag(struct span metadata, int64_t now_ms)
+static json_t *show_place(const struct place *place, int64_t at_ms)
 {
-    static const uint8_t mark[] = {'t', 's', '='};
-    for (size_t i = 0; i + sizeof mark < metadata.len; i++) {
-        bool begins = i == 0 || strchr(" ,;", metadata.data[i - 1]) != NULL;
-        if (!begins || memcmp(metadata.data + i, mark, sizeof mark) != 0) {
-            continue;
-        }
-        int64_t at_ms = 0;
-        size_t k = i + sizeof mark;
-        while (k < metadata.len && metadata.data[k] >= '0' && metadata.data[k] <= '9' &&
-               at_ms < INT64_MAX / 100) {
-            at_ms = at_ms * 10 + (metadata.data[k++] - '0');
-        }
-        bool is_number =
-            k > i + sizeof mark && (k == metadata.len || strchr(" ,;", metadata.data[k]) != NULL);
-        if (is_number) {
-            return json_integer(now_ms > at_ms ? now_ms - at_ms : 0);
-        }
-    }
-    return json_null();
-}
-
-/* How far [to] is ahead of [from], or null if either is not known. */
-static json_t *distance(int64_t from, int64_t to)
-{
-    return from < 0 || to < 0 ? json_null() : json_integer(to > from ? to - from : 0);
-}
-
-static json_t *show_place(struct exchange *exchange,
-                          const struct group *group,
-                          const struct place *place,
-                          int64_t now_ms)
-{
-    const struct topic *topic = state_topic_by_id(exchange_state(exchange), place->topic);
-    const struct offset_row *row = offsets_find(&group->offsets, place->topic, place->partition);
-    int64_t committed = row == NULL ? -1 : row->offset;
-    int64_t commit_ms = row == NULL ? -1 : row->commit_ms;
-    struct span metadata = row == NULL ? SPAN_NULL : offset_row_metadata(row);
-    int64_t end = lineage_shard(topic, place->partition)->end;
+    const struct lag *lag = &place->lag;
     json_t *json = shape_object();
-    shape_set(json, "topic", shape_text(topic->name));
+    shape_set(json, "topic", shape_text(place->name));
     shape_set(json, "partition", json_integer(place->partition));
-    shape_set(json, "committed", shape_known(committed));
-    shape_set(json, "end", shape_known(end));
-    shape_set(json, "lag", distance(committed, end));
-    shape_set(json, "time_lag_ms", time_lag(metadata, now_ms));
-    shape_set(json, "leader_epoch", shape_known(row == NULL ? -1 : row->leader_epoch));
-    shape_set(json, "metadata", shape_text(metadata));
-    shape_set(json, "committed_at", shape_time(commit_ms));
-    shape_set(json, "commit_age_ms", distance(commit_ms, now_ms));
-    if (exchange->query.at_ms >= 0) {
-        bool is_unchanged = row != NULL && commit_ms <= exchange->query.at_ms;
-        shape_set(json, "committed_then", shape_known(is_unchanged ? committed : place->then));
+    shape_set(json, "committed", shape_known(lag->committed));
+    shape_set(json, "end", shape_known(lag->end));
+    shape_set(json, "lag", shape_known(lag->offsets));
+    shape_set(json, "time_lag_ms", shape_known(lag->time_ms));
+    shape_set(json, "leader_epoch", shape_known(place->leader_epoch));
+    shape_set(json, "metadata", shape_text(place->metadata));
+    shape_set(json, "committed_at", shape_time(place->commit_ms));
+    shape_set(json, "commit_age_ms", shape_known(lag->commit_age_ms));
+    if (at_ms >= 0) {
+        bool is_unchanged = place->commit_ms >= 0 && place->commit_ms <= at_ms;
+        shape_set(json, "committed_then", shape_known(is_unchanged ? lag->committed : place->then));
     }
     return json;
 }
@@ -130,26 +109,28 @@ static json_t *show_place(struct exchange *exchange,
 void group_offsets_show(struct exchange *exchange, const void *response)
 {
     const struct group_slot *slot = group_head_find(exchange);
-    struct page page;
+    struct page page = {0};
     (void)response;
     if (slot == NULL) {
         return;
     }
-    json_t *json = shape_object();
-    json_t *list = shape_array();
-    int64_t now_ms = clock_wall_ms();
-    find_page(exchange, slot->facts, &page);
+    struct group_topics topics = group_topics_of_page(exchange, slot->facts->id);
+    group_topics_add_committed(&topics);
+    group_topics_add_assigned(&topics);
+    slot = state_group_by_id(exchange_state(exchange), topics.group);
+    if (slot == NULL) {
+        group_head_refuse(exchange);
+        return;
+    }
+    copy_page(&topics, slot->facts, &page);
     if (exchange->query.at_ms >= 0) {
-        find_past(exchange, slot->facts, &page);
+        find_past(exchange, topics.group, &page);
     }
-    int32_t limit = exchange->query.limit;
-    for (int32_t i = 0; i < page.count && i < limit; i++) {
-        shape_add(list, show_place(exchange, slot->facts, &page.places[i], now_ms));
+    page_begin_object(exchange, shape_object());
+    page_set(exchange, "group", shape_text(exchange->parts[0]));
+    page_begin_list(exchange, "offsets");
+    for (int32_t i = 0; i < page.count; i++) {
+        page_add(exchange, show_place(&page.places[i], exchange->query.at_ms));
     }
-    bool any = page.count > limit;
-    shape_set(json, "group", shape_text(slot->facts->name));
-    shape_set(json, "offsets", list);
-    shape_next(json, any, any ? page.places[limit].topic : 0,
-               any ? (uint64_t)page.places[limit].partition : 0);
-    answer_json(exchange, 200, json);
+    page_answer(exchange, page.next.topic != 0, page.next.topic, (uint64_t)page.next.partition);
 }

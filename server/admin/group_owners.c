@@ -1,51 +1,26 @@
 /* GET /v1/groups/{group}/owners: a page of the partitions of a server-assigned group, each with its
  * owner and its ownership epoch, R15 (ownership epochs). */
-#include "server/admin/answer.h"
 #include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
-#include "server/admin/lowest.h"
+#include "server/admin/group_topics.h"
+#include "server/admin/page.h"
 #include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/state.h"
 
-/* Keeps those partitions of a member's runs that belong on the page. */
-static void keep_runs(struct exchange *exchange,
-                      struct lowest *page,
-                      const struct lowest_item *from,
-                      const struct member *member,
-                      struct held_runs runs)
+static json_t *show_owner(const struct state *state,
+                          const struct group *group,
+                          const struct group_place *place)
 {
-    for (int32_t i = 0; i < runs.count; i++) {
-        const struct held_run *run = &runs.at[i];
-        if (run->topic < from->topic ||
-            state_topic_by_id(exchange_state(exchange), run->topic) == NULL) {
-            continue;
-        }
-        int32_t first = run->first;
-        if (run->topic == from->topic && first < from->partition) {
-            first = from->partition;
-        }
-        for (int32_t k = first; k < run->first + run->count; k++) {
-            struct lowest_item item = {run->topic, k, run, member};
-            if (!lowest_keep(page, item)) {
-                return; /* all partitions that follow are higher */
-            }
-        }
-    }
-}
-
-static json_t *show_owner(struct exchange *exchange, const struct lowest_item *item)
-{
-    const struct held_run *run = item->of;
-    const struct member *member = item->with;
+    const struct held_run *run = consumer_held_run(group, place->topic, place->partition);
+    const struct member *member = consumer_owner(group, place->topic, place->partition);
     struct held_runs revoking = consumer_revoking(member);
     bool is_revoking =
-        held_runs_find(revoking.at, revoking.count, item->topic, item->partition) != NULL;
+        held_runs_find(revoking.at, revoking.count, place->topic, place->partition) != NULL;
     json_t *json = shape_object();
-    shape_set(json, "topic",
-              shape_text(state_topic_by_id(exchange_state(exchange), item->topic)->name));
-    shape_set(json, "partition", json_integer(item->partition));
+    shape_set(json, "topic", shape_text(state_topic_by_id(state, place->topic)->name));
+    shape_set(json, "partition", json_integer(place->partition));
     shape_set(json, "member_id", shape_text(member->member_id));
     shape_set(json, "owner_epoch", shape_number(run->position));
     shape_set(json, "member_epoch", json_integer(run->epoch));
@@ -53,40 +28,34 @@ static json_t *show_owner(struct exchange *exchange, const struct lowest_item *i
     return json;
 }
 
-static void find_page(struct exchange *exchange, const struct group *group, struct lowest *page)
-{
-    struct lowest_item from = {.topic = exchange->query.after[0],
-                               .partition = (int32_t)(exchange->query.after[1] & INT32_MAX)};
-    lowest_init(page, &exchange->arena, exchange->query.limit + 1);
-    for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
-        const struct member *member = group->members[i];
-        keep_runs(exchange, page, &from, member, consumer_owned(member));
-        keep_runs(exchange, page, &from, member, consumer_revoking(member));
-    }
-    lowest_sort(page);
-}
-
 void group_owners_show(struct exchange *exchange, const void *response)
 {
+    const struct state *state = exchange_state(exchange);
     const struct group_slot *slot = group_head_find(exchange);
-    struct lowest page;
     (void)response;
     if (slot == NULL) {
         return;
     }
-    json_t *json = shape_object();
-    json_t *list = shape_array();
-    int32_t limit = exchange->query.limit;
-    find_page(exchange, slot->facts, &page);
-    for (int32_t i = 0; i < page.count && i < limit; i++) {
-        shape_add(list, show_owner(exchange, &page.items[i]));
+    page_begin_object(exchange, shape_object());
+    page_set(exchange, "group", shape_text(slot->facts->name));
+    page_set(exchange, "type", json_string(group_head_type(slot->facts)));
+    page_set(exchange, "epoch", json_integer(slot->facts->generation));
+    page_begin_list(exchange, "owners");
+    struct group_topics topics = group_topics_of_page(exchange, slot->facts->id);
+    if (slot->facts->consumer != NULL) {
+        group_topics_add_assigned(&topics);
     }
-    bool any = page.count > limit;
-    shape_set(json, "group", shape_text(slot->facts->name));
-    shape_set(json, "type", json_string(group_head_type(slot->facts)));
-    shape_set(json, "epoch", json_integer(slot->facts->generation));
-    shape_set(json, "owners", list);
-    shape_next(json, any, any ? page.items[limit].topic : 0,
-               any ? (uint64_t)page.items[limit].partition : 0);
-    answer_json(exchange, 200, json);
+    struct group_place place = {0};
+    for (int32_t count = 0; group_topics_next(&topics, &place); pace_steps(exchange->pace, 1)) {
+        slot = state_group_by_id(state, topics.group);
+        if (slot == NULL || slot->facts->consumer == NULL ||
+            consumer_owner(slot->facts, place.topic, place.partition) == NULL) {
+            continue;
+        }
+        if (count++ == exchange->query.limit) {
+            break;
+        }
+        page_add(exchange, show_owner(state, slot->facts, &place));
+    }
+    page_answer(exchange, place.topic != 0, place.topic, (uint64_t)place.partition);
 }

@@ -1,70 +1,166 @@
 #include "server/admin/group_topics.h"
 
 #include "rpc/reader.h"
+#include "server/admin/exchange.h"
+#include "server/core/facts/state.h"
 
-/* [topic] is NULL if it was deleted, or if a client has assigned one that does not exist. */
-static void add(struct group_topics *topics, const struct topic *topic)
+struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group)
 {
-    if (topic == NULL || topic->id < topics->from) {
+    /* The first topic may have no partition left, and one more shows that there is a next page. */
+    int32_t cap = exchange->query.limit + 2;
+    return (struct group_topics){
+        .exchange = exchange,
+        .group = group,
+        .from = exchange->query.after[0],
+        .ids = arena_alloc(&exchange->arena, (size_t)cap * sizeof(uint64_t)),
+        .cap = cap,
+    };
+}
+
+static const struct topic *topic_of(const struct group_topics *topics, uint64_t id)
+{
+    return state_topic_by_id(exchange_state(topics->exchange), id);
+}
+
+/* A group that was deleted during a pause looks like an empty one. */
+static const struct group *group_of(const struct group_topics *topics)
+{
+    static const struct group deleted;
+    const struct group_slot *slot =
+        state_group_by_id(exchange_state(topics->exchange), topics->group);
+    return slot == NULL ? &deleted : slot->facts;
+}
+
+static void add(struct group_topics *topics, uint64_t id)
+{
+    if (id < topics->from || (topics->count == topics->cap && id > topics->ids[topics->cap - 1])) {
         return;
     }
     int32_t low = 0;
     for (int32_t high = topics->count; low < high;) {
         int32_t middle = low + (high - low) / 2;
-        if (topics->at[middle] == topic) {
+        if (topics->ids[middle] == id) {
             return;
         }
-        bool is_later = topic->id > topics->at[middle]->id;
+        bool is_later = id > topics->ids[middle];
         low = is_later ? middle + 1 : low;
         high = is_later ? high : middle;
     }
-    if (low < topics->cap) {
-        topics->count += topics->count < topics->cap;
-        memmove(topics->at + low + 1, topics->at + low,
-                (size_t)(topics->count - 1 - low) * sizeof *topics->at);
-        topics->at[low] = topic;
+    topics->count += topics->count < topics->cap;
+    memmove(topics->ids + low + 1, topics->ids + low,
+            (size_t)(topics->count - 1 - low) * sizeof *topics->ids);
+    topics->ids[low] = id;
+}
+
+void group_topics_add_committed(struct group_topics *topics)
+{
+    const struct group *group = group_of(topics);
+    uint64_t last = 0;
+    uint32_t at = group->offsets.count;
+    for (const struct offset_row *row; (row = offsets_previous(&group->offsets, &at)) != NULL;) {
+        if (row->topic != last) {
+            last = row->topic;
+            add(topics, last);
+        }
+        if (pace_steps(topics->exchange->pace, 1)) {
+            group = group_of(topics);
+        }
     }
 }
 
 static void add_held(struct group_topics *topics, struct held_runs held)
 {
     for (int32_t i = 0; i < held.count; i++) {
-        add(topics, state_topic_by_id(topics->state, held.at[i].topic));
+        if (i == 0 || held.at[i].topic != held.at[i - 1].topic) {
+            add(topics, held.at[i].topic);
+        }
     }
+    topics->exchange->pace->steps += held.count;
 }
 
 /* A client has written these bytes. To decode them could take thirty times their size. */
-static void add_assigned(struct group_topics *topics, struct span assignment)
+static void add_written(struct group_topics *topics, struct span assignment)
 {
-    struct reader r = reader_of(assignment);
+    struct exchange *exchange = topics->exchange;
+    exchange->scratch.len = 0;
+    buf_append(&exchange->scratch, assignment.data, assignment.len);
+    struct reader r = reader_of(buf_span(&exchange->scratch));
     reader_be16(&r); /* the version */
     for (uint32_t left = reader_be32(&r); left > 0 && !reader_is_failed(&r); left--) {
         uint16_t len = reader_be16(&r);
         const uint8_t *name = reader_take(&r, len);
         reader_take(&r, (size_t)reader_be32(&r) * sizeof(int32_t)); /* the partitions */
-        if (!reader_is_failed(&r)) {
-            add(topics, state_topic(topics->state, span_of(name, len)));
+        const struct topic *topic =
+            reader_is_failed(&r) ? NULL : state_topic(exchange_state(exchange), span_of(name, len));
+        if (topic != NULL) {
+            add(topics, topic->id);
+        }
+        pace_step(exchange->pace, len);
+    }
+}
+
+/* Goes through the members from the last to the first, because they only move to the front. [*at]
+ * begins at INT32_MAX. The member is valid until the next pause. */
+static const struct member *previous_member(const struct group_topics *topics, int32_t *at)
+{
+    struct pace *pace = topics->exchange->pace;
+    pace_steps(pace, 1);
+    const struct group *group = group_of(topics);
+    *at = *at < group->members_count ? *at : group->members_count;
+    if (*at == 0 || !span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+        return NULL;
+    }
+    const struct member *member = group->members[--*at];
+    pace->steps += member->bytes / PACE_STEP_BYTES;
+    return member;
+}
+
+void group_topics_add_assigned(struct group_topics *topics)
+{
+    int32_t at = INT32_MAX;
+    for (const struct member *member; (member = previous_member(topics, &at)) != NULL;) {
+        if (member->consumer != NULL) {
+            add_held(topics, consumer_owned(member));
+            add_held(topics, consumer_revoking(member));
+        } else if (member->assignment.len > 0) {
+            add_written(topics, member->assignment);
         }
     }
 }
 
-void group_topics_find(struct group_topics *topics, const struct group *group)
+bool group_topics_next(const struct group_topics *topics, struct group_place *place)
 {
-    uint64_t last = 0;
-    uint32_t at = 0;
-    for (const struct offset_row *row; (row = offsets_next(&group->offsets, &at)) != NULL;) {
-        if (row->topic != last) {
-            last = row->topic;
-            add(topics, state_topic_by_id(topics->state, last));
+    int32_t first = (int32_t)(topics->exchange->query.after[1] & INT32_MAX);
+    for (; place->index < topics->count; place->index++) {
+        uint64_t id = topics->ids[place->index];
+        const struct topic *topic = topic_of(topics, id);
+        if (id == place->topic) {
+            place->partition++;
+        } else {
+            place->partition = id == topics->from ? first : 0;
+        }
+        place->topic = id;
+        if (topic != NULL && place->partition < topic->partitions_count) {
+            return true;
         }
     }
-    for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member *member = group->members[i];
-        if (member->consumer != NULL) {
-            add_held(topics, consumer_owned(member));
-            add_held(topics, consumer_revoking(member));
-        } else if (span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
-            add_assigned(topics, member->assignment);
+    place->topic = topics->count == topics->cap ? place->topic + 1 : 0;
+    place->partition = 0;
+    return false;
+}
+
+bool group_topics_include(struct exchange *exchange, uint64_t group, uint64_t topic)
+{
+    uint64_t found = 0;
+    struct group_topics topics = {exchange, group, .from = topic, .ids = &found, .cap = 1};
+    int32_t at = INT32_MAX;
+    for (const struct member *member; (member = previous_member(&topics, &at)) != NULL;) {
+        const struct topic *wanted = topic_of(&topics, topic);
+        if (wanted != NULL && group_member_subscribes(group_of(&topics), member, wanted)) {
+            return true;
         }
     }
+    group_topics_add_committed(&topics);
+    group_topics_add_assigned(&topics);
+    return found == topic;
 }

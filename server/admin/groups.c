@@ -11,6 +11,7 @@
 #include "server/admin/exchange.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/limits.h"
+#include "server/admin/page.h"
 #include "server/admin/percent.h"
 #include "server/admin/shape.h"
 #include "server/admin/views.h"
@@ -43,13 +44,18 @@ json_t *group_head(struct exchange *exchange, const struct group_slot *slot)
     return json;
 }
 
+void group_head_refuse(struct exchange *exchange)
+{
+    answer_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND,
+                 "There is no group \"%.*s\". GET /v1/groups lists all.",
+                 (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
+}
+
 const struct group_slot *group_head_find(struct exchange *exchange)
 {
     const struct group_slot *slot = state_group(exchange_state(exchange), exchange->parts[0]);
     if (slot == NULL) {
-        answer_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND,
-                     "There is no group \"%.*s\". GET /v1/groups lists all.",
-                     (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
+        group_head_refuse(exchange);
     }
     return slot;
 }
@@ -73,48 +79,41 @@ static bool passes(const struct query *query, const struct group_slot *slot)
             equal_ignoring_case(query->state, group_state_name(slot)));
 }
 
-/* The filter `topic`. Adds to [*looked] what it had to look at. */
+/* The filter `topic`. Adds to [*looked] what it had to look at. This may pause. */
 static bool works_on_topic(struct exchange *exchange, const struct group *group, int64_t *looked)
 {
     if (span_is_null(exchange->query.topic)) {
         return true;
     }
     const struct topic *wanted = state_topic(exchange_state(exchange), exchange->query.topic);
-    const struct topic *found = NULL;
-    if (wanted == NULL) {
-        return false;
-    }
-    struct group_topics topics = {
-        .state = exchange_state(exchange), .from = wanted->id, .at = &found, .cap = 1};
-    group_topics_find(&topics, group);
     *looked += (int64_t)(group->offsets.count + group->bytes / PACE_STEP_BYTES);
-    return found == wanted || group_subscribes(group, wanted);
+    return wanted != NULL && group_topics_include(exchange, group->id, wanted->id);
 }
 
 void groups_show(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct query *query = &exchange->query;
-    json_t *json = shape_object();
-    json_t *list = shape_array();
-    const struct group_slot *slot = NULL;
     uint64_t at = query->after[0];
+    int32_t count = 0;
+    bool any = true;
     (void)response;
-    for (int64_t looked = 0; looked < ADMIN_SCAN_ITEMS; looked++) {
-        uint64_t before = at;
-        slot = state_next_group(state, &at);
-        if (slot == NULL) {
+    page_begin_object(exchange, shape_object());
+    page_begin_list(exchange, "groups");
+    for (int64_t looked = 0; any && looked < ADMIN_SCAN_ITEMS; looked++) {
+        pace_steps(exchange->pace, 1);
+        const struct group_slot *slot = state_next_group(state, &at);
+        any = slot != NULL;
+        uint64_t id = any ? slot->facts->id : 0;
+        if (!any || !passes(query, slot) || !works_on_topic(exchange, slot->facts, &looked) ||
+            (slot = state_group_by_id(state, id)) == NULL) {
+            continue;
+        }
+        if (count++ == query->limit) {
+            at = id; /* this group begins the next page */
             break;
         }
-        if (passes(query, slot) && works_on_topic(exchange, slot->facts, &looked)) {
-            if ((int32_t)json_array_size(list) == query->limit) {
-                at = before; /* this group begins the next page */
-                break;
-            }
-            shape_add(list, group_head(exchange, slot));
-        }
+        page_add(exchange, group_head(exchange, slot));
     }
-    shape_set(json, "groups", list);
-    shape_next(json, slot != NULL, at, 0);
-    answer_json(exchange, 200, json);
+    page_answer(exchange, any, at, 0);
 }

@@ -9,6 +9,11 @@ enum {
     ADMIN_SCAN_ITEMS = 20000,
     /* Partitions and topics on a page of members. The page ends with the member that exceeds it. */
     ADMIN_PAGE_NUMBERS = 10000,
+    /* A page of members or offsets shows one moment, so its facts are copied without a pause. The
+     * page ends with the item that makes the copy larger than this. */
+    ADMIN_PAGE_BYTES = 512 << 10,
+    /* A longer answer leaves in pieces of this size. */
+    ADMIN_PIECE_BYTES = 64 << 10,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
     /* While admin.max.connections are in use, a connection whose request has not arrived is closed

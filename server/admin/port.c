@@ -136,12 +136,27 @@ static void count_answer(struct admin_counters *counters, const struct exchange 
     counters->limit_body_bytes += exchange->status == MHD_HTTP_CONTENT_TOO_LARGE;
 }
 
+static ssize_t read_piece(void *ctx, uint64_t at, char *to, size_t most)
+{
+    const struct buf *text = ctx;
+    size_t len = text->len - at < most ? text->len - at : most;
+    memcpy(to, text->data + at, len);
+    return (ssize_t)len;
+}
+
+/* The library sends one piece each time that it runs. The exchange outlives the sending. */
+static struct MHD_Response *response_of(struct buf *text)
+{
+    if (text->len <= ADMIN_PIECE_BYTES) {
+        return MHD_create_response_from_buffer(text->len, text->data, MHD_RESPMEM_PERSISTENT);
+    }
+    return MHD_create_response_from_callback(text->len, ADMIN_PIECE_BYTES, read_piece, text, NULL);
+}
+
 static enum MHD_Result queue(struct admin *admin, struct exchange *exchange)
 {
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(exchange->text_len, exchange->text, MHD_RESPMEM_MUST_FREE);
+    struct MHD_Response *response = response_of(&exchange->text);
     ensure(response != NULL);
-    exchange->text = NULL; /* the library frees it */
     if (exchange->type != NULL) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, exchange->type);
     }

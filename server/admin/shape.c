@@ -111,9 +111,21 @@ json_t *shape_uuid(struct uuid uuid)
     return json_string(text);
 }
 
-void shape_next(json_t *object, bool any, uint64_t major, uint64_t minor)
+json_t *shape_next(bool any, uint64_t major, uint64_t minor)
 {
     char text[48];
     snprintf(text, sizeof text, "%llu.%llu", (unsigned long long)major, (unsigned long long)minor);
-    shape_set(object, "next", any ? json_string(text) : json_null());
+    return any ? json_string(text) : json_null();
+}
+
+static int append(const char *bytes, size_t len, void *text)
+{
+    buf_append(text, bytes, len);
+    return 0;
+}
+
+void shape_write(struct buf *text, json_t *value)
+{
+    ensure(json_dump_callback(value, append, text, JSON_COMPACT | JSON_ENCODE_ANY) == 0);
+    json_decref(value);
 }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "rpc/arena.h"
+#include "rpc/buf.h"
 #include "rpc/span.h"
 #include "rpc/uuid.h"
 
@@ -17,6 +18,8 @@ json_t *shape_number(uint64_t number);
 json_t *shape_known(int64_t number);
 /* Gives "2026-12-01T04:30:00.123Z", or null for a negative time. */
 json_t *shape_time(int64_t wall_ms);
+/* The place where the next page begins, or null if there is none. */
+json_t *shape_next(bool any, uint64_t major, uint64_t minor);
 /* Gives 22 characters, as Kafka writes ids. */
 json_t *shape_uuid(struct uuid uuid);
 
@@ -25,7 +28,7 @@ void shape_set(json_t *object, const char *name, json_t *value);
 void shape_add(json_t *array, json_t *value);
 json_t *shape_object(void);
 json_t *shape_array(void);
-/* Sets the member "next": the place where the next page begins, or null if there is none. */
-void shape_next(json_t *object, bool any, uint64_t major, uint64_t minor);
+/* Appends [value] as text, and frees it. */
+void shape_write(struct buf *text, json_t *value);
 
 #endif

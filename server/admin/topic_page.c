@@ -3,6 +3,7 @@
 #include "rpc/errors.h"
 #include "server/admin/answer.h"
 #include "server/admin/exchange.h"
+#include "server/admin/page.h"
 #include "server/admin/percent.h"
 #include "server/admin/shape.h"
 #include "server/core/facts/state.h"
@@ -35,14 +36,14 @@ void topic_page_show(struct exchange *exchange, const char *key, topic_page_item
     if (topic == NULL) {
         return;
     }
-    json_t *json = topic_page_head(exchange, topic);
-    json_t *list = shape_array();
+    uint64_t id = topic->id;
     uint64_t at = exchange->query.after[0];
     uint64_t count = (uint64_t)topic->partitions_count;
-    for (int32_t n = 0; n < exchange->query.limit && at < count; n++, at++) {
-        shape_add(list, show(topic, (int32_t)at));
+    page_begin_object(exchange, topic_page_head(exchange, topic));
+    page_begin_list(exchange, key);
+    for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; n++, at++) {
+        page_add(exchange, show(topic, (int32_t)at));
+        topic = state_topic_by_id(exchange_state(exchange), id);
     }
-    shape_set(json, key, list);
-    shape_next(json, at < count, at, 0);
-    answer_json(exchange, 200, json);
+    page_answer(exchange, at < count, at, 0);
 }

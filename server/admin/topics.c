@@ -1,9 +1,9 @@
 /* GET /v1/topics: a page of topics in the order of their creation. */
 #include <string.h>
 
-#include "server/admin/answer.h"
 #include "server/admin/exchange.h"
 #include "server/admin/limits.h"
+#include "server/admin/page.h"
 #include "server/admin/shape.h"
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
@@ -20,26 +20,26 @@ void topics_show(struct exchange *exchange, const void *response)
 {
     const struct state *state = exchange_state(exchange);
     const struct query *query = &exchange->query;
-    json_t *json = shape_object();
-    json_t *list = shape_array();
+    int32_t count = 0;
     const struct topic *topic = NULL;
     uint64_t at = query->after[0];
     (void)response;
+    page_begin_object(exchange, shape_object());
+    page_begin_list(exchange, "topics");
     for (int32_t looked = 0; looked < ADMIN_SCAN_ITEMS; looked++) {
+        pace_steps(exchange->pace, 1);
         uint64_t before = at;
         topic = state_next_topic(state, &at);
         if (topic == NULL) {
             break;
         }
         if (passes(query, topic)) {
-            if ((int32_t)json_array_size(list) == query->limit) {
+            if (count++ == query->limit) {
                 at = before;
                 break;
             }
-            shape_add(list, topic_page_head(exchange, topic));
+            page_add(exchange, topic_page_head(exchange, topic));
         }
     }
-    shape_set(json, "topics", list);
-    shape_next(json, topic != NULL, at, 0);
-    answer_json(exchange, 200, json);
+    page_answer(exchange, topic != NULL, at, 0);
 }

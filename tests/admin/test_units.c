@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "server/admin/limits.h"
-#include "server/admin/lowest.h"
 #include "server/admin/percent.h"
 #include "server/admin/query.h"
 #include "server/admin/route.h"
@@ -113,33 +112,6 @@ Test(admin_query, limits_and_places)
     arena_close(&arena);
 }
 
-static void check_lowest(int32_t cap, int32_t count)
-{
-    struct arena arena;
-    struct lowest lowest;
-    arena_init(&arena, SIZE_MAX);
-    lowest_init(&lowest, &arena, cap);
-    for (int32_t i = 0; i < count; i++) { /* each number once, in no order */
-        int32_t number = (int32_t)((int64_t)i * 7919 % count);
-        lowest_keep(&lowest, (struct lowest_item){(uint64_t)number / 10, number % 10, NULL, NULL});
-    }
-    lowest_sort(&lowest);
-    cr_assert_eq(lowest.count, cap < count ? cap : count);
-    for (int32_t i = 0; i < lowest.count; i++) {
-        cr_assert_eq(lowest.items[i].topic * 10 + (uint64_t)lowest.items[i].partition, (uint64_t)i);
-    }
-    arena_close(&arena);
-}
-
-Test(admin_lowest, keeps_the_lowest_of_many)
-{
-    static const int32_t caps[] = {1, 2, 3, 7, 64, 501, 1000, 1001};
-    for (size_t i = 0; i < sizeof caps / sizeof caps[0]; i++) {
-        check_lowest(caps[i], 1000);
-        check_lowest(caps[i], 1);
-    }
-}
-
 static void check_text(const char *in, size_t len, const char *out)
 {
     json_t *json = shape_text(span_of(in, len));
@@ -172,9 +144,9 @@ Test(admin_shape, times_and_pages)
     cr_assert(json_is_null(shape_time(-1)));
     cr_assert(json_is_null(shape_time(INT64_MAX)));
     json = shape_object();
-    shape_next(json, true, 7, 65);
+    shape_set(json, "next", shape_next(true, 7, 65));
     cr_assert_str_eq(json_string_value(json_object_get(json, "next")), "7.65");
-    shape_next(json, false, 7, 65);
+    shape_set(json, "next", shape_next(false, 7, 65));
     cr_assert(json_is_null(json_object_get(json, "next")));
     json_decref(json);
 }

@@ -10,22 +10,31 @@ static bool decode(const struct kafka_schema *schema,
                    int16_t version,
                    struct reader reader,
                    struct arena *arena,
-                   void *out)
+                   void *out,
+                   struct pace *pace)
 {
     int known = version > LAST_VERSION ? LAST_VERSION : version;
-    return known >= 0 && codec_decode(schema, known, &reader, arena, out) == CODEC_OK;
+    return known >= 0 && codec_decode_paced(schema, known, &reader, arena, out, pace) == CODEC_OK;
 }
 
 bool consumer_protocol_read_subscription(struct span bytes,
                                          struct arena *arena,
                                          struct consumer_protocol_subscription *subscription)
 {
+    return consumer_protocol_read_subscription_paced(bytes, arena, subscription, NULL);
+}
+
+bool consumer_protocol_read_subscription_paced(struct span bytes,
+                                               struct arena *arena,
+                                               struct consumer_protocol_subscription *subscription,
+                                               struct pace *pace)
+{
     const struct kafka_schema *schema = consumer_protocol_subscription_schema();
     struct reader reader = reader_of(bytes);
     int16_t version = (int16_t)reader_be16(&reader);
     return !reader_is_failed(&reader) && version >= 0 &&
-           (decode(schema, version, reader, arena, subscription) ||
-            decode(schema, 0, reader, arena, subscription));
+           (decode(schema, version, reader, arena, subscription, pace) ||
+            decode(schema, 0, reader, arena, subscription, pace));
 }
 
 int16_t consumer_protocol_version(struct span bytes)
@@ -46,7 +55,7 @@ bool consumer_protocol_read_assignment(struct span bytes,
         return true;
     }
     int16_t version = (int16_t)reader_be16(&reader);
-    return !reader_is_failed(&reader) && decode(schema, version, reader, arena, assignment);
+    return !reader_is_failed(&reader) && decode(schema, version, reader, arena, assignment, NULL);
 }
 
 void consumer_protocol_write_assignment(struct buf *out,

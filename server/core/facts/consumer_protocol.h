@@ -18,6 +18,11 @@
 bool consumer_protocol_read_subscription(struct span bytes,
                                          struct arena *arena,
                                          struct consumer_protocol_subscription *subscription);
+/* The same with pauses (rpc/pace.h), so [bytes] must not be a part of the facts. */
+bool consumer_protocol_read_subscription_paced(struct span bytes,
+                                               struct arena *arena,
+                                               struct consumer_protocol_subscription *subscription,
+                                               struct pace *pace);
 
 /* The version of a subscription or an assignment; 0 if there are no bytes. */
 int16_t consumer_protocol_version(struct span bytes);

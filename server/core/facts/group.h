@@ -130,6 +130,10 @@ struct span group_member_metadata(const struct group *group, const struct member
  * - Classic, other types: never.
  * - Server-assigned: as consumer_subscribes(). */
 bool group_subscribes(const struct group *group, const struct topic *topic);
+/* The same for one member of a group of the type "consumer". */
+bool group_member_subscribes(const struct group *group,
+                             const struct member *member,
+                             const struct topic *topic);
 /* The same for [count] topics, with one pass over the subscriptions. Topics may be NULL. */
 void group_subscribes_each(const struct group *group,
                            const struct topic *const *topics,

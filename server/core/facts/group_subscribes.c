@@ -48,14 +48,20 @@ static bool may_subscribe(struct span metadata, struct span topic)
     return !read_names(metadata, strike_name, &topic) || span_is_null(topic);
 }
 
+bool group_member_subscribes(const struct group *group,
+                             const struct member *member,
+                             const struct topic *topic)
+{
+    return group->consumer != NULL
+               ? consumer_subscribes(group, member, topic)
+               : may_subscribe(group_member_metadata(group, member), topic->name);
+}
+
 bool group_subscribes(const struct group *group, const struct topic *topic)
 {
     int32_t count = has_consumers(group) ? group->members_count : 0;
     for (int32_t i = 0; i < count; i++) {
-        const struct member *member = group->members[i];
-        if (group->consumer != NULL
-                ? consumer_subscribes(group, member, topic)
-                : may_subscribe(group_member_metadata(group, member), topic->name)) {
+        if (group_member_subscribes(group, group->members[i], topic)) {
             return true;
         }
     }

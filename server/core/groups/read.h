@@ -1,7 +1,7 @@
 /* A linearizable read of any facts (call/confirm.h), for the admin port. No client can make this
  * call.
  *
- * The reply has no data. The caller reads coordinator_state() while it handles the reply; the facts
+ * The reply has no data. The caller reads coordinator_state() when it has the reply; the facts
  * are then at least as new as the call. */
 #ifndef SERVER_CORE_READ_H
 #define SERVER_CORE_READ_H

@@ -1,0 +1,52 @@
+#include "server/admin/lag.h"
+
+#include <string.h>
+
+#include "server/core/facts/lineage.h"
+#include "server/core/facts/offsets.h"
+
+static int64_t marked_ms(struct span metadata)
+{
+    static const uint8_t mark[] = {'t', 's', '='};
+    for (size_t i = 0; i + sizeof mark < metadata.len; i++) {
+        if (memcmp(metadata.data + i, mark, sizeof mark) != 0 ||
+            (i > 0 && strchr(" ,;", metadata.data[i - 1]) == NULL)) {
+            continue;
+        }
+        int64_t at_ms = 0;
+        size_t k = i + sizeof mark;
+        while (k < metadata.len && metadata.data[k] >= '0' && metadata.data[k] <= '9' &&
+               at_ms < INT64_MAX / 100) {
+            at_ms = at_ms * 10 + (metadata.data[k++] - '0');
+        }
+        bool is_number =
+            k > i + sizeof mark && (k == metadata.len || strchr(" ,;", metadata.data[k]) != NULL);
+        if (is_number) {
+            return at_ms;
+        }
+    }
+    return -1;
+}
+
+static int64_t distance(int64_t from, int64_t to)
+{
+    if (from < 0 || to < 0) {
+        return -1;
+    }
+    return to > from ? to - from : 0;
+}
+
+struct lag lag_of(const struct topic *topic,
+                  int32_t partition,
+                  const struct offset_row *row,
+                  int64_t wall_ms)
+{
+    struct lag lag = {-1, lineage_shard(topic, partition)->end, -1, -1, -1};
+    if (row != NULL) {
+        lag.committed = row->offset;
+        lag.offsets = distance(row->offset, lag.end);
+        lag.time_ms = distance(marked_ms(offset_row_metadata(row)), wall_ms);
+        lag.commit_age_ms = distance(row->commit_ms, wall_ms);
+    }
+    return lag;
+}

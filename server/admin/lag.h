@@ -1,0 +1,27 @@
+/* How far a group is behind in one partition. */
+#ifndef SERVER_ADMIN_LAG_H
+#define SERVER_ADMIN_LAG_H
+
+#include <stdint.h>
+
+struct offset_row;
+struct topic;
+
+/* Each number is -1 if it is not known. */
+struct lag {
+    int64_t committed;
+    int64_t end;     /* as it was reported last */
+    int64_t offsets; /* from [committed] to [end] */
+    /* A worker can commit the time of its last record as metadata: "ts=<ms since 1970>". This is
+     * the time since then. */
+    int64_t time_ms;
+    int64_t commit_age_ms;
+};
+
+/* [row] is NULL if the group has no offset there. */
+struct lag lag_of(const struct topic *topic,
+                  int32_t partition,
+                  const struct offset_row *row,
+                  int64_t wall_ms);
+
+#endif

@@ -1,0 +1,235 @@
+#include "server/admin/member.h"
+
+#include "rpc/codec.h"
+#include "server/admin/exchange.h"
+#include "server/admin/page.h"
+#include "server/admin/shape.h"
+#include "server/core/facts/consumer_protocol.h"
+#include "server/core/facts/state.h"
+
+struct member_copy {
+    struct span member_id, instance_id, client_id, host;
+    int32_t session_timeout_ms, rebalance_timeout_ms, epoch;
+    bool is_leader, is_classic;
+
+    /* In a classic group. Each is null unless it should have the consumer protocol's form. */
+    struct span subscription, assignment;
+
+    /* In a server-assigned group. */
+    const char *state; /* NULL: the group is a classic one */
+    struct span rack, regex;
+    struct span names; /* of topics, each behind two bytes with its length */
+    struct runs owned, revoking, target;
+};
+
+/* ---- The copy ---- */
+
+static struct runs copy_held(struct arena *arena, struct held_runs held)
+{
+    struct run *runs = arena_alloc_raw(arena, (size_t)held.count * sizeof *runs);
+    for (int32_t i = 0; i < held.count; i++) {
+        runs[i] = (struct run){held.at[i].topic, held.at[i].first, held.at[i].count};
+    }
+    return (struct runs){.at = runs, .count = held.count};
+}
+
+/* An array of spans could take three times the memory, and new memory is what takes the time. */
+static struct span copy_names(struct arena *arena, const struct consumer_member *consumer)
+{
+    size_t len = 0;
+    for (int32_t i = 0; i < consumer->topics_count; i++) {
+        len += 2 + consumer->topics[i].len;
+    }
+    uint8_t *at = arena_alloc_raw(arena, len);
+    for (int32_t i = 0; i < consumer->topics_count; i++) {
+        struct span name = consumer->topics[i];
+        *at++ = (uint8_t)(name.len >> 8);
+        *at++ = (uint8_t)name.len;
+        at = mempcpy(at, name.data, name.len);
+    }
+    return span_of(at - len, len);
+}
+
+static void copy_consumer(struct arena *arena,
+                          const struct group *group,
+                          const struct member *member,
+                          struct member_copy *copy)
+{
+    static const char *const states[CONSUMER_STATES] = {
+        [CONSUMER_STABLE] = "stable",
+        [CONSUMER_UNREVOKED] = "revoking",
+        [CONSUMER_UNRELEASED] = "waiting",
+        [CONSUMER_DISMISSED] = "dismissed",
+    };
+    const struct consumer_member *consumer = member->consumer;
+    copy->is_classic = consumer->is_classic;
+    copy->epoch = consumer->epoch;
+    copy->state = consumer->is_away ? "away" : states[consumer->state];
+    copy->rack = arena_copy(arena, consumer->rack_id);
+    copy->regex = arena_copy(arena, consumer->regex);
+    copy->names = copy_names(arena, consumer);
+    copy->owned = copy_held(arena, consumer_owned(member));
+    copy->revoking = copy_held(arena, consumer_revoking(member));
+    copy->target = consumer_target_of(group, member);
+    struct span target = span_of(copy->target.at, (size_t)copy->target.count * sizeof(struct run));
+    copy->target.at = (const void *)arena_copy(arena, target).data;
+}
+
+const struct member_copy *member_copy(struct arena *arena,
+                                      const struct group *group,
+                                      const struct member *member)
+{
+    struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
+    *copy = (struct member_copy){
+        .member_id = arena_copy(arena, member->member_id),
+        .instance_id = arena_copy(arena, member->instance_id),
+        .client_id = arena_copy(arena, member->client_id),
+        .host = arena_copy(arena, member->client_host),
+        .session_timeout_ms = member->session_timeout_ms,
+        .rebalance_timeout_ms = member->rebalance_timeout_ms,
+        .epoch = group->generation,
+        .is_leader = member->id == group->leader,
+        .is_classic = true,
+    };
+    if (member->consumer != NULL) {
+        copy_consumer(arena, group, member, copy);
+    } else if (span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+        if (member->protocols_count > 0) {
+            copy->subscription = arena_copy(arena, member->protocols[0].metadata);
+        }
+        if (group->has_assignment) {
+            copy->assignment =
+                member->assignment.len == 0 ? SPAN_EMPTY : arena_copy(arena, member->assignment);
+        }
+    }
+    return copy;
+}
+
+/* ---- The JSON. These functions return how many partitions and topics they have shown. ---- */
+
+static void begin_topic(struct exchange *exchange, struct span name)
+{
+    page_begin_object(exchange, shape_object());
+    page_set(exchange, "topic", shape_text(name));
+    page_begin_list(exchange, "partitions");
+}
+
+static void end_topic(struct exchange *exchange)
+{
+    page_end_list(exchange);
+    page_end_object(exchange);
+}
+
+static int32_t show_runs(struct exchange *exchange, const char *name, struct runs runs)
+{
+    int32_t numbers = 0;
+    page_begin_list(exchange, name);
+    for (int32_t i = 0; i < runs.count; pace_steps(exchange->pace, 1)) {
+        uint64_t id = runs.at[i].topic;
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
+        if (topic == NULL) { /* the topic was deleted, but the member still has its partitions */
+            i++;
+            continue;
+        }
+        begin_topic(exchange, topic->name);
+        for (; i < runs.count && runs.at[i].topic == id; i++) {
+            for (int32_t k = 0; k < runs.at[i].count; k++, numbers++) {
+                page_add(exchange, json_integer(runs.at[i].first + k));
+            }
+        }
+        end_topic(exchange);
+    }
+    page_end_list(exchange);
+    return numbers;
+}
+
+static int32_t show_consumer(struct exchange *exchange, const struct member_copy *member)
+{
+    int32_t numbers = 0;
+    page_set(exchange, "rack", shape_text(member->rack));
+    page_begin_list(exchange, "subscribed_topics");
+    for (struct reader r = reader_of(member->names); reader_left(&r) > 0; numbers++) {
+        uint16_t len = reader_be16(&r);
+        page_add(exchange, shape_text(span_of(reader_take(&r, len), len)));
+    }
+    page_end_list(exchange);
+    numbers += show_runs(exchange, "assignment", member->owned);
+    numbers += show_runs(exchange, "revoking", member->revoking);
+    return numbers + show_runs(exchange, "target", member->target);
+}
+
+static int32_t show_subscription(struct exchange *exchange, struct span bytes)
+{
+    struct consumer_protocol_subscription subscription;
+    if (span_is_null(bytes) || !consumer_protocol_read_subscription_paced(
+                                   bytes, &exchange->arena, &subscription, exchange->pace)) {
+        page_set(exchange, "rack", json_null());
+        page_set(exchange, "subscribed_topics", json_null());
+        return 0;
+    }
+    page_set(exchange, "rack", shape_text(subscription.rack_id));
+    page_begin_list(exchange, "subscribed_topics");
+    for (int32_t i = 0; i < subscription.topics_count; i++) {
+        page_add(exchange, shape_text(subscription.topics[i]));
+    }
+    page_end_list(exchange);
+    return subscription.topics_count;
+}
+
+/* [bytes] is empty if the leader's assignment did not name the member. */
+static int32_t show_assignment(struct exchange *exchange, struct span bytes)
+{
+    struct consumer_protocol_assignment assignment = {0};
+    struct reader reader = reader_of(bytes);
+    int32_t numbers = 0;
+    reader_be16(&reader); /* all versions share the prefix of version 0 */
+    if (span_is_null(bytes) ||
+        (bytes.len > 0 &&
+         codec_decode_paced(consumer_protocol_assignment_schema(), 0, &reader, &exchange->arena,
+                            &assignment, exchange->pace) != CODEC_OK)) {
+        page_set(exchange, "assignment", json_null());
+        return 0;
+    }
+    page_begin_list(exchange, "assignment");
+    for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
+        const struct consumer_protocol_topic_partition *of = &assignment.assigned_partitions[i];
+        begin_topic(exchange, of->topic);
+        for (int32_t k = 0; k < of->partitions_count; k++, numbers++) {
+            page_add(exchange, json_integer(of->partitions[k]));
+        }
+        end_topic(exchange);
+        pace_steps(exchange->pace, 1);
+    }
+    page_end_list(exchange);
+    return numbers;
+}
+
+static int32_t show_classic(struct exchange *exchange, const struct member_copy *member)
+{
+    int32_t numbers = show_subscription(exchange, member->subscription);
+    numbers += show_assignment(exchange, member->assignment);
+    page_set(exchange, "revoking", json_null());
+    page_set(exchange, "target", json_null());
+    return numbers;
+}
+
+int32_t member_show(struct exchange *exchange, const struct member_copy *member)
+{
+    json_t *json = shape_object();
+    shape_set(json, "member_id", shape_text(member->member_id));
+    shape_set(json, "instance_id", shape_text(member->instance_id));
+    shape_set(json, "client_id", shape_text(member->client_id));
+    shape_set(json, "host", shape_text(member->host));
+    shape_set(json, "session_timeout_ms", json_integer(member->session_timeout_ms));
+    shape_set(json, "rebalance_timeout_ms", json_integer(member->rebalance_timeout_ms));
+    shape_set(json, "is_leader", json_boolean(member->is_leader));
+    shape_set(json, "protocol", json_string(member->is_classic ? "classic" : "consumer"));
+    shape_set(json, "epoch", json_integer(member->epoch));
+    shape_set(json, "state", member->state == NULL ? json_null() : json_string(member->state));
+    shape_set(json, "subscribed_regex", shape_text(member->regex));
+    page_begin_object(exchange, json);
+    pace_steps(exchange->pace, 1);
+    int32_t numbers = (member->state != NULL ? show_consumer : show_classic)(exchange, member);
+    page_end_object(exchange);
+    return numbers;
+}
