@@ -25,7 +25,8 @@ static void hand_over(struct raftlog *log)
 void raftlog_disk_space_second(struct raftlog *log)
 {
     struct statvfs found;
-    if (statvfs(log->data.raft_dir, &found) != 0) {
+    log->is_disk_known = statvfs(log->data.raft_dir, &found) == 0;
+    if (!log->is_disk_known) {
         int error = errno;
         uint64_t suppressed = 0;
         if (report_limit_allows(&log->disk_unknown, uv_now(log->loop), &suppressed)) {
@@ -36,6 +37,7 @@ void raftlog_disk_space_second(struct raftlog *log)
         return;
     }
     uint64_t free_bytes = (uint64_t)found.f_bavail * found.f_frsize;
+    log->free_bytes = free_bytes;
     uint64_t least = log->options.free_bytes_min;
     if (!log->is_disk_low && free_bytes < least) {
         log->is_disk_low = true;

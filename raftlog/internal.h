@@ -95,6 +95,9 @@ struct raftlog {
     uint64_t elections_won;
     uint64_t won_at_ns; /* when the last one was won, by uv_hrtime() */
     uint64_t peers_refused;
+    bool is_disk_known; /* [free_bytes] is */
+    uint64_t free_bytes;
+    struct raftlog_times times;
 };
 
 #endif

@@ -55,7 +55,9 @@ static void on_stepped_up(void *ctx, raft_term term)
 static void on_serving(void *ctx, raft_term term)
 {
     struct raftlog *log = ctx;
-    uint64_t took_ms = (uv_hrtime() - log->won_at_ns) / 1000000;
+    uint64_t took_us = (uv_hrtime() - log->won_at_ns) / 1000;
+    uint64_t took_ms = took_us / 1000;
+    durations_add(&log->times.takeovers, (int64_t)took_us);
     report_log(&log->report, RAFTLOG_INFO,
                "raftlog_elected term=%llu applied_index=%" PRIu64 " took_ms=%" PRIu64, term,
                log->fsm.index, took_ms);
@@ -112,6 +114,12 @@ static int on_ballot(void *ctx, raft_term term, raft_id vote)
     return ballot_write(&log->ballot, term, vote);
 }
 
+static void on_written(void *ctx, int64_t took_us)
+{
+    struct raftlog *log = ctx;
+    durations_add(&log->times.writes, took_us);
+}
+
 const struct guard_events raftlog_leadership_events = {
     .fatal = on_fatal,
     .rejoined = on_rejoined,
@@ -122,4 +130,5 @@ const struct guard_events raftlog_leadership_events = {
     .truncating = on_truncating,
     .truncated = on_truncated,
     .ballot = on_ballot,
+    .written = on_written,
 };

@@ -221,16 +221,21 @@ enum raftlog_error raftlog_open(struct raftlog **out,
 
 void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
 {
-    *stats = (struct raftlog_stats){.term = raftlog_library_term(log),
-                                    .leader_id = log->guard.leader_id,
-                                    .applied_index = log->fsm.index,
-                                    .log_bytes = log->fsm.log_bytes,
-                                    .batches_submitted = log->submission.batches,
-                                    .proposals_submitted = log->submission.proposals,
-                                    .snapshots_taken = log->fsm.snapshots_taken,
-                                    .snapshots_installed = log->fsm.snapshots_installed,
-                                    .elections_won = log->elections_won,
-                                    .peers_refused = log->peers_refused,
-                                    .queue_bytes = proposal_queue_bytes(&log->submission.queue),
-                                    .rejoining = log->startup.standing == HELLO_REJOINING};
+    *stats =
+        (struct raftlog_stats){.term = raftlog_library_term(log),
+                               .leader_id = log->guard.leader_id,
+                               .applied_index = log->fsm.index,
+                               .log_bytes = log->fsm.log_bytes,
+                               .batches_submitted = log->submission.batches,
+                               .proposals_submitted = log->submission.proposals,
+                               .snapshots_taken = log->fsm.snapshots_taken,
+                               .snapshots_installed = log->fsm.snapshots_installed,
+                               .elections_won = log->elections_won,
+                               .peers_refused = log->peers_refused,
+                               .is_disk_low = log->is_disk_low,
+                               .is_clock_suspect = log->is_clock_suspect,
+                               .free_bytes = log->is_disk_known ? (int64_t)log->free_bytes : -1,
+                               .times = &log->times,
+                               .queue_bytes = proposal_queue_bytes(&log->submission.queue),
+                               .rejoining = log->startup.standing == HELLO_REJOINING};
 }

@@ -22,6 +22,7 @@
 #include <uv.h>
 
 #include "rpc/buf.h"
+#include "rpc/durations.h"
 #include "rpc/span.h"
 
 struct raftlog;
@@ -182,6 +183,12 @@ bool raftlog_progress(const struct raftlog *log,
  * majority's clocks. */
 int64_t raftlog_stamp_ms(struct raftlog *log);
 
+struct raftlog_times {
+    struct durations writes;    /* of entries, until this node's disk has them */
+    struct durations commits;   /* from the submission of a batch until it is applied */
+    struct durations takeovers; /* from a won election until this node serves */
+};
+
 struct raftlog_stats {
     uint64_t term;
     uint64_t leader_id;
@@ -196,6 +203,10 @@ struct raftlog_stats {
     uint64_t queue_bytes;   /* of proposals that wait */
     /* Its disk has lost entries, so it has no vote until it has caught up: R18 (lost disks). */
     bool rejoining;
+    bool is_disk_low;
+    bool is_clock_suspect;
+    int64_t free_bytes;                /* of the disk, within the last second; -1: not known */
+    const struct raftlog_times *times; /* valid while the log is open */
 };
 void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats);
 

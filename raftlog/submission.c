@@ -51,10 +51,13 @@ enum raftlog_error raftlog_propose_more(struct raftlog *log, uint64_t number, st
  * state machine has told the owner what was applied. Nobody knows what becomes of the rest. */
 static void on_applied(struct raft_apply *request, int status, void *result)
 {
-    (void)status;
     (void)result;
     struct raftlog *log = request->data;
     log->submission.is_in_flight = false;
+    if (status == 0) {
+        uint64_t took_ns = uv_hrtime() - log->submission.submitted_ns;
+        durations_add(&log->times.commits, (int64_t)took_ns / 1000);
+    }
 }
 
 static struct raft_buffer pack(struct raftlog *log)
@@ -85,6 +88,7 @@ static void submit(struct raftlog *log)
         return;
     }
     struct raft_buffer buffer = pack(log);
+    submission->submitted_ns = uv_hrtime();
     submission->request.data = log;
     submission->is_in_flight = true;
     int rv = raft_apply(&log->raft, &submission->request, &buffer, 1, on_applied);

@@ -21,6 +21,7 @@ struct submission {
     struct proposal_queue queue;
     struct raft_apply request;
     bool is_in_flight;
+    uint64_t submitted_ns; /* since when, by uv_hrtime() */
     struct buf scratch;
     uv_idle_t gatherer; /* while it is active the loop looks for events but does not wait for any */
     size_t gathered;    /* proposals that waited at the end of the last turn; 0: not gathering */

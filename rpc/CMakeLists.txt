@@ -5,6 +5,7 @@ add_library(rpc STATIC
     buf.c
     codec_decode.c
     codec_encode.c
+    durations.c
     ensure.c
     errors.c
     frame.c

@@ -7,6 +7,7 @@ static const struct api apis[] = {
 #define API(key_, name_, prefix_, min_, max_, flexible_, advertised_) \
     [key_] = {.name = #name_,                                         \
               .key = (key_),                                          \
+              .row = API_ROW_##name_,                                 \
               .min_version = (min_),                                  \
               .max_version = (max_),                                  \
               .flexible_since = (flexible_),                          \

@@ -7,6 +7,7 @@
 struct api {
     const char *name; /* Kafka's: "JoinGroup" */
     int16_t key;
+    uint8_t row; /* enum api_row */
     int8_t min_version;
     int8_t max_version;
     int8_t flexible_since;
@@ -22,6 +23,16 @@ enum api_key {
 #include "rpc/api.def"
 #undef API
 #undef EMBEDDED
+};
+
+/* Numbers without gaps, for arrays with an element for each API. */
+enum api_row {
+#define API(key_, name_, ...) API_ROW_##name_,
+#define EMBEDDED(...)
+#include "rpc/api.def"
+#undef API
+#undef EMBEDDED
+    API_ROWS
 };
 
 /* Returns NULL if Roster does not serve such an API. */

@@ -62,11 +62,12 @@ enum codec_error codec_decode_paced(const struct kafka_schema *schema,
                                     struct arena *arena,
                                     void *out,
                                     struct pace *pace);
-void codec_encode_paced(const struct kafka_schema *schema,
-                        int version,
-                        const void *in,
-                        struct buf *buf,
-                        struct pace *pace);
+/* Returns the first error_code that it has written and that is not 0, at any depth; or 0. */
+int16_t codec_encode_paced(const struct kafka_schema *schema,
+                           int version,
+                           const void *in,
+                           struct buf *buf,
+                           struct pace *pace);
 void *codec_new_paced(struct arena *arena,
                       const struct kafka_schema *schema,
                       int32_t count,

@@ -1,4 +1,6 @@
 /* Encodes messages. This program has made the structs, so a wrong value is a bug and aborts. */
+#include <string.h>
+
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/limits.h"
@@ -20,6 +22,7 @@ struct encoder {
     struct pace *pace;
     int version;
     bool is_flexible;
+    int16_t error;
     struct written last;
 };
 
@@ -51,6 +54,13 @@ static void encode_span(struct encoder *e,
     pace_step(e->pace, in->len);
 }
 
+static void note_error(struct encoder *e, const struct kafka_field *f, int16_t value)
+{
+    if (value != 0 && e->error == 0 && f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
+        e->error = value;
+    }
+}
+
 static void encode_simple(struct encoder *e,
                           const struct kafka_field *f,
                           enum kafka_kind kind,
@@ -67,6 +77,7 @@ static void encode_simple(struct encoder *e,
         case KIND_i16:
         case KIND_u16:
             buf_put_be16(e->buf, *(const uint16_t *)at);
+            note_error(e, f, *(const int16_t *)at);
             break;
         case KIND_i32:
             buf_put_be32(e->buf, *(const uint32_t *)at);
@@ -244,11 +255,11 @@ void codec_encode(const struct kafka_schema *schema, int version, const void *in
     codec_encode_paced(schema, version, in, buf, NULL);
 }
 
-void codec_encode_paced(const struct kafka_schema *schema,
-                        int version,
-                        const void *in,
-                        struct buf *buf,
-                        struct pace *pace)
+int16_t codec_encode_paced(const struct kafka_schema *schema,
+                           int version,
+                           const void *in,
+                           struct buf *buf,
+                           struct pace *pace)
 {
     ensure(version >= schema->min_version && version <= schema->max_version);
     struct encoder e = {
@@ -258,6 +269,7 @@ void codec_encode_paced(const struct kafka_schema *schema,
         .is_flexible = version >= schema->flexible_since,
     };
     encode_fields(&e, schema, in);
+    return e.error;
 }
 
 void codec_set_defaults(const struct kafka_schema *schema, void *out)

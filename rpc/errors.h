@@ -11,6 +11,14 @@ enum kafka_error {
 #undef ERROR
 };
 
+/* The codes follow each other from KAFKA_UNKNOWN_SERVER_ERROR on, and there are so many. */
+enum {
+#define ERROR(code_, name_) KAFKA_ROW_##name_,
+#include "rpc/errors.def"
+#undef ERROR
+    KAFKA_ERRORS
+};
+
 /* Gives "NOT_COORDINATOR", or "UNLISTED" for a code that Kafka does not have. Never NULL. */
 const char *kafka_error_name(int code);
 

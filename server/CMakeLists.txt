@@ -20,7 +20,6 @@ target_link_libraries(local PUBLIC core rpc roster_options)
 add_library(shell STATIC
     dispatch.c
     server.c
-    status.c
     stop.c
     config/config.c
     config/config_check.c

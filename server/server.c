@@ -149,7 +149,11 @@ static void on_prepare(uv_prepare_t *prepare)
     int64_t began_us = server->conns.turn.began_us;
     conns_begin_turn(&server->conns);
     int64_t turn_cpu_us = server->conns.turn.began_us - began_us;
-    if (server->turn_began_ms != 0 && turn_cpu_us > server->longest_turn_cpu_us) {
+    if (server->turn_began_ms == 0) {
+        return;
+    }
+    durations_add(&server->turns, turn_cpu_us);
+    if (turn_cpu_us > server->longest_turn_cpu_us) {
         server->longest_turn_cpu_us = turn_cpu_us;
     }
 }
@@ -159,7 +163,9 @@ static void on_signal(uv_signal_t *handle, int number)
     struct server *server = handle->data;
     switch (number) {
         case SIGUSR1:
-            status_log(server);
+            if (server->part.report != NULL) {
+                server->part.report(server->part.ctx);
+            }
             break;
         case SIGHUP:
             if (server->service.reload != NULL && server->stop_phase == STOP_RUNNING) {

@@ -34,14 +34,14 @@ enum stop_phase {
     STOP_CLOSING       /* the log is closed, then the loop ends */
 };
 
-/* A further port of a node. This layer only ends it and reads its counters (admin/port.h). main.c
+/* A further port of a node. This layer only ends it and lets it report (admin/port.h). main.c
  * adds it after server_open(). */
 struct server_part {
     /* Closes the port's handles on the loop. Every call has been answered. NULL: there is no
      * further port. */
     void (*close)(void *ctx);
-    /* Calls add() for each of its counters, for the line of status. */
-    void (*count)(void *ctx, void (*add)(void *line, const char *name, uint64_t value), void *line);
+    /* Writes the line of status, for SIGUSR1. NULL: there is none. */
+    void (*report)(void *ctx);
     void *ctx;
 };
 
@@ -78,6 +78,7 @@ struct server {
     int64_t turn_began_ms;       /* when the loop stopped waiting for events; 0: no turn yet */
     int64_t longest_turn_ms;     /* since the last line of status, without the time spent waiting */
     int64_t longest_turn_cpu_us; /* since the last line of status */
+    struct durations turns;      /* in processor time */
 };
 
 /* Opens all parts. If that fails, returns false, and [message] says what failed and what to do. The
@@ -99,8 +100,5 @@ void stop_init(struct server *server);
 void stop_begin(struct server *server);
 /* Call this at the end of each turn. */
 void stop_turn(struct server *server);
-
-/* Writes the line of status: status.c. */
-void status_log(struct server *server);
 
 #endif

@@ -97,6 +97,8 @@ struct guard_events {
      * this returns, the owner must have saved both; the library writes them afterwards. Non-zero:
      * that failed. NULL: they are not saved. */
     int (*ballot)(void *ctx, raft_term term, raft_id vote);
+    /* A write of entries is over. May be NULL. */
+    void (*written)(void *ctx, int64_t took_us);
 };
 
 /* G2 (own term first): an acknowledgement that has come too early to be counted. */

@@ -2,6 +2,7 @@
  * library's, so that a failed write ends the process before anything else is done (G6, fail-stop),
  * and a new leader learns when its first own entry is durable (G2, own term first). */
 #include <stdlib.h>
+#include <uv.h>
 
 #include "raftlog/guard/guard_parts.h"
 #include "rpc/ensure.h"
@@ -11,6 +12,7 @@ struct append {
     struct raft_io_append *inner; /* the library's */
     raft_io_append_cb cb;
     struct guard *guard;
+    uint64_t began_ns;
     raft_term term;     /* in which this node asked for it as the leader; else 0 */
     unsigned truncates; /* how many truncations have a write behind them once this is done */
 };
@@ -25,6 +27,9 @@ static void append_done(struct raft_io_append *request, int status)
     }
     guard->appends--;
     guard->append_ticks = 0;
+    if (guard->events->written != NULL) {
+        guard->events->written(guard->ctx, (int64_t)(uv_hrtime() - append->began_ns) / 1000);
+    }
     guard->truncates_pending -= append->truncates;
     if (status == 0 && append->term != 0 && raft->state == RAFT_LEADER &&
         raft->current_term == append->term) {
@@ -43,6 +48,7 @@ static int write_append(struct guard *guard, const struct guard_write *write)
     *append = (struct append){.inner = write->append.request,
                               .cb = write->append.cb,
                               .guard = guard,
+                              .began_ns = uv_hrtime(),
                               .term = write->append.term,
                               .truncates = guard->truncates_alone};
     guard->truncates_alone = 0;

@@ -23,6 +23,13 @@ add_library(admin STATIC
     lag.c
     listen.c
     member.c
+    metrics/exposition.c
+    metrics/family_groups.c
+    metrics/family_node.c
+    metrics/lowest.c
+    metrics/metrics.c
+    metrics/status.c
+    metrics/survey.c
     openapi.c
     page.c
     percent.c

@@ -6,6 +6,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/admin/answer.h"
+#include "server/admin/port.h"
 #include "server/admin/refusal.h"
 #include "server/core/groups/read.h"
 #include "server/server.h"
@@ -13,21 +14,20 @@
 #include "server/system/disposal.h"
 #include "server/system/entropy.h"
 
-struct exchange *exchange_new(struct server *server,
-                              struct alarm *port_alarm,
+struct exchange *exchange_new(struct admin *admin,
                               struct MHD_Connection *connection,
                               const char *target)
 {
     struct exchange *exchange = calloc(1, sizeof *exchange);
     ensure(exchange != NULL);
-    exchange->server = server;
-    exchange->port_alarm = port_alarm;
+    exchange->server = admin->server;
+    exchange->admin = admin;
     exchange->connection = connection;
     arena_init(&exchange->arena, SIZE_MAX);
     exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));
     exchange->method = "";
     exchange->agent = "";
-    exchange->began_ms = driver_now_ms(&server->driver);
+    exchange->began_ms = driver_now_ms(&admin->server->driver);
     return exchange;
 }
 
@@ -53,7 +53,7 @@ void exchange_resume(struct exchange *exchange)
     if (exchange->is_suspended) {
         exchange->is_suspended = false;
         MHD_resume_connection(exchange->connection);
-        alarm_ask(exchange->port_alarm, (int64_t)uv_now(&exchange->server->loop));
+        alarm_ask(&exchange->admin->alarm, (int64_t)uv_now(&exchange->server->loop));
     }
 }
 

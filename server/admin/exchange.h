@@ -23,13 +23,13 @@
 #include "server/net/addresses.h"
 
 struct MHD_Connection;
-struct alarm;
+struct admin;
 struct server;
 struct state;
 
 struct exchange {
     struct server *server;
-    struct alarm *port_alarm; /* wakes the port when a suspended connection can go on */
+    struct admin *admin;
     struct MHD_Connection *connection;
     struct arena arena; /* holds all texts below but the buffers */
     struct span target; /* path and query as the client sent them */
@@ -66,8 +66,7 @@ struct exchange {
 };
 
 /* [target]: path and query of the request line. */
-struct exchange *exchange_new(struct server *server,
-                              struct alarm *port_alarm,
+struct exchange *exchange_new(struct admin *admin,
                               struct MHD_Connection *connection,
                               const char *target);
 void exchange_free(struct exchange *exchange);

@@ -12,7 +12,9 @@
 #include "server/admin/incoming.h"
 #include "server/admin/limits.h"
 #include "server/admin/listen.h"
+#include "server/admin/metrics/status.h"
 #include "server/server.h"
+#include "server/system/clock.h"
 
 /* ---- Connections and their time ---- */
 
@@ -124,8 +126,7 @@ static struct admin_conn *conn_of(struct MHD_Connection *connection)
 
 static void *on_target(void *ctx, const char *target, struct MHD_Connection *connection)
 {
-    struct admin *admin = ctx;
-    return exchange_new(admin->server, &admin->alarm, connection, target);
+    return exchange_new(ctx, connection, target);
 }
 
 static void count_answer(struct admin_counters *counters, const struct exchange *exchange)
@@ -203,7 +204,11 @@ static enum MHD_Result on_request(void *ctx,
         incoming_run(exchange);
     }
     if (exchange->is_suspended) {
-        conn_of(exchange->connection)->is_waiting = true;
+        struct admin_conn *conn = conn_of(exchange->connection);
+        conn->is_waiting = true;
+        if (conn->is_linked) { /* a scraper may have left it idle for nearly all its time */
+            give_time(ctx, conn);
+        }
         MHD_suspend_connection(exchange->connection);
         return MHD_YES;
     }
@@ -288,12 +293,9 @@ static void on_alarm(void *ctx)
     run(admin);
 }
 
-static void count(void *ctx, void (*add)(void *line, const char *name, uint64_t value), void *line)
+static void report(void *ctx)
 {
-    const struct admin *admin = ctx;
-#define X(name, help) add(line, "admin_" #name, admin->counters.name);
-    ADMIN_COUNTERS(X)
-#undef X
+    status_log(ctx);
 }
 
 static void close_port(void *ctx)
@@ -310,6 +312,8 @@ bool port_open(struct admin *admin, struct server *server, char *message, size_t
     const struct config *config = server->config;
     memset(admin, 0, sizeof *admin);
     admin->server = server;
+    admin->started_ms = clock_wall_ms();
+    server->part = (struct server_part){.report = report, .ctx = admin};
     if (!config->has_admin) {
         return true;
     }
@@ -331,7 +335,7 @@ bool port_open(struct admin *admin, struct server *server, char *message, size_t
     admin->poll.data = admin;
     ensure(uv_poll_start(&admin->poll, UV_READABLE, on_readable) == 0);
     alarm_init(&admin->alarm, &server->loop, on_alarm, admin);
-    server->part = (struct server_part){.close = close_port, .count = count, .ctx = admin};
+    server->part.close = close_port;
     log_event(LOG_LEVEL_INFO, "listening listener=admin host=%s port=%u advertised=%s:%u",
               config->admin.host[0] == '\0' ? "*" : config->admin.host, config->admin.port,
               config->admin_redirect.host, config->admin_redirect.port);

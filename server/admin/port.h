@@ -20,8 +20,9 @@
 struct MHD_Daemon;
 struct server;
 
-/* A connection is closed admin.request.timeout.ms after it began or after its last answer. All
- * connections have the same limit, so the list is in the order in which their time ends.
+/* A connection is closed admin.request.timeout.ms after it began, after its last answer, or after
+ * its request began to wait. All connections have the same limit, so the list is in the order in
+ * which their time ends.
  *
  * Silent connections must not keep a health probe out. So while admin.max.connections are in use,
  * those whose request has not arrived are closed after ADMIN_SILENT_MS. */
@@ -34,7 +35,7 @@ struct admin_conn {
     struct admin_conn *prev;
 };
 
-/* X(name, help), since the start: "admin_<name>" in the line of status. */
+/* X(name, help): counters for metrics/. */
 #define ADMIN_COUNTERS(X)                                                                 \
     X(connections, "connections accepted")                                                \
     X(requests, "requests answered")                                                      \
@@ -53,6 +54,7 @@ struct admin_counters {
 
 struct admin {
     struct server *server;
+    int64_t started_ms; /* by the wall clock */
     struct MHD_Daemon *daemon;
     uv_poll_t poll;
     struct alarm alarm;

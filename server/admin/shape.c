@@ -32,8 +32,7 @@ json_t *shape_array(void)
     return array;
 }
 
-/* Returns the length of the UTF-8 character at [at], or 0 if there is no valid one. */
-static size_t character(const uint8_t *at, size_t left)
+size_t shape_character(const uint8_t *at, size_t left)
 {
     static const struct {
         uint8_t mask, lead;
@@ -67,7 +66,7 @@ json_t *shape_text(struct span text)
     }
     struct buf repaired = BUF_EMPTY;
     for (size_t i = 0; i < text.len;) {
-        size_t n = character(text.data + i, text.len - i);
+        size_t n = shape_character(text.data + i, text.len - i);
         if (n > 0) {
             buf_append(&repaired, text.data + i, n);
         } else {

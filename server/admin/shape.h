@@ -10,6 +10,8 @@
 #include "rpc/span.h"
 #include "rpc/uuid.h"
 
+/* Returns the length of the UTF-8 character at [at], or 0 if there is no valid one. */
+size_t shape_character(const uint8_t *at, size_t left);
 /* A text of a client may hold any bytes. Each byte that is not valid UTF-8 becomes U+FFFD. */
 json_t *shape_text(struct span text);
 /* [number] is below 2^63. */

@@ -11,6 +11,7 @@ typedef void view(struct exchange *exchange, const void *response);
 view probes_livez;
 view probes_startedz;
 view probes_readyz;
+view metrics_show;
 view openapi_show;
 view cluster_show;
 view feature_level_show;

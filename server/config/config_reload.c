@@ -9,6 +9,8 @@ static const char *const reloadable[] = {
     "max.connections.per.ip",
     "shutdown.timeout.ms",
     "shutdown.linger.ms",
+    "metrics.max.groups",
+    "metrics.max.partitions",
     "group.initial.rebalance.delay.ms",
     "group.initial.rebalance.quiet.ms",
     "group.max.size",

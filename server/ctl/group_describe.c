@@ -109,6 +109,8 @@ static void print_row(struct table *table, const char *group, const struct group
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
     time_cell(table, json_object_get(row->offset, "time_lag_ms"));
     time_cell(table, json_object_get(row->offset, "commit_age_ms"));
+    const char *state = ctl_text(row->member, "state");
+    table_cell(table, strcmp(state, "dismissed") == 0 ? "leaving" : state);
 }
 
 static void print(const json_t *group, const struct group_rows *rows)
@@ -123,7 +125,7 @@ static void print(const json_t *group, const struct group_rows *rows)
     }
     table_open(&table,
                "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST "
-               "CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE");
+               "CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE");
     for (size_t i = 0; i < rows->count; i++) {
         print_row(&table, name, &rows->rows[i]);
     }

@@ -39,6 +39,7 @@ struct driver {
     struct driver_events events;
     uint64_t node_id;
     uint64_t leader_id; /* as the log reports; 0: no known leader */
+    uint64_t leader_changes;
     int64_t election_timeout_ms;
     int64_t turn_ms;  /* when the loop last ran, by the monotonic clock */
     bool is_draining; /* the effects of an input are being carried out */

@@ -30,6 +30,17 @@ static void send_done(struct conn *conn)
     }
 }
 
+static void count(const struct request *request, int16_t error)
+{
+    struct conns_replies *replies = &request->conns->replies[request->api->row];
+    unsigned row = (unsigned)(error - KAFKA_UNKNOWN_SERVER_ERROR);
+    replies->by_error[row < KAFKA_ERRORS ? row : 0]++;
+    if (request->call.kind != NULL) {
+        int64_t waited_ms = (int64_t)uv_now(request->conns->loop) - request->call.arrived_ms;
+        durations_add(&replies->waits, waited_ms * 1000);
+    }
+}
+
 static void encode(const struct request *request,
                    const void *response,
                    struct buf *out,
@@ -37,8 +48,10 @@ static void encode(const struct request *request,
 {
     size_t start =
         frame_begin_response(out, request->api, request->call.api_version, request->correlation_id);
-    codec_encode_paced(request->api->response(), request->call.api_version, response, out, pace);
+    int16_t error = codec_encode_paced(request->api->response(), request->call.api_version,
+                                       response, out, pace);
     frame_end_response(out, start);
+    count(request, error);
 }
 
 void conn_reply_encode(struct request *request, const void *response, struct pace *pace)

@@ -21,6 +21,8 @@
 #include <uv.h>
 
 #include "rpc/client_memo.h"
+#include "rpc/durations.h"
+#include "rpc/errors.h"
 #include "rpc/span.h"
 #include "server/core/store/deadline.h"
 #include "server/net/addresses.h"
@@ -45,7 +47,7 @@ struct conns_limits {
     int descriptors_max; /* connections with this descriptor or a higher one are refused */
 };
 
-/* X(name, help): the counters of the line of status. The help of a limit begins with its key. */
+/* X(name, help): counters for admin/metrics/. The help of a limit begins with its key. */
 #define CONNS_COUNTERS(X)                                                                  \
     X(accepted, "connections accepted")                                                    \
     X(closed, "connections closed, by either side")                                        \
@@ -67,6 +69,12 @@ struct conns_counters {
 #define X(name, help) uint64_t name;
     CONNS_COUNTERS(X)
 #undef X
+};
+
+/* The replies to the requests of one API. */
+struct conns_replies {
+    uint64_t by_error[KAFKA_ERRORS]; /* by their first error, from KAFKA_UNKNOWN_SERVER_ERROR on */
+    struct durations waits;          /* in the coordinator */
 };
 
 /* Limits the log lines; each kind has a rate of its own. */
@@ -127,6 +135,7 @@ struct conns {
     struct alarm sweep_alarm;
 
     struct conns_counters counters;
+    struct conns_replies replies[API_ROWS];
     struct conns_rates rates;
     /* Handlers use or copy every byte before the next read. */
     uint8_t read_buffer[CONNS_READ_BYTES];

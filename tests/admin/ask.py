@@ -31,6 +31,25 @@ class AdminTest(base.ClusterTest):
         return super().make(n, settings, admin_base=at, **options)
 
 
+class AloneTest(AdminTest):
+    """One node with the topic "jobs", for tests that count exactly. No stall makes it doubt that
+    it leads, or ends a session or a request."""
+
+    def begin(self, settings=None, partitions=4):
+        self.cluster = self.start(1, {
+            "raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000,
+            "group.initial.rebalance.delay.ms": 600_000, "group.initial.rebalance.quiet.ms": 10,
+            "group.consumer.assignment.interval.ms": 0,
+            "admin.request.timeout.ms": 600_000, **(settings or {})})
+        self.cluster.create_topic("jobs", partitions)
+        self.client = self.enterContext(groups.connect(self.cluster, 1, 100))
+
+    def commit(self, group, offsets):
+        """[offsets] is {partition of "jobs": offset}."""
+        errors = self.client.commit(group, {("jobs", p): row for p, row in offsets.items()})
+        self.assertEqual(set(errors.values()), {0})
+
+
 class Answer:
     def __init__(self, response, body):
         self.status, self.headers, self.body = response.status, response.headers, body

@@ -221,24 +221,24 @@ class Ctl(ask.AdminTest):
         table = rows(done.stdout)
         self.assertEqual(" ".join(table[0]),
                          "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG "
-                         "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE")
+                         "CONSUMER-ID HOST CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE")
         self.assertEqual(done.stderr, "")
         for p in (0, 1):
             owner = next(m for m in members if ("jobs", p) in m.owned)
             offset = ["7", "40", "33"] if owner is members[0] else ["-", "40", "-"]
-            self.assertEqual(table[1 + p][:-1], ["team", "jobs", str(p), *offset, owner.id,
+            self.assertEqual(table[1 + p][:-2], ["team", "jobs", str(p), *offset, owner.id,
                                                  "/127.0.0.1", owner.name, "-", "-"])
-            self.assertRegex(table[1 + p][-1], r"^\d+\.\ds$" if owner is members[0] else "^-$")
+            self.assertRegex(table[1 + p][-2], r"^\d+\.\ds$" if owner is members[0] else "^-$")
         idle = next(m for m in members if not m.owned)
-        self.assertEqual(table[3:], [*(["team", "jobs", p, *"-" * 9] for p in "234"),
-                                     ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"---"]])
+        self.assertEqual(table[3:], [*(["team", "jobs", p, *"-" * 10] for p in "234"),
+                                     ["team", *"-" * 5, idle.id, "/127.0.0.1", idle.name, *"----"]])
         found = self.json("group", "describe", "team")
         self.assertEqual((len(found["members"]), len(found["offsets"])), (3, 5))
 
         done = self.ctl("group", "describe", "b é/%")
         self.assertIn("has no active members", done.stderr)
         self.assertRegex(done.stdout.splitlines()[5],
-                         r"^b é/%  jobs   4  +3(  +-){7}  +\S+s$")
+                         r"^b é/%  jobs   4  +3(  +-){7}  +\S+s +-$")
         self.ctl("group", "describe", "none", status=REFUSED)
         self.assertEqual(self.json("group", "start", "g", "latest"), {"group": "g", "at": "latest"})
         self.assertEqual(self.ctl("group", "start", "new one", "latest").stdout,
@@ -261,7 +261,7 @@ class Ctl(ask.AdminTest):
             owner = next(m for m in members if p in {q for _, q in m.owned})
             (number,) = [n for (_, q), n in owner.numbers.items() if q == p]
             offsets = ["7" if owner is busy else "-", "-", "-"]
-            self.assertEqual(table[1 + p][:-1],
+            self.assertEqual(table[1 + p][:-2],
                              ["team", "jobs", str(p), *offsets, owner.id, "/127.0.0.1",
                                             owner.name, str(number), "-"])
         idle = next(m for m in members if not m.owned)
@@ -269,6 +269,17 @@ class Ctl(ask.AdminTest):
         self.assertEqual(rows(self.ctl("groups").stdout)[1][:3], ["team", "consumer", "Stable"])
         self.assertEqual(len(self.json("group", "describe", "team")["owners"]), 4)
         self.assertIn("has members", self.ctl("group", "delete", "team", status=REFUSED).stderr)
+
+    def test_a_dismissed_member_is_leaving(self):
+        self.cluster.create_topic("jobs", 1)
+        member = consumers.Member(self.cluster, "team", "w", instance="i")
+        self.addCleanup(member.close)
+        consumers.settle([member], 1)
+        self.assertEqual(rows(self.ctl("group", "describe", "team").stdout)[1][-1], "stable")
+        with groups.Coordinator(self.cluster) as operator:
+            operator.ask(lambda client: client.leave("team", [("", "i")]))
+        row = rows(self.ctl("group", "describe", "team").stdout)[1]
+        self.assertEqual((row[2], row[6], row[-1]), ("0", member.id, "leaving"))
 
     def test_many_pages(self):
         self.cluster.create_topic("jobs", 1500)

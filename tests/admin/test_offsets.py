@@ -81,7 +81,7 @@ class Offsets(ask.AdminTest):
                             groups.string("g") + groups.int32(-1) + groups.string("") +
                             groups.array([groups.string("jobs") + groups.array([row])]))
                 client.receive()
-        self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-1], r"^(9|1\d)\.\dm$")
+        self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-2], r"^(9|1\d)\.\dm$")
         self.cluster.kill(self.cluster.wait_leader())
         self.assertIn("no offset at that time", self.seek(minute(0), status=REFUSED))
         for n, offset in ((1, 20), (3, 30), (4, 40)):  # the last one undoes the seeks

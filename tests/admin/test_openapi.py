@@ -83,8 +83,8 @@ class Conformance(ask.AdminTest):
         where = f"{method} {path} {answer.status}"
         if content is None:
             self.assertEqual(answer.body, b"", where)
-        elif "text/plain" in content:
-            self.assertEqual(answer.headers["Content-Type"], "text/plain; charset=utf-8", where)
+        elif (kind := next(iter(content))).startswith("text/plain"):
+            self.assertEqual(answer.headers["Content-Type"], f"{kind}; charset=utf-8", where)
         else:
             self.assertEqual(answer.headers["Content-Type"], "application/json", where)
             schema = content["application/json"]["schema"]

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "server/admin/limits.h"
+#include "server/admin/metrics/exposition.h"
+#include "server/admin/metrics/lowest.h"
 #include "server/admin/percent.h"
 #include "server/admin/query.h"
 #include "server/admin/route.h"
@@ -149,4 +151,55 @@ Test(admin_shape, times_and_pages)
     shape_set(json, "next", shape_next(false, 7, 65));
     cr_assert(json_is_null(json_object_get(json, "next")));
     json_decref(json);
+}
+
+static void check_lowest(int32_t cap, int32_t count)
+{
+    uint64_t numbers[1001];
+    struct lowest lowest = {numbers, cap, 0};
+    for (int32_t i = 0; i < count; i++) { /* each number once, in no order */
+        lowest_offer(&lowest, (uint64_t)(i * 7919 % count));
+    }
+    cr_assert_eq(lowest.count, cap < count ? cap : count);
+    while (lowest.count > 0) {
+        lowest_pop(&lowest);
+        cr_assert_eq(numbers[lowest.count], (uint64_t)lowest.count);
+    }
+}
+
+Test(admin_metrics, keeps_the_lowest_of_many)
+{
+    static const int32_t caps[] = {0, 1, 2, 3, 7, 64, 501, 1000, 1001};
+    for (size_t i = 0; i < sizeof caps / sizeof caps[0]; i++) {
+        check_lowest(caps[i], 1000);
+        check_lowest(caps[i], 1);
+    }
+}
+
+Test(admin_metrics, numbers_are_exact_and_a_bound_belongs_to_its_bucket)
+{
+    struct arena arena;
+    struct buf written = BUF_EMPTY;
+    struct exposition out = {&written, &arena, NULL, "x"};
+    struct durations durations = {0};
+    arena_init(&arena, SIZE_MAX);
+    exposition_value(&out, "", 0, EXPOSITION_MICRO);
+    exposition_value(&out, "", -1, EXPOSITION_MICRO);
+    exposition_value(&out, "", 20000, EXPOSITION_MILLI);
+    exposition_value(&out, "", INT64_MAX, EXPOSITION_MILLI);
+    durations_add(&durations, 1000);
+    durations_add(&durations, 1001);
+    durations_add(&durations, 400000000);
+    exposition_histogram(&out, "", &durations);
+    buf_put_u8(&written, 0);
+    const char *all = (const char *)written.data;
+    cr_assert_eq(strstr(all,
+                        "x 0\nx 20\nx 9223372036854775.807\n"
+                        "x_bucket{le=\"0.001\"} 1\nx_bucket{le=\"0.0025\"} 2\n"),
+                 all);
+    cr_assert_not_null(strstr(all,
+                              "x_bucket{le=\"300\"} 2\nx_bucket{le=\"+Inf\"} 3\n"
+                              "x_sum 400.002001\nx_count 3\n"));
+    buf_close(&written);
+    arena_close(&arena);
 }

@@ -18,7 +18,7 @@ LAYERS = {
     "server/core/": ("rpc/", "server/core/"),
     "raftlog/": (
         "rpc/span.h", "rpc/ensure.h", "rpc/arena.h", "rpc/buf.h", "rpc/reader.h",
-        "raftlog/",
+        "rpc/durations.h", "raftlog/",
     ),
     "server/": ("rpc/", "server/", "raftlog/raftlog.h"),
 }

@@ -320,6 +320,7 @@ def shards(count):
 ROUTES = (
     *(("GET", path, "", "", None) for path in (
         "/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")),
+    ("GET", "/metrics", "", "", None),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
@@ -356,3 +357,33 @@ def ask_route(route, e, measured):
 
 for row in ROUTES:
     attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_route, row))
+
+
+def read_pages(e, measured, *paths):
+    with measured():
+        for path in paths:
+            ask_admin(e, "GET", path, [None] * AT_ONCE)
+
+
+@attack("admin", "GET pages of a member with 40,000 topics", is_sliced=True)
+def _(e, measured):
+    group = e.new_name()
+    members = e.subscribe(group, [{"names": e.topics[:e.part(40_000)]}])
+    read_pages(e, measured,
+               *(f"/v1/groups/{group}{page}?limit=500" for page in ("", "/owners", "/offsets")))
+    e.dismiss(group, members)
+
+
+@attack("admin", "GET offsets with 4 kB of metadata each", is_sliced=True)
+def _(e, measured):
+    group = e.new_name()
+    e.add("offsets", 200, groups.OFFSET_COMMIT, 2,
+          [commit(group, [(e.wide[0], offsets(200, "\1" * e.part(4096)))])])
+    read_pages(e, measured, f"/v1/groups/{group}/offsets?limit=500&at=1")
+
+
+@attack("admin", "GET the largest groups by topic", is_sliced=True)
+def _(e, measured):
+    after = len(e.topics) + len(e.groups)  # each of them has taken an id before these two groups
+    read_pages(e, measured, *(f"/v1/groups?prefix={group}&topic={e.topics[-1]}&after={after}.0"
+                              for group in ("rich", "crowd")))

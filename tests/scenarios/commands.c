@@ -369,6 +369,10 @@ static void run_counters(struct command *cmd)
         size_t offset;
     } counters[] = {
 #define X(name_, help_) {#name_, offsetof(struct coordinator_counters, name_)},
+        {"rebalances_leave",
+         offsetof(struct coordinator_counters, classic_rebalances[CAUSE_LEAVE])},
+        {"rebalances_expiry",
+         offsetof(struct coordinator_counters, classic_rebalances[CAUSE_SESSION])},
         COORDINATOR_COUNTERS(X)
 #undef X
     };

@@ -4,6 +4,9 @@
 
 #include <stdint.h>
 
+#include "rpc/durations.h"
+#include "server/core/records/record.h"
+
 /* X(name, what it counts) */
 #define COORDINATOR_COUNTERS(X)                                                       \
     X(requests, "requests that reached the coordinator")                              \
@@ -15,9 +18,6 @@
     X(fetches, "offset fetches answered")                                             \
     X(joins, "JoinGroup requests")                                                    \
     X(generations, "generations begun")                                               \
-    X(rebalances_join, "rebalances begun because a member joined or changed")         \
-    X(rebalances_leave, "rebalances begun because a member left")                     \
-    X(rebalances_expiry, "rebalances begun because a session ended")                  \
     X(sessions_expired, "members removed because their session ended")                \
     X(syncs_expired, "members removed because their SyncGroup did not come")          \
     X(joins_expired, "members removed because they did not rejoin in time")           \
@@ -61,6 +61,9 @@ struct coordinator_counters {
 #define X(name, help) uint64_t name;
     COORDINATOR_COUNTERS(X)
 #undef X
+    uint64_t classic_rebalances[CAUSES];  /* that have begun */
+    uint64_t consumer_rebalances[CAUSES]; /* times that a group epoch has risen */
+    struct durations join_phases; /* from the start of a classic rebalance to its generation */
 };
 
 #endif

@@ -18,29 +18,6 @@ static int32_t rebalance_timeout_ms(struct coordinator *c, const struct live_gro
     return seat_views_timeout_ms(views, count);
 }
 
-static void count_cause(struct coordinator *c, enum rebalance_cause cause)
-{
-    switch (cause) {
-        case CAUSE_JOIN:
-        case CAUSE_CHANGE:
-            c->counters.rebalances_join++;
-            break;
-        case CAUSE_LEAVE:
-        case CAUSE_OPERATOR:
-            c->counters.rebalances_leave++;
-            break;
-        case CAUSE_SESSION:
-        case CAUSE_SYNC:
-        case CAUSE_REJOIN:
-            c->counters.rebalances_expiry++;
-            break;
-        case CAUSE_NONE:
-        case CAUSE_TAKEOVER:
-        case CAUSE_SIZE:
-            break;
-    }
-}
-
 /* The generation is over: clients that wait for their assignments in it have to join again. */
 static void answer_syncs(struct coordinator *c, struct live_group *live)
 {
@@ -110,7 +87,7 @@ void rebalance_begin(struct coordinator *c,
     brake_release(c, live); /* the rebalance would wait for members that are held back */
     live->started_ms = c->now_ms;
     rebalance_restart(c, live);
-    count_cause(c, live->cause);
+    c->counters.classic_rebalances[live->cause]++;
     effects_log(&c->effects, EFFECT_INFO,
                 "rebalance_started group=%s generation=%d cause=%s member=%s client_id=%s",
                 effect_text(&c->effects, live->slot->facts->name), live->slot->facts->generation,

@@ -112,6 +112,7 @@ static void generation_done(struct coordinator *c,
     const struct group *group = live->slot->facts;
     ensure(decision->error == KAFKA_NONE);
     c->counters.generations++;
+    durations_add(&c->counters.join_phases, (c->now_ms - live->started_ms) * 1000);
     dismiss_absent(c, live);
     seat_members(c, live);
     live->stage = REBALANCE_IDLE;

@@ -57,7 +57,8 @@ int32_t batch_next_epoch(const struct live_group *live)
 
 int32_t batch_epoch(const struct live_group *live)
 {
-    return live->consumer->batch.is_raised ? batch_next_epoch(live) : live->slot->facts->generation;
+    bool is_raised = live->consumer->batch.cause != CAUSE_NONE;
+    return is_raised ? batch_next_epoch(live) : live->slot->facts->generation;
 }
 
 /* Asks for what the record adds to the member of [seat], which is NULL for a new member. False: the
@@ -238,7 +239,7 @@ bool batch_add_join(struct coordinator *c,
         brake_count_change(c, live, member);
     }
     claim_ids(live, record->member_id, record->instance_id, has_new_id ? old : NULL);
-    batch->is_raised = batch->is_raised || raises;
+    batch->cause = raises ? (enum rebalance_cause)record->cause : batch->cause;
     batch->joins += old == NULL;
     call->epoch = raises ? record->epoch : 0;
     return true;
@@ -260,7 +261,7 @@ void batch_close(struct batch *batch)
     batch->calls = 0;
     batch->joins = 0;
     batch->combinations = 0;
-    batch->is_raised = false;
+    batch->cause = CAUSE_NONE;
 }
 
 static void seat_put(struct coordinator *c,
@@ -310,6 +311,7 @@ static void applied(struct coordinator *c, struct live_group *live, const struct
     for (const struct batch_claim *claim = own->batch.claims; claim != NULL; claim = claim->next) {
         seat_put(c, live, claim);
     }
+    consumer_live_count_epoch(c, live, own->batch.cause);
     batch_close(&own->batch);
     for (struct call *call; (call = call_list_pop(&own->in_batch)) != NULL;) {
         wait_is_over(c, live, call);

@@ -14,10 +14,10 @@ struct batch {
     uint64_t number; /* seats with a record in this batch keep it in seat->share->batch */
     struct buf records;
     int32_t calls;
-    int32_t joins;        /* members that it adds to the group */
-    int32_t combinations; /* its records with a combination that is new to the group */
-    bool is_raised;       /* it raises the group epoch */
-    struct seat **seats;  /* those with a record in it */
+    int32_t joins;              /* members that it adds to the group */
+    int32_t combinations;       /* its records with a combination that is new to the group */
+    enum rebalance_cause cause; /* the last reason to raise the group epoch; CAUSE_NONE: it stays */
+    struct seat **seats;        /* those with a record in it */
     int32_t seats_count;
     struct batch_claim *claims;
 };

@@ -185,7 +185,7 @@ static void change(struct coordinator *c,
     }
     call->done |= STEP_CHANGED;
     if (raises) {
-        live->consumer->batch.is_raised = true;
+        live->consumer->batch.cause = CAUSE_CHANGE;
         brake_count_change(c, live, seat_member(seat));
     }
 }

@@ -28,6 +28,15 @@ static void patterns_due(void *ctx, struct deadline *deadline)
     live_mark(ctx, container_of(deadline, struct consumer_live, patterns_due)->live);
 }
 
+void consumer_live_count_epoch(struct coordinator *c,
+                               struct live_group *live,
+                               enum rebalance_cause cause)
+{
+    int32_t epoch = live->slot->facts->generation;
+    c->counters.consumer_rebalances[cause] += epoch != live->consumer->counted_epoch;
+    live->consumer->counted_epoch = epoch;
+}
+
 /* ---- Life ---- */
 
 static void make(struct live_group *live)
@@ -40,6 +49,7 @@ static void make(struct live_group *live)
     deadline_init(&own->patterns_due, patterns_due);
     own->live = live;
     own->batch.number = 1;
+    own->counted_epoch = live->slot->facts->generation;
     own->target_ms = INT64_MIN;
     own->patterns_ms = INT64_MIN;
     live->consumer = own;

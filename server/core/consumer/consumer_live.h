@@ -40,6 +40,7 @@ struct consumer_live {
 
     struct batch batch;
     struct census census;
+    int32_t counted_epoch;
 
     /* The target (target.h). */
     struct deadline target_due; /* the assignment interval is over */
@@ -84,5 +85,10 @@ void consumer_live_shards_changed(struct coordinator *c, struct live_group *live
 /* Call this when a call for the group arrives. If the topics have changed since the leader last
  * compared the group with them, the next turn compares them again. */
 void consumer_live_look(struct coordinator *c, struct live_group *live);
+
+/* A decision has been applied. Counts a rebalance if it has raised the group epoch. */
+void consumer_live_count_epoch(struct coordinator *c,
+                               struct live_group *live,
+                               enum rebalance_cause cause);
 
 #endif

@@ -125,7 +125,7 @@ void consumer_seat_remove(struct coordinator *c, struct live_group *live)
             record.members[record.members_count++] = seat->member;
         }
     }
-    own->batch.is_raised = true;
+    own->batch.cause = live->removals->removal;
     if (dismissed.members_count > 0) {
         record_append(&own->batch.records, RECORD_CONSUMER_DISMISSED, &dismissed);
     }

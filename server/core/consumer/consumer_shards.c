@@ -40,6 +40,7 @@ static void found_done(struct coordinator *c,
                         live->slot->facts->generation);
         }
     }
+    consumer_live_count_epoch(c, live, CAUSE_TOPICS);
     live_mark(c, live); /* there may be more to hand out */
 }
 

@@ -13,6 +13,7 @@
 static void applied(struct coordinator *c, struct live_group *live, const struct decision *decision)
 {
     (void)decision;
+    consumer_live_count_epoch(c, live, CAUSE_TOPICS);
     wait_end_all(c, live);
 }
 

@@ -3,22 +3,28 @@
 #include "rpc/errors.h"
 #include "server/core/live/live.h"
 
+enum { CONSUMER_FIRST = GROUP_STABLE + 1 };
+
+const struct group_state group_state_all[GROUP_STATES] = {
+    [GROUP_EMPTY] = {"classic", "Empty", false},
+    [GROUP_PREPARING] = {"classic", "PreparingRebalance", true},
+    [GROUP_COMPLETING] = {"classic", "CompletingRebalance", true},
+    [GROUP_STABLE] = {"classic", "Stable", false},
+    [CONSUMER_FIRST + CONSUMER_EMPTY] = {"consumer", "Empty", false},
+    [CONSUMER_FIRST + CONSUMER_ASSIGNING] = {"consumer", "Assigning", true},
+    [CONSUMER_FIRST + CONSUMER_RECONCILING] = {"consumer", "Reconciling", true},
+    [CONSUMER_FIRST + CONSUMER_SETTLED] = {"consumer", "Stable", false},
+};
+
+int group_state_of(const struct group_slot *slot)
+{
+    return slot->facts->consumer == NULL ? (int)live_phase(slot)
+                                         : CONSUMER_FIRST + (int)consumer_phase(slot->facts);
+}
+
 struct span group_state_name(const struct group_slot *slot)
 {
-    static const char *const classic[] = {
-        [GROUP_EMPTY] = "Empty",
-        [GROUP_PREPARING] = "PreparingRebalance",
-        [GROUP_COMPLETING] = "CompletingRebalance",
-        [GROUP_STABLE] = "Stable",
-    };
-    static const char *const consumer[] = {
-        [CONSUMER_EMPTY] = "Empty",
-        [CONSUMER_ASSIGNING] = "Assigning",
-        [CONSUMER_RECONCILING] = "Reconciling",
-        [CONSUMER_SETTLED] = "Stable",
-    };
-    return span_from_cstr(slot->facts->consumer == NULL ? classic[live_phase(slot)]
-                                                        : consumer[consumer_phase(slot->facts)]);
+    return span_from_cstr(group_state_all[group_state_of(slot)].name);
 }
 
 struct refusal group_state_no_room(void)

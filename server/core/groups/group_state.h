@@ -9,6 +9,17 @@
  * them. */
 enum { GROUP_STATE_OPERATIONS = 1 << 3 | 1 << 6 | 1 << 8 };
 
+enum { GROUP_STATES = 8 };
+
+struct group_state {
+    const char *type;
+    const char *name;
+    bool is_rebalancing;
+};
+extern const struct group_state group_state_all[GROUP_STATES];
+
+/* The group's row of that table. */
+int group_state_of(const struct group_slot *slot);
 /* The state in Kafka's words, such as "Stable". Only the leader knows whether a rebalance is on. */
 struct span group_state_name(const struct group_slot *slot);
 

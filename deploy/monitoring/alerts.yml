@@ -1,0 +1,132 @@
+# Alert rules for Prometheus. "Alerts" in docs/OPERATING.md says what to do about each.
+# All targets with the same job and namespace count as one cluster; they need no namespace.
+groups:
+  - name: roster
+    rules:
+      - alert: RosterNoLeader
+        expr: |-
+          group by (job, namespace) (last_over_time(roster_leading[1h]))
+          unless on (job, namespace) roster_leading == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} leads, so no commit and no heartbeat is answered."
+
+      - alert: RosterNodeNotScraped
+        expr: up == 0 and on (job, namespace, instance) last_over_time(roster_leading[1d])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+
+      - alert: RosterPeerUnreachable
+        expr: min by (job, namespace, peer) (roster_peer_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Other nodes do not hear node {{ $labels.peer }}."
+
+      - alert: RosterNodeNotCaughtUp
+        expr: roster_caught_up == 0 or roster_rejoining == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but does not have the cluster's state."
+
+      - alert: RosterLeaderChangesOften
+        expr: max by (job, namespace) (increase(roster_leader_changes_total[15m])) > 6
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes again and again."
+
+      - alert: RosterClocksDisagree
+        expr: max by (job, namespace) (roster_clocks_disagree) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes' clocks are more than a minute apart, so no offset expires."
+
+      - alert: RosterDiskFilling
+        expr: roster_disk_free_bytes < 4 * roster_disk_free_min_bytes + 2 * roster_state_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space."
+
+      - alert: RosterDiskFull
+        expr: roster_disk_low == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} accepts no commits, because its disk is nearly full."
+
+      - alert: RosterDiskSlow
+        expr: histogram_quantile(0.99, rate(roster_disk_write_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
+
+      - alert: RosterLimitNear
+        expr: max by (job, namespace, limit) (roster_limit_used / roster_limit_max) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of {{ $labels.limit }} is in use."
+
+      - alert: RosterQuotaNear
+        expr: max by (job, namespace, limit) (roster_quota_used_ratio) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One address has used most of its quota of {{ $labels.limit }}."
+
+      - alert: RosterLimitReached
+        expr: |-
+          sum by (job, namespace, limit) (increase(roster_limit_hits_total{
+            limit!~"admin_.*|.*_(idle|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients were refused, and counted in {{ $labels.limit }}."
+
+      - alert: RosterCommitsFail
+        expr: |-
+          sum by (job, namespace) (rate(roster_api_replies_total{api="OffsetCommit", error=~
+            "REQUEST_TIMED_OUT|COORDINATOR_NOT_AVAILABLE|POLICY_VIOLATION|UNKNOWN_SERVER_ERROR"}[2m]))
+          / sum by (job, namespace) (rate(roster_api_replies_total{api="OffsetCommit"}[2m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of all commits fail."
+
+      - alert: RosterMembersEvicted
+        expr: |-
+          sum by (job, namespace) (increase(roster_members_evicted_total[10m]))
+          > 5 + 0.05 * max by (job, namespace) (roster_members)
+        labels: {severity: warning}
+        annotations:
+          summary: "Many members were removed because they were silent or late."
+
+      - alert: RosterRebalanceStorm
+        expr: |-
+          sum by (job, namespace)
+          (increase(roster_limit_hits_total{limit="core_limit_rebalances"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A client is held back because it makes its group rebalance again and again."
+
+      - alert: RosterGroupStuck
+        expr: max by (job, namespace, group) (roster_group_rebalancing) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rebalance of group {{ $labels.group }} does not end."
+
+      - alert: RosterGroupStalled
+        expr: |-
+          max by (job, namespace, group)
+          (roster_group_stalled_seconds > 60 and roster_group_members > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has a partition with a lag and without commits."

@@ -1,0 +1,131 @@
+#include "server/admin/metrics/exposition.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/ensure.h"
+#include "server/admin/shape.h"
+
+enum { NUMBER_BYTES = 24, PRINTED_BYTES = 256 };
+
+/* Appends texts up to a NULL. */
+__attribute__((sentinel)) static void put(struct exposition *out, ...)
+{
+    va_list texts;
+    va_start(texts, out);
+    for (const char *text; (text = va_arg(texts, const char *)) != NULL;) {
+        buf_append(out->text, text, strlen(text));
+    }
+    va_end(texts);
+}
+
+/* Gives the shortest exact form, which begins somewhere in [room]. */
+static const char *decimal(char room[NUMBER_BYTES], uint64_t value, int places)
+{
+    char *at = room + NUMBER_BYTES;
+    *--at = '\0';
+    for (; places > 0 && value % 10 == 0; places--) {
+        value /= 10;
+    }
+    do {
+        *--at = (char)('0' + value % 10);
+        value /= 10;
+        if (--places == 0) {
+            *--at = '.';
+        }
+    } while (value > 0 || places >= 0);
+    return at;
+}
+
+static void put_series(struct exposition *out,
+                       const char *suffix,
+                       const char *labels,
+                       uint64_t value,
+                       enum exposition_unit unit)
+{
+    char room[NUMBER_BYTES];
+    bool any = labels[0] != '\0';
+    put(out, out->name, suffix, any ? "{" : "", labels, any ? "} " : " ",
+        decimal(room, value, (int)unit), "\n", NULL);
+}
+
+void exposition_comment(struct exposition *out, const char *text)
+{
+    put(out, "# ", text, "\n", NULL);
+}
+
+void exposition_family(struct exposition *out, const char *type, const char *name, const char *help)
+{
+    out->name = name;
+    put(out, "# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n", NULL);
+}
+
+void exposition_value(struct exposition *out,
+                      const char *labels,
+                      int64_t value,
+                      enum exposition_unit unit)
+{
+    if (value >= 0) {
+        put_series(out, "", labels, (uint64_t)value, unit);
+    }
+}
+
+void exposition_whole(struct exposition *out, const char *labels, uint64_t value)
+{
+    put_series(out, "", labels, value, EXPOSITION_WHOLE);
+}
+
+void exposition_histogram(struct exposition *out, const char *labels, const struct durations *of)
+{
+    uint64_t count = 0;
+    for (int i = 0; i < DURATIONS_BUCKETS; i++) {
+        char room[NUMBER_BYTES];
+        int64_t us = durations_bounds_us[i];
+        const char *bound =
+            us == INT64_MAX ? "+Inf" : decimal(room, (uint64_t)us, EXPOSITION_MICRO);
+        const char *all = exposition_print(out->arena, "%s%sle=\"%s\"", labels,
+                                           labels[0] == '\0' ? "" : ",", bound);
+        count += of->buckets[i];
+        put_series(out, "_bucket", all, count, EXPOSITION_WHOLE);
+    }
+    put_series(out, "_sum", labels, (uint64_t)of->sum_us, EXPOSITION_MICRO);
+    put_series(out, "_count", labels, count, EXPOSITION_WHOLE);
+}
+
+const char *exposition_print(struct arena *arena, const char *format, ...)
+{
+    char text[PRINTED_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    int len = vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    ensure(len >= 0);
+    char *whole = arena_alloc_raw(arena, (size_t)len + 1);
+    if (len < PRINTED_BYTES) {
+        return memcpy(whole, text, (size_t)len + 1);
+    }
+    va_start(arguments, format);
+    vsnprintf(whole, (size_t)len + 1, format, arguments);
+    va_end(arguments);
+    return whole;
+}
+
+const char *exposition_escape(struct arena *arena, struct span name)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    char *text = arena_alloc(arena, 3 * name.len + 1);
+    char *to = text;
+    for (size_t i = 0; i < name.len;) {
+        uint8_t byte = name.data[i];
+        size_t len = shape_character(name.data + i, name.len - i);
+        if (len == 0 || byte < ' ' || strchr("\"\\%\x7f", byte) != NULL) {
+            to = mempcpy(to, (char[]){'%', digits[byte >> 4], digits[byte & 15]}, 3);
+            i++;
+        } else {
+            to = mempcpy(to, name.data + i, len);
+            i += len;
+        }
+    }
+    return text;
+}

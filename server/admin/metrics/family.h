@@ -1,0 +1,43 @@
+/* The functions that the FAMILY rows of figures.def call. Each writes the series of one figure. */
+#ifndef SERVER_ADMIN_METRICS_FAMILY_H
+#define SERVER_ADMIN_METRICS_FAMILY_H
+
+#include "server/admin/metrics/exposition.h"
+#include "server/admin/metrics/survey.h"
+#include "server/admin/port.h"
+#include "server/core/call/counters.h"
+
+enum family_column { FAMILY_MAX, FAMILY_USED, FAMILY_QUOTA };
+
+void family_node_info(struct exposition *out, const struct server *server);
+void family_node_role(struct exposition *out, const struct server *server);
+void family_node_peers(struct exposition *out, const struct server *server);
+void family_node_memory(struct exposition *out);
+void family_node_replies(struct exposition *out, const struct server *server);
+void family_node_waits(struct exposition *out, const struct server *server);
+void family_node_limits(struct exposition *out,
+                        const struct admin *admin,
+                        const struct survey *survey,
+                        enum family_column column);
+/* The counters of limits are series of one figure. Each other counter is a figure of its own. */
+bool family_node_is_limit(const char *counter);
+void family_node_limit_hits(struct exposition *out, const struct admin *admin);
+
+void family_groups_rebalances(struct exposition *out, const struct coordinator_counters *core);
+void family_groups_epochs(struct exposition *out, const struct coordinator_counters *core);
+void family_groups_protocols(struct exposition *out, const struct survey *survey);
+/* [protocol] NULL: both, with a label that tells them apart. */
+void family_groups_states(struct exposition *out,
+                          const struct survey *survey,
+                          const char *protocol);
+/* These two pause. [field] is the offset of a number in struct survey_group or struct lag. */
+void family_groups_each(struct exposition *out,
+                        const struct survey *survey,
+                        size_t field,
+                        enum exposition_unit unit);
+void family_groups_partitions(struct exposition *out,
+                              const struct survey *survey,
+                              size_t field,
+                              enum exposition_unit unit);
+
+#endif

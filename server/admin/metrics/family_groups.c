@@ -1,0 +1,90 @@
+/* Figures with labels about groups. */
+#include <string.h>
+
+#include "server/admin/metrics/family.h"
+#include "server/core/live/cause.h"
+
+enum { SERIES_STEPS = 2 };
+
+static void put_causes(struct exposition *out, const char *protocol, const uint64_t counts[CAUSES])
+{
+    for (enum rebalance_cause cause = CAUSE_NONE + 1; cause < CAUSES; cause++) {
+        const char *labels = exposition_print(out->arena, "protocol=\"%s\",cause=\"%s\"", protocol,
+                                              cause_name(cause));
+        exposition_whole(out, labels, counts[cause]);
+    }
+}
+
+void family_groups_rebalances(struct exposition *out, const struct coordinator_counters *core)
+{
+    put_causes(out, "classic", core->classic_rebalances);
+    put_causes(out, "consumer", core->consumer_rebalances);
+}
+
+void family_groups_epochs(struct exposition *out, const struct coordinator_counters *core)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < CAUSES; i++) {
+        sum += core->consumer_rebalances[i];
+    }
+    exposition_whole(out, "", sum);
+}
+
+void family_groups_protocols(struct exposition *out, const struct survey *survey)
+{
+    uint64_t sum = 0;
+    for (int i = 0; i < GROUP_STATES; i++) {
+        const char *type = group_state_all[i].type;
+        sum += survey->by_state[i];
+        if (i + 1 == GROUP_STATES || strcmp(type, group_state_all[i + 1].type) != 0) {
+            exposition_whole(out, exposition_print(out->arena, "protocol=\"%s\"", type), sum);
+            sum = 0;
+        }
+    }
+}
+
+void family_groups_states(struct exposition *out, const struct survey *survey, const char *protocol)
+{
+    for (int i = 0; i < GROUP_STATES; i++) {
+        const struct group_state *state = &group_state_all[i];
+        const char *labels = exposition_print(out->arena, "state=\"%s\"", state->name);
+        if (protocol == NULL) {
+            labels = exposition_print(out->arena, "protocol=\"%s\",%s", state->type, labels);
+        }
+        if (protocol == NULL || strcmp(protocol, state->type) == 0) {
+            exposition_whole(out, labels, survey->by_state[i]);
+        }
+    }
+}
+
+static void put_field(struct exposition *out,
+                      const char *labels,
+                      const void *row,
+                      size_t field,
+                      enum exposition_unit unit)
+{
+    int64_t value;
+    memcpy(&value, (const char *)row + field, sizeof value);
+    exposition_value(out, labels, value, unit);
+    pace_steps(out->pace, SERIES_STEPS + (int64_t)(strlen(labels) / PACE_STEP_BYTES));
+}
+
+void family_groups_each(struct exposition *out,
+                        const struct survey *survey,
+                        size_t field,
+                        enum exposition_unit unit)
+{
+    for (int32_t i = 0; i < survey->groups_count; i++) {
+        put_field(out, survey->groups[i].labels, &survey->groups[i], field, unit);
+    }
+}
+
+void family_groups_partitions(struct exposition *out,
+                              const struct survey *survey,
+                              size_t field,
+                              enum exposition_unit unit)
+{
+    for (int32_t i = 0; i < survey->partitions_count; i++) {
+        put_field(out, survey->partitions[i].labels, &survey->partitions[i].lag, field, unit);
+    }
+}

@@ -1,0 +1,136 @@
+/* Figures with labels that every node has. */
+#include <string.h>
+
+#include "rpc/build.h"
+#include "server/admin/metrics/family.h"
+#include "server/core/coordinator.h"
+#include "server/core/facts/weight.h"
+#include "server/server.h"
+
+void family_node_info(struct exposition *out, const struct server *server)
+{
+    const char *cluster = exposition_escape(out->arena, span_from_cstr(server->config->cluster_id));
+    const char *labels =
+        exposition_print(out->arena, "cluster_id=\"%s\",node_id=\"%lld\",version=\"%s\"", cluster,
+                         (long long)server->config->node_id, ROSTER_VERSION);
+    exposition_whole(out, labels, 1);
+}
+
+void family_node_role(struct exposition *out, const struct server *server)
+{
+    const struct driver *driver = &server->driver;
+    bool serves = driver_is_leading(driver);
+    exposition_whole(out, "state=\"active\"", serves);
+    exposition_whole(out, "state=\"loading\"", !serves && driver->leader_id == driver->node_id);
+    exposition_whole(out, "state=\"failed\"", 0);
+}
+
+void family_node_peers(struct exposition *out, const struct server *server)
+{
+    for (size_t i = 0; i < server->config->peers_count; i++) {
+        unsigned long long id = server->config->peers[i].id;
+        if (id != server->driver.node_id) {
+            exposition_whole(out, exposition_print(out->arena, "peer=\"%llu\"", id),
+                             driver_hears(&server->driver, id));
+        }
+    }
+}
+
+void family_node_memory(struct exposition *out)
+{
+    size_t bytes;
+    if (uv_resident_set_memory(&bytes) == 0) {
+        exposition_whole(out, "", bytes);
+    }
+}
+
+/* ---- Requests ---- */
+
+void family_node_replies(struct exposition *out, const struct server *server)
+{
+    for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
+        for (int i = 0; i < KAFKA_ERRORS; i++) {
+            int error = KAFKA_UNKNOWN_SERVER_ERROR + i;
+            uint64_t count = server->conns.replies[api->row].by_error[i];
+            if (count > 0 || error == KAFKA_NONE) {
+                const char *labels = exposition_print(out->arena, "api=\"%s\",error=\"%s\"",
+                                                      api->name, kafka_error_name(error));
+                exposition_whole(out, labels, count);
+            }
+        }
+    }
+}
+
+void family_node_waits(struct exposition *out, const struct server *server)
+{
+    for (const struct api *api = NULL; (api = api_next(api)) != NULL;) {
+        if (coordinator_serves(api->key)) {
+            exposition_histogram(out, exposition_print(out->arena, "api=\"%s\"", api->name),
+                                 &server->conns.replies[api->row].waits);
+        }
+    }
+}
+
+/* ---- Limits ---- */
+
+void family_node_limits(struct exposition *out,
+                        const struct admin *admin,
+                        const struct survey *survey,
+                        enum family_column column)
+{
+    const struct server *server = admin->server;
+    const struct config *config = server->config;
+    const struct state_totals *totals = state_totals(driver_state(&server->driver));
+    struct raftlog_stats log;
+    raftlog_stats(server->driver.log, &log);
+    const struct {
+        const char *key;
+        int64_t max;
+        uint64_t used;
+        int64_t most; /* of one address; -1: not counted */
+    } limits[] = {
+        {"coordinator.max.groups", config->groups_max, totals->groups, survey->most_groups},
+        {"coordinator.max.topics", config->topics_max, totals->topics, survey->most_topics},
+        {"coordinator.max.partitions", config->partitions_max, totals->partitions,
+         survey->most_partitions},
+        {"coordinator.max.state.bytes", config->state_bytes_max, weight_of_state(totals),
+         survey->most_bytes},
+        {"coordinator.max.offsets", config->offsets_max, totals->offsets, -1},
+        {"max.connections", config->connections_max, server->conns.count, -1},
+        {"queued.max.bytes", config->queued_bytes_max, server->conns.budget.used, -1},
+        {"raft.queue.max.bytes", config->raft_queue_bytes_max, log.queue_bytes, -1},
+        {"admin.max.connections", config->admin_connections_max, admin->conns_count, -1},
+    };
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);
+        int64_t quota = limits_percent(limits[i].max, config->percent_per_ip_max);
+        if (column != FAMILY_QUOTA) {
+            exposition_whole(out, labels,
+                             column == FAMILY_MAX ? (uint64_t)limits[i].max : limits[i].used);
+        } else if (survey->is_made && limits[i].most >= 0 && quota < limits[i].max) {
+            exposition_value(out, labels, limits[i].most * 1000000 / quota, EXPOSITION_MICRO);
+        }
+    }
+}
+
+bool family_node_is_limit(const char *counter)
+{
+    return strncmp(counter, "limit_", strlen("limit_")) == 0;
+}
+
+static void put_hits(struct exposition *out, const char *prefix, const char *counter, uint64_t hits)
+{
+    if (family_node_is_limit(counter)) {
+        exposition_whole(out, exposition_print(out->arena, "limit=\"%s%s\"", prefix, counter),
+                         hits);
+    }
+}
+
+void family_node_limit_hits(struct exposition *out, const struct admin *admin)
+{
+    const struct server *server = admin->server;
+    const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
+#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
+    put_hits(out, status_prefix, name, value);
+#include "server/admin/metrics/rows.h"
+}

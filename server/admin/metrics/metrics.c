@@ -1,0 +1,74 @@
+/* GET /metrics: the rows of figures.def, for Prometheus. Every node answers from what it has, also
+ * without a leader, and a scrape writes nothing to the log. */
+#include <ctype.h>
+
+#include "server/admin/answer.h"
+#include "server/admin/exchange.h"
+#include "server/admin/metrics/family.h"
+#include "server/admin/views.h"
+#include "server/core/coordinator.h"
+#include "server/core/facts/weight.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+#define KAFKA(name) "kafka_server_group_coordinator_metrics_" name
+#define EACH_GROUP(field, unit) \
+    family_groups_each(out, survey, offsetof(struct survey_group, field), unit)
+#define EACH_PARTITION(field, unit) \
+    family_groups_partitions(out, survey, offsetof(struct lag, field), unit)
+
+#define SECTION(title) exposition_comment(out, title);
+#define FAMILY(type, name, call, help)         \
+    exposition_family(out, #type, name, help); \
+    call;
+#define STATUS(type, name, status, value, help) FIGURE(type, name, value, help)
+#define FIGURE(type, name, value, help) \
+    FAMILY(type, name, exposition_value(out, "", (int64_t)(value), EXPOSITION_WHOLE), help)
+#define TIME(type, name, us, help) \
+    FAMILY(type, name, exposition_value(out, "", us, EXPOSITION_MICRO), help)
+#define HISTOGRAM(name, durations, help) \
+    FAMILY(histogram, name, exposition_histogram(out, "", &(durations)), help)
+#define EACH_COUNTER(prefix, status_prefix, name, value, help) \
+    put_counter(out, prefix, name, value, help);
+
+static void put_counter(struct exposition *out,
+                        const char *prefix,
+                        const char *name,
+                        uint64_t value,
+                        const char *help)
+{
+    if (!family_node_is_limit(name)) {
+        exposition_family(out, "counter", exposition_print(out->arena, "%s%s_total", prefix, name),
+                          exposition_print(out->arena, "%c%s.", toupper(help[0]), help + 1));
+        exposition_whole(out, "", value);
+    }
+}
+
+static void put_figures(struct exposition *out,
+                        const struct admin *admin,
+                        const struct survey *survey)
+{
+    const struct server *server = admin->server;
+    const struct coordinator_counters *core = coordinator_counters(server->driver.coordinator);
+    const struct state_totals *totals = state_totals(driver_state(&server->driver));
+    struct raftlog_stats log;
+    raftlog_stats(server->driver.log, &log);
+#include "server/admin/metrics/rows.h"
+}
+
+static void scrape(struct exchange *exchange, const void *response)
+{
+    struct exposition out = {&exchange->text, &exchange->arena, exchange->pace, NULL};
+    const struct survey *survey = survey_make(exchange);
+    (void)response;
+    if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone by now */
+        put_figures(&out, exchange->admin, survey);
+        answer_written(exchange, 200, "text/plain; version=0.0.4; charset=utf-8");
+    }
+}
+
+void metrics_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    exchange_show_in_slices(exchange, scrape);
+}
