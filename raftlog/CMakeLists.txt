@@ -16,12 +16,14 @@ add_library(raftlog STATIC
     node.c
     open.c
     options.c
+    origin.c
     proposal_queue.c
     recover.c
     report.c
     start.c
     startup.c
     submission.c
+    tail.c
     voters.c
     wall_clock.c
     disk/ballot.c

@@ -5,6 +5,8 @@
  *   library.c     the raft library
  *   voters.c      the cluster's voters, as configured and as the log names them
  *   start.c       starts the library, when the rules of startup.h allow it
+ *   origin.c      a cluster that begins with a state
+ *   tail.c        the entries that are not applied yet, for a recovery
  *   leadership.c  what follows when this node begins or ceases to lead
  *   submission.c  proposals on their way into the log
  *   handover.c    leadership goes to another node
@@ -70,9 +72,10 @@ struct raftlog {
     uv_timer_t votes_release; /* rings when votes need not be held back any longer */
 
     struct startup_state startup;
-    bool has_library; /* raft_init() was called */
-    bool has_control; /* peer_control_start() was called */
-    bool is_started;  /* raft_start() has succeeded */
+    struct buf origin; /* as a snapshot, until the library starts */
+    bool has_library;  /* raft_init() was called */
+    bool has_control;  /* peer_control_start() was called */
+    bool is_started;   /* raft_start() has succeeded */
     bool is_close_asked;
     bool is_closing;
     unsigned open_parts; /* the memory is freed when all of them have closed */

@@ -88,6 +88,7 @@ static void came_back(void *ctx)
     raftlog_handover_close(log);
     proposal_queue_close(&log->submission.queue);
     buf_close(&log->submission.scratch);
+    buf_close(&log->origin);
     ballot_close(&log->ballot);
     truncation_close(&log->truncation);
     fsm_close(&log->fsm);

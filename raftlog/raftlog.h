@@ -49,6 +49,10 @@ struct raftlog_options {
     struct span secret;    /* all nodes know it, and prove that to each other (peer/hello.h) */
     struct span card;      /* bytes about this node that the others hear: see peer_card() */
 
+    /* The cluster does not begin empty, so this node forms none before raftlog_set_origin(). The
+     * cluster's id must determine this and the origin, since nodes compare nothing else. */
+    bool has_origin;
+
     unsigned election_timeout_ms; /* 300 */
     unsigned heartbeat_ms;        /* 50 */
 
@@ -132,6 +136,28 @@ enum raftlog_error raftlog_open(struct raftlog **log,
                                 void *ctx,
                                 char *message,
                                 size_t message_len);
+
+/* The state with which a cluster begins. */
+struct raftlog_origin {
+    uint64_t index; /* batches are counted on from this */
+    uint64_t state_hash;
+    struct span state; /* as encode() writes it */
+};
+/* Whether this node has an empty disk and lacks the origin. If the others have formed the cluster
+ * already, it gets the state from them, as after any loss of a disk. */
+bool raftlog_awaits_origin(const struct raftlog *log);
+/* Keeps a copy in memory, until all nodes are there. The node must await it. */
+void raftlog_set_origin(struct raftlog *log, const struct raftlog_origin *origin);
+
+/* The last entry of this node's log, by the library's count. Of two logs the one with the higher
+ * term, or else the higher index, has all committed entries of the other. False: the node has not
+ * loaded a log. */
+bool raftlog_tail_end(const struct raftlog *log, uint64_t *term, uint64_t *index);
+/* Calls [visit] with each proposal that this node has in its log and has not applied, committed or
+ * not. False: an entry cannot be read. */
+bool raftlog_tail_visit(const struct raftlog *log,
+                        void (*visit)(void *ctx, const struct raftlog_entry *entry),
+                        void *ctx);
 
 /* Says what to do with a node whose disk is damaged, for the end of a message. */
 const char *raftlog_remedy(size_t peers_count);

@@ -7,6 +7,7 @@
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/internal.h"
 #include "raftlog/library.h"
+#include "raftlog/origin.h"
 #include "raftlog/voters.h"
 
 static const char *const standing_texts[] = {"pristine", "fresh", "voter", "rejoining"};
@@ -26,8 +27,11 @@ static void log_wait(struct raftlog *log)
                          peer->id, peer->is_known ? standing_texts[peer->standing] : "unknown");
         at += n > 0 ? (size_t)n : 0;
     }
-    report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting standing=%s peers=%s",
-               standing_texts[log->startup.standing], others);
+    report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting standing=%s peers=%s%s",
+               standing_texts[log->startup.standing], others,
+               raftlog_awaits_origin(log)
+                   ? ": cluster.id names a backup; send it with rosterctl restore"
+                   : "");
 }
 
 static bool set_marker(struct raftlog *log, enum data_dir_marker marker, char *message, size_t len)
@@ -53,6 +57,9 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
             "cannot write the first entry to %s: %s (%s); check this disk, then start the node "
             "again",
             log->data.raft_dir, raft_strerror(rv), log->io.errmsg);
+        return false;
+    }
+    if (log->options.has_origin && !raftlog_origin_write(log, message, len)) {
         return false;
     }
     log->startup.standing = HELLO_FRESH;
@@ -86,6 +93,7 @@ static bool start(struct raftlog *log, char *message, size_t len)
     /* A peer may remember more of this disk than is on it (R18, lost disks). Until all have said
      * what they remember, or for one election timeout, this node gives no vote. */
     log->guard.hold_votes = log->peers.count > 0;
+    buf_close(&log->origin);
     int rv = start_library(log);
     if (rv != 0) {
         snprintf(message, len, "cannot load %s: %s", log->data.raft_dir,
@@ -142,7 +150,8 @@ bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
     while (!log->is_started && !log->is_closing) {
         uint64_t term = 0;
         bool is_good = true;
-        switch (startup_decide(&log->startup, &log->peers, &term)) {
+        enum startup_step step = startup_decide(&log->startup, &log->peers, &term);
+        switch (step == STARTUP_BOOTSTRAP && raftlog_awaits_origin(log) ? STARTUP_WAIT : step) {
             case STARTUP_WAIT:
                 log_wait(log);
                 return true;

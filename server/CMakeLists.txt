@@ -21,6 +21,7 @@ add_library(shell STATIC
     dispatch.c
     server.c
     stop.c
+    config/cluster_id.c
     config/config.c
     config/config_check.c
     config/config_groups.c
@@ -65,6 +66,15 @@ add_library(shell STATIC
     system/signals.c
     system/slicer.c)
 target_link_libraries(shell PUBLIC local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
+
+# Backups and restores. Simulated nodes have none.
+add_library(backup STATIC
+    backup/backup_dir.c
+    backup/copy.c
+    backup/restore.c
+    backup/schedule.c
+    system/backup_file.c)
+target_link_libraries(backup PUBLIC shell PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
 
 add_subdirectory(admin)
 add_subdirectory(ctl)

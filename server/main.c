@@ -7,6 +7,8 @@
 #include "rpc/build.h"
 #include "rpc/ensure.h"
 #include "server/admin/port.h"
+#include "server/backup/restore.h"
+#include "server/backup/schedule.h"
 #include "server/config/config.h"
 #include "server/core/store/key.h"
 #include "server/server.h"
@@ -87,8 +89,10 @@ static int act(enum config_action action, const struct buf *errors)
 static void check_machine(const struct config *config, struct buf *errors)
 {
     char message[1000];
+    char former[CLUSTER_ID_BYTES_MAX + 1];
+    const char *owner = restore_finds_former(config, former) ? former : config->cluster_id;
     config_places_try(config, errors);
-    if (!datadir_check(config->data_dir, config->cluster_id, (uint64_t)config->node_id,
+    if (!datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {
         config_error(errors, "%s", message);
     }
@@ -99,18 +103,21 @@ static int run(struct config *config)
     static struct server server;
     static struct admin admin;
     static struct service service;
+    static struct schedule schedule;
     char message[2048];
     log_set_level(config->level);
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
-    if (!server_open(&server, config, message, sizeof message) ||
+    if (!restore_make_way(config, message, sizeof message) ||
+        !server_open(&server, config, message, sizeof message) ||
         !port_open(&admin, &server, message, sizeof message)) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         /* Parts of the node may run already. Nothing needs to be closed in order. */
         _exit(EXIT_FAILURE);
     }
     service_init(&service, &server, config);
+    schedule_open(&schedule, &server);
     signals_release();
     server_run(&server);
     log_event(LOG_LEVEL_INFO, "stopped");

@@ -94,6 +94,7 @@ static bool open_log(struct server *server, char *message, size_t message_len)
         .bind_host = bind_host == NULL && is_alone ? "127.0.0.1" : bind_host,
         .secret = span_of(config->secret, config->secret_len),
         .card = buf_span(&server->card),
+        .has_origin = config->cluster.restores > 0,
         .election_timeout_ms = (unsigned)config->election_timeout_ms,
         .heartbeat_ms = (unsigned)config->heartbeat_ms,
         .proposal_bytes_max = LIMIT_PROPOSAL_BYTES,

@@ -52,12 +52,22 @@ struct server_service {
     void *ctx;
 };
 
+/* How this node's backups stand (backup/). */
+struct server_backups {
+    int64_t last_ms;     /* wall clock of the newest one in backup.dir; 0: there is none */
+    uint64_t bytes;      /* of the last one that this process has written there */
+    uint64_t failures;   /* of such writes */
+    struct alarm *alarm; /* of the schedule, which ends when this is closed; NULL: there is none */
+    bool is_in_transit;  /* the admin port makes, sends or receives one */
+};
+
 struct server {
     uv_loop_t loop;
     struct server_service service;
     struct server_part part;
     const struct config *config;
     struct datadir datadir;
+    struct server_backups backups;
     struct raftlog_peer peers[CONFIG_PEERS_MAX]; /* the log reads these as long as it is open */
     struct driver driver;
     struct conns conns;

@@ -98,6 +98,9 @@ static void on_log_closed(void *ctx)
     if (server->part.close != NULL) {
         server->part.close(server->part.ctx);
     }
+    if (server->backups.alarm != NULL) {
+        alarm_close(server->backups.alarm);
+    }
     driver_close(&server->driver);
     alarm_close(&server->stop_alarm);
     if (server->service.close != NULL) {

@@ -75,7 +75,8 @@ static int note_file(void *ctx, int dir, const char *name)
         files->has_log = files->has_log || range.last > 1;
         return 0;
     }
-    files->has_log = true;
+    files->has_log =
+        files->has_log || strncmp(name, RAFT_FILES_ORIGIN, strlen(RAFT_FILES_ORIGIN)) != 0;
     if (is_open_segment(name)) {
         files->open = realloc(files->open, (files->open_count + 1) * sizeof *files->open);
         ensure(files->open != NULL);

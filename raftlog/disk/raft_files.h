@@ -18,6 +18,9 @@
 
 enum { RAFT_FILES_NAME_LEN = 64 };
 
+/* The snapshot that a bootstrap writes if the cluster does not begin empty. */
+#define RAFT_FILES_ORIGIN "snapshot-1-2-0"
+
 /* The first and the last entry of a closed segment. */
 struct raft_files_range {
     unsigned long long first;
@@ -35,7 +38,7 @@ struct raft_files {
     char snapshot[RAFT_FILES_NAME_LEN]; /* the newest; "": there is none */
     uint64_t snapshot_term;
     uint64_t snapshot_index;
-    bool has_log; /* there is more than metadata and the first entry, which a bootstrap writes */
+    bool has_log; /* there is more than metadata and what a bootstrap writes */
 };
 
 /* [files] must be closed also after an error. */

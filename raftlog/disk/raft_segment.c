@@ -20,8 +20,7 @@ static void fill_table(void)
     }
 }
 
-/* The library's checksum: CRC-32 with the polynomial 0x04c11db7, not reflected, from zero. */
-static uint32_t sum_of(const uint8_t *at, size_t len)
+uint32_t raft_segment_sum(const uint8_t *at, size_t len)
 {
     if (table[0][1] == 0) {
         fill_table();
@@ -54,7 +53,7 @@ static size_t heads_end(uint64_t n)
 
 static bool are_heads_sound(const uint8_t *at, uint64_t n)
 {
-    return sum_of(at + SUMS_LEN, heads_end(n) - SUMS_LEN) == bytes_le32(at);
+    return raft_segment_sum(at + SUMS_LEN, heads_end(n) - SUMS_LEN) == bytes_le32(at);
 }
 
 static size_t data_len_of(const uint8_t *at, uint64_t n)
@@ -74,7 +73,7 @@ size_t raft_segment_batch_len(const uint8_t *at, size_t left)
         return 0;
     }
     size_t data_len = data_len_of(at, n);
-    if (left - len < data_len || sum_of(at + len, data_len) != bytes_le32(at + 4)) {
+    if (left - len < data_len || raft_segment_sum(at + len, data_len) != bytes_le32(at + 4)) {
         return 0;
     }
     return len + data_len;

@@ -40,4 +40,7 @@ void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment 
 /* The length of the batch at [at], or 0 if none is there that is whole and sound. */
 size_t raft_segment_batch_len(const uint8_t *at, size_t left);
 
+/* The library's checksum: CRC-32 with the polynomial 0x04c11db7, not reflected, from zero. */
+uint32_t raft_segment_sum(const uint8_t *at, size_t len);
+
 #endif

@@ -7,6 +7,7 @@ add_custom_command(OUTPUT openapi_file.c
 add_library(admin STATIC
     answer.c
     audit_line.c
+    backup.c
     body.c
     cluster.c
     exchange.c
@@ -48,4 +49,4 @@ add_library(admin STATIC
     topic_change.c
     topic_page.c
     topics.c)
-target_link_libraries(admin PUBLIC shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+target_link_libraries(admin PUBLIC backup shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)

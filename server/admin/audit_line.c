@@ -27,13 +27,15 @@ static const char *printable(struct exchange *exchange, struct span text)
 
 void audit_line_write(struct exchange *exchange)
 {
-    bool is_write = exchange->route == NULL ? strcmp(exchange->method, "GET") != 0
-                                            : exchange->route->kind == ROUTE_WRITE;
+    bool is_write = exchange->route == NULL || exchange->route->kind == ROUTE_UPLOAD
+                        ? strcmp(exchange->method, "GET") != 0
+                        : exchange->route->kind == ROUTE_WRITE;
     enum log_level level = is_write ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG;
     if (!log_has_level(level)) {
         return;
     }
-    struct span body = exchange->body.len == 0 ? SPAN_EMPTY : buf_span(&exchange->body);
+    struct span body =
+        exchange->body.len == 0 || exchange->has_backup ? SPAN_EMPTY : buf_span(&exchange->body);
     log_event(level,
               "admin_request method=%s target=%s body=\"%s\" status=%u error=%s client=%s "
               "agent=\"%s\" ms=%lld",

@@ -34,6 +34,9 @@ struct exchange *exchange_new(struct admin *admin,
 void exchange_free(struct exchange *exchange)
 {
     ensure(!exchange->is_suspended);
+    if (exchange->has_backup) {
+        exchange->server->backups.is_in_transit = false;
+    }
     json_decref(exchange->json);
     buf_close(&exchange->body);
     buf_close(&exchange->scratch);
@@ -76,6 +79,9 @@ static void shown(void *data, bool is_whole)
 {
     struct exchange *exchange = data;
     (void)is_whole;
+    if (exchange->has_backup) {
+        return;
+    }
     if (!exchange->is_answered) {
         exchange->retry_later = true;
         answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,

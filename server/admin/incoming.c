@@ -14,6 +14,7 @@
 #include "server/admin/sender.h"
 #include "server/core/groups/read.h"
 #include "server/server.h"
+#include "server/system/backup_file.h"
 
 enum { AGENT_BYTES = 255 };
 
@@ -82,14 +83,15 @@ static void read_query(struct exchange *exchange, struct span text)
 
 static size_t body_bytes_max(const struct exchange *exchange)
 {
-    return (size_t)exchange->server->config->admin_body_bytes_max;
+    return exchange->has_backup ? BACKUP_FILE_BYTES_MAX
+                                : (size_t)exchange->server->config->admin_body_bytes_max;
 }
 
 static void refuse_body(struct exchange *exchange)
 {
     answer_error(exchange, MHD_HTTP_CONTENT_TOO_LARGE, KAFKA_INVALID_REQUEST,
-                 "The body is longer than %zu bytes (admin.request.max.bytes).",
-                 body_bytes_max(exchange));
+                 "The body is longer than %zu bytes (%s).", body_bytes_max(exchange),
+                 exchange->has_backup ? "the largest backup" : "admin.request.max.bytes");
 }
 
 void incoming_head(struct exchange *exchange, const char *method)
@@ -108,6 +110,9 @@ void incoming_head(struct exchange *exchange, const char *method)
     if (!exchange->is_answered) {
         size_t skip = mark == NULL ? len : len + 1;
         read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
+    }
+    if (!exchange->is_answered && exchange->route->kind == ROUTE_UPLOAD) {
+        exchange->route->begin(exchange);
     }
     const char *length = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
                                                      MHD_HTTP_HEADER_CONTENT_LENGTH);
@@ -147,7 +152,7 @@ void incoming_run(struct exchange *exchange)
     } else if (exchange->body.len > 0 && !route_has_body(route)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "A request with the method %s must not have a body here.", route->method);
-    } else if (route->kind == ROUTE_LOCAL) {
+    } else if (route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD) {
         route->show(exchange, NULL);
     } else if (refusal_by_follower(exchange)) {
         return;

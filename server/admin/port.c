@@ -106,6 +106,7 @@ static void on_connection(void *ctx,
         ensure(conn != NULL);
         conn->fd =
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        conn->admin = admin;
         *socket_context = conn;
         give_time(admin, conn);
         count_in(admin);
@@ -137,26 +138,40 @@ static void count_answer(struct admin_counters *counters, const struct exchange 
     counters->limit_body_bytes += exchange->status == MHD_HTTP_CONTENT_TOO_LARGE;
 }
 
+/* A backup may take any time, as long as each piece comes in time. */
+static void note_piece(const struct exchange *exchange)
+{
+    struct admin_conn *conn = conn_of(exchange->connection);
+    if (exchange->has_backup && conn->is_linked) {
+        conn->is_waiting = true;
+        give_time(conn->admin, conn);
+    }
+}
+
 static ssize_t read_piece(void *ctx, uint64_t at, char *to, size_t most)
 {
-    const struct buf *text = ctx;
+    const struct exchange *exchange = ctx;
+    const struct buf *text = &exchange->text;
+    note_piece(exchange);
     size_t len = text->len - at < most ? text->len - at : most;
     memcpy(to, text->data + at, len);
     return (ssize_t)len;
 }
 
 /* The library sends one piece each time that it runs. The exchange outlives the sending. */
-static struct MHD_Response *response_of(struct buf *text)
+static struct MHD_Response *response_of(struct exchange *exchange)
 {
+    const struct buf *text = &exchange->text;
     if (text->len <= ADMIN_PIECE_BYTES) {
         return MHD_create_response_from_buffer(text->len, text->data, MHD_RESPMEM_PERSISTENT);
     }
-    return MHD_create_response_from_callback(text->len, ADMIN_PIECE_BYTES, read_piece, text, NULL);
+    return MHD_create_response_from_callback(text->len, ADMIN_PIECE_BYTES, read_piece, exchange,
+                                             NULL);
 }
 
 static enum MHD_Result queue(struct admin *admin, struct exchange *exchange)
 {
-    struct MHD_Response *response = response_of(&exchange->text);
+    struct MHD_Response *response = response_of(exchange);
     ensure(response != NULL);
     if (exchange->type != NULL) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, exchange->type);
@@ -196,6 +211,9 @@ static enum MHD_Result on_request(void *ctx,
         return exchange->is_answered ? queue(ctx, exchange) : MHD_YES;
     }
     if (*upload_len > 0) {
+        if (exchange->body.len % ADMIN_PIECE_BYTES + *upload_len >= ADMIN_PIECE_BYTES) {
+            note_piece(exchange);
+        }
         incoming_body(exchange, upload, *upload_len);
         *upload_len = 0;
         return MHD_YES;

@@ -27,6 +27,7 @@ struct server;
  * Silent connections must not keep a health probe out. So while admin.max.connections are in use,
  * those whose request has not arrived are closed after ADMIN_SILENT_MS. */
 struct admin_conn {
+    struct admin *admin;
     int fd;
     int64_t since_ms; /* when it began, or had its last answer */
     bool is_linked;

@@ -10,7 +10,9 @@ static const struct route routes[] = {
 #define READ(path, query, show) {"GET", path, ROUTE_READ, query, NULL, show},
 #define ASK(path, query, begin, show) {"GET", path, ROUTE_READ, query, begin, show},
 #define WRITE(method, path, begin, show) {method, path, ROUTE_WRITE, "", begin, show},
+#define UPLOAD(method, path, begin, show) {method, path, ROUTE_UPLOAD, "", begin, show},
 #include "server/admin/routes.def"
+#undef UPLOAD
 #undef LOCAL
 #undef READ
 #undef ASK

@@ -12,9 +12,10 @@ struct exchange;
 enum { ROUTE_PARTS = 2 };
 
 enum route_kind {
-    ROUTE_LOCAL, /* any node answers from its own data, in show() */
-    ROUTE_READ,  /* the leader answers in show(), after a majority has confirmed that it leads */
-    ROUTE_WRITE  /* the leader changes something: begin() makes the call, show() its answer */
+    ROUTE_LOCAL,  /* any node answers from its own data, in show() */
+    ROUTE_READ,   /* the leader answers in show(), after a majority has confirmed that it leads */
+    ROUTE_UPLOAD, /* any node takes a file: begin() may refuse it unread, show() gets it */
+    ROUTE_WRITE   /* the leader changes something: begin() makes the call, show() its answer */
 };
 
 struct route {

@@ -13,6 +13,10 @@ view probes_startedz;
 view probes_readyz;
 view metrics_show;
 view openapi_show;
+view backup_log_show;
+view backup_salvage_show;
+view backup_restore_show;
+view backup_show;
 view cluster_show;
 view feature_level_show;
 view groups_show;
@@ -32,6 +36,7 @@ view shard_change_show;
 
 typedef void begin(struct exchange *exchange);
 
+begin backup_restore_begin;
 begin feature_level_begin;
 begin group_delete_begin;
 begin group_seek_begin;

@@ -196,6 +196,14 @@ bool config_set(struct config *config,
     return is_number;
 }
 
+/* The offsets of an old backup would expire at once. So their time begins anew when the day of the
+ * restore ends. */
+static int64_t offsets_kept_until_ms(const struct config *c)
+{
+    int64_t minutes = 24 * 60 + c->offsets_retention_minutes;
+    return c->cluster.restores == 0 ? 0 : c->cluster.day_ms + minutes * 60000;
+}
+
 struct coordinator_limits config_limits(const struct config *c)
 {
     return (struct coordinator_limits){
@@ -207,6 +215,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .group_size_max = (int32_t)c->group_size_max,
         .offset_metadata_bytes_max = (int32_t)c->offset_metadata_bytes_max,
         .offsets_retention_ms = c->offsets_retention_minutes * 60000,
+        .offsets_kept_until_ms = offsets_kept_until_ms(c),
         .offsets_check_interval_ms = c->offsets_check_interval_ms,
         .groups_max = (int32_t)c->groups_max,
         .topics_max = (int32_t)c->topics_max,

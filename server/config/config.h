@@ -14,6 +14,7 @@
 
 #include "rpc/buf.h"
 #include "rpc/span.h"
+#include "server/config/cluster_id.h"
 #include "server/config/endpoint.h"
 #include "server/core/limits.h"
 #include "server/system/log.h"
@@ -43,6 +44,7 @@ struct config {
     const char *file;
 
     /* config_check() fills these fields from the texts above. */
+    struct cluster_id cluster;
     struct endpoint_peer peers[CONFIG_PEERS_MAX];
     size_t peers_count;
     struct endpoint

@@ -2,11 +2,12 @@
 #include <string.h>
 
 #include "server/config/config_parts.h"
+#include "server/core/facts/fence.h"
 #include "server/core/facts/node.h"
 
-enum { CLUSTER_ID_BYTES_MAX = 100, DATA_DIR_BYTES_MAX = 800 };
+enum { DATA_DIR_BYTES_MAX = 800 };
 
-static void check_cluster_id(const struct config *config, struct buf *errors)
+static void check_cluster_id(struct config *config, struct buf *errors)
 {
     size_t len = strlen(config->cluster_id);
     size_t good = strspn(config->cluster_id,
@@ -14,6 +15,11 @@ static void check_cluster_id(const struct config *config, struct buf *errors)
     if (len == 0 || len > CLUSTER_ID_BYTES_MAX || good != len) {
         config_error(errors, "cluster.id: write 1 to %d letters, digits, '.', '_' or '-'",
                      CLUSTER_ID_BYTES_MAX);
+    } else if (!cluster_id_parse(config->cluster_id, &config->cluster)) {
+        config_error(errors,
+                     "cluster.id: a restored cluster has the id NAME.restoreN-YYYYMMDD-BACKUP, "
+                     "with N from 1 to %d; copy it from rosterctl restore",
+                     FENCE_RESTORES_MAX);
     }
 }
 
@@ -27,6 +33,10 @@ static void check_node(const struct config *config, struct buf *errors)
     }
     if (strlen(config->data_dir) > DATA_DIR_BYTES_MAX) {
         config_error(errors, "data.dir: the path is longer than %d bytes; choose a shorter one",
+                     DATA_DIR_BYTES_MAX);
+    }
+    if (strlen(config->backup_dir) > DATA_DIR_BYTES_MAX) {
+        config_error(errors, "backup.dir: the path is longer than %d bytes; choose a shorter one",
                      DATA_DIR_BYTES_MAX);
     }
     if (2 * config->heartbeat_ms > config->election_timeout_ms) {

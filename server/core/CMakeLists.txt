@@ -22,6 +22,7 @@ add_library(core STATIC
     apply/apply_staged.c
     apply/apply_topic.c
     apply/state_apply.c
+    apply/state_fence.c
     call/audit.c
     call/call.c
     call/confirm.c

@@ -130,8 +130,9 @@ struct coordinator_limits {
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */
-    bool refuses_rewinds;              /* offsets.rewind.policy: POLICY_VIOLATION */
-    int32_t election_timeout_ms;       /* how long a call waits for a new leader */
+    int64_t offsets_kept_until_ms; /* after a restore no offset expires before this time; or 0 */
+    bool refuses_rewinds;          /* offsets.rewind.policy: POLICY_VIOLATION */
+    int32_t election_timeout_ms;   /* how long a call waits for a new leader */
     int32_t rebalances_per_minute_max; /* group.max.rebalances.per.minute; 0: there is no brake */
 
     /* Classic groups. */

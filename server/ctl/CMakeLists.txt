@@ -1,6 +1,9 @@
 # rosterctl, the operator's tool, and a worker.
 add_subdirectory(work)
 add_executable(rosterctl
+    ../config/cluster_id.c
+    ../system/backup_file.c
+    backup.c
     client.c
     cluster.c
     group_delete.c
@@ -16,6 +19,8 @@ add_executable(rosterctl
     main.c
     output.c
     plan.c
+    recover.c
+    restore.c
     shards.c
     suggestion.c
     table.c
@@ -29,7 +34,8 @@ add_executable(rosterctl
     topic_split.c
     topics.c
     upgrade.c)
-target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON)
+target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
+    PkgConfig::CRYPTO)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

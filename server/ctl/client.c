@@ -10,6 +10,7 @@
 #include "rpc/build.h"
 #include "rpc/ensure.h"
 #include "server/ctl/kafka_port.h"
+#include "server/system/backup_file.h"
 #include "server/system/clock.h"
 
 enum {
@@ -17,7 +18,7 @@ enum {
     CONNECT_TIMEOUT_MS = 2000,
     ATTEMPT_MS = 2000, /* how long a node may take to answer a question, in the first round */
     ROUND_PAUSE_MS = 200,
-    ANSWER_BYTES_MAX = 256 << 20, /* no answer is nearly as long as this */
+    ANSWER_BYTES_MAX = 256 << 20, /* no JSON is nearly as long as this */
     COMPLAINT_BYTES = 1024,
 };
 
@@ -29,6 +30,7 @@ struct client {
     int64_t timeout_ms;
     int64_t glanced_ms; /* what client_glance() has used of the next request's time */
     struct buf answer;
+    size_t answer_bytes_max;
     bool is_too_long;
     bool is_late;                    /* a node of this round has not answered in time */
     bool has_changed;                /* a change was made */
@@ -68,7 +70,7 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 {
     struct client *client = ctx;
     size_t len = size * count;
-    if (client->answer.len + len > ANSWER_BYTES_MAX) {
+    if (client->answer.len + len > client->answer_bytes_max) {
         client->is_too_long = true;
         return 0;
     }
@@ -120,6 +122,9 @@ struct request {
     const char *path;
     const char *body; /* NULL: none */
     bool is_change;
+    bool is_transfer;
+    struct span file; /* to send; null: none */
+    bool is_pinned;   /* only the node client->at is asked */
 };
 
 static void complain_of(struct client *client, const char *node, const char *why)
@@ -152,6 +157,17 @@ static void set_up(struct client *client,
         curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
     }
+    if (request->is_transfer) {
+        curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+        curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+        curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(client->timeout_ms / 1000));
+    }
+    if (!span_is_null(request->file)) {
+        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, "PUT");
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->file.len);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, (const void *)request->file.data);
+    }
+    client->answer_bytes_max = request->is_transfer ? BACKUP_FILE_BYTES_MAX : ANSWER_BYTES_MAX;
     client->answer.len = 0;
     client->is_too_long = false;
 }
@@ -279,7 +295,7 @@ static enum outcome insist(struct client *client, const struct request *request,
         if (outcome != TRY_NEXT) {
             return outcome;
         }
-        client->at = (client->at + 1) % client->nodes_count;
+        client->at = (client->at + !request->is_pinned) % client->nodes_count;
         if (tried / client->nodes_count == rounds) {
             return TRY_NEXT;
         }
@@ -311,22 +327,11 @@ static enum ctl_status read_answer(const struct client *client, bool is_change, 
     return CTL_OK;
 }
 
-enum ctl_status client_ask(struct client *client,
-                           const char *method,
-                           const char *path,
-                           const json_t *body,
-                           json_t **answer)
+static enum ctl_status report(const struct client *client, enum outcome outcome)
 {
-    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    bool is_change = strcmp(method, "GET") != 0 && !json_is_true(json_object_get(body, "dry_run"));
-    const struct request request = {method, path, text, is_change};
-    enum outcome outcome = insist(client, &request, SIZE_MAX);
-    client->glanced_ms = 0;
-    free(text);
-    *answer = NULL;
     switch (outcome) {
         case DONE:
-            return read_answer(client, request.is_change, answer);
+            return CTL_OK;
         case REFUSED:
             ctl_complain("%s", client->complaint);
             return CTL_REFUSED;
@@ -351,6 +356,49 @@ enum ctl_status client_ask(struct client *client,
             }
             return CTL_UNREACHABLE;
     }
+}
+
+enum ctl_status client_ask(struct client *client,
+                           const char *method,
+                           const char *path,
+                           const json_t *body,
+                           json_t **answer)
+{
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    bool is_change = strcmp(method, "GET") != 0 && !json_is_true(json_object_get(body, "dry_run"));
+    const struct request request = {
+        .method = method, .path = path, .body = text, .is_change = is_change};
+    enum outcome outcome = insist(client, &request, SIZE_MAX);
+    client->glanced_ms = 0;
+    free(text);
+    *answer = NULL;
+    return outcome == DONE ? read_answer(client, is_change, answer) : report(client, outcome);
+}
+
+enum ctl_status client_transfer(struct client *client,
+                                size_t node,
+                                const char *path,
+                                struct span *file)
+{
+    const struct request request = {
+        .path = path, .is_transfer = true, .file = *file, .is_pinned = node != CLIENT_ANY_NODE};
+    client->at = request.is_pinned ? node : client->at;
+    enum outcome outcome = insist(client, &request, SIZE_MAX);
+    *file = buf_span(&client->answer);
+    return report(client, outcome);
+}
+
+const char *client_node(const struct client *client, size_t node)
+{
+    return node < client->nodes_count ? client->nodes[node] + strlen("http://") : NULL;
+}
+
+json_t *client_glance_at(struct client *client, size_t node, const char *path)
+{
+    const struct request request = {.method = "GET", .path = path};
+    bool is_answered = attempt(client, &request, client->nodes[node], client->timeout_ms) == DONE;
+    return is_answered ? json_loadb((const char *)client->answer.data, client->answer.len, 0, NULL)
+                       : NULL;
 }
 
 json_t *client_glance(struct client *client, const char *path)

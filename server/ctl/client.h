@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/span.h"
 #include "server/ctl/ctl.h"
 
 enum { CLIENT_PORT = 9094, CLIENT_NODES_MAX = 64, CLIENT_TIMEOUT_S = 15 };
@@ -31,6 +32,21 @@ enum ctl_status client_ask(struct client *client,
 /* Asks each node only once, and prints nothing. Returns the first answer, or NULL. The time counts
  * towards the --timeout of the next client_ask(). */
 json_t *client_glance(struct client *client, const char *path);
+
+/* The host:port of a node of --bootstrap, counted from 0; NULL: there are no more. */
+const char *client_node(const struct client *client, size_t node);
+/* Asks that node once, and prints nothing. Returns its answer, or NULL. */
+json_t *client_glance_at(struct client *client, size_t node, const char *path);
+
+#define CLIENT_ANY_NODE SIZE_MAX
+
+/* Gets a file, or puts [*file] if that is not null. A transfer may take any time, but not stand
+ * still for --timeout. Errors are as in client_ask(). [*file] is then the answer, until the next
+ * request. */
+enum ctl_status client_transfer(struct client *client,
+                                size_t node,
+                                const char *path,
+                                struct span *file);
 
 /* Whether a change has been made. A later error does not undo it. */
 bool client_has_changed(const struct client *client);

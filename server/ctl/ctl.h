@@ -22,6 +22,7 @@ enum ctl_status {
 struct ctl {
     struct client *client;
     bool is_json;
+    int64_t timeout_s; /* 0: --timeout was not given */
     /* Options that only some commands have. NULL or 0: not given. */
     const char *prefix;
     const char *state;
@@ -50,6 +51,10 @@ ctl_command topic_merge_run;
 ctl_command topic_seal_run;
 ctl_command topic_end_run;
 ctl_command topic_holders_run;
+ctl_command backup_run;
+ctl_command backup_verify_run;
+ctl_command restore_run;
+ctl_command recover_run;
 ctl_command upgrade_status_run;
 ctl_command upgrade_finish_run;
 

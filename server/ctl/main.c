@@ -135,6 +135,7 @@ static bool take_option(struct line *line, int option, int index)
                              optarg);
                 return false;
             }
+            line->ctl.timeout_s = line->timeout_s;
             return true;
         case OPTION_PREFIX:
             line->ctl.prefix = optarg;

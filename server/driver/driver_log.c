@@ -179,9 +179,7 @@ static void on_log_closed(void *ctx)
         driver_end_input(driver, now_ms);
     }
     driver->is_log_closed = true;
-    if (driver->compute.running == 0) {
-        driver->closed(driver->closed_ctx);
-    }
+    driver_end_if_idle(driver);
 }
 
 void driver_log_close(struct driver *driver, void (*closed)(void *ctx), void *ctx)

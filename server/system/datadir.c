@@ -259,21 +259,69 @@ bool datadir_open(struct datadir *datadir,
     return is_open;
 }
 
+/* Writes the file format of a directory that is not open, and creates that if necessary. */
+static bool label(struct opening o)
+{
+    bool is_written = open_directory(&o) && write_format(&o);
+    if (o.fd >= 0) {
+        close(o.fd);
+    }
+    return is_written;
+}
+
+static struct opening opening_of(const struct datadir *d, char *message, size_t message_len)
+{
+    return (struct opening){d->path, d->cluster_id, d->node_id,  "",
+                            -1,      message,       message_len, 1 + d->feature_level};
+}
+
 bool datadir_raise(struct datadir *datadir,
                    int32_t feature_level,
                    char *message,
                    size_t message_len)
 {
-    struct opening o = {datadir->path, datadir->cluster_id, datadir->node_id, "", -1,
-                        message,       message_len,         1 + feature_level};
     datadir->feature_level = feature_level;
-    o.fd = open(o.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (o.fd < 0) {
-        return fail_errno(&o, "cannot open this directory");
+    return label(opening_of(datadir, message, message_len));
+}
+
+bool datadir_owner(const char *path, char *cluster_id, size_t size)
+{
+    static const char key[] = "\ncluster.id=";
+    char name[DATADIR_PATH_BYTES];
+    char text[FORMAT_BYTES] = "";
+    snprintf(name, sizeof name, "%s/format", path);
+    int fd = open(name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return false;
     }
-    bool is_written = write_format(&o);
-    close(o.fd);
-    return is_written;
+    const char *at = read(fd, text, sizeof text - 1) > 0 ? strstr(text, key) : NULL;
+    close(fd);
+    if (at != NULL) {
+        at += strlen(key);
+        snprintf(cluster_id, size, "%.*s", (int)strcspn(at, "\n"), at);
+    }
+    return at != NULL;
+}
+
+bool datadir_put_aside(const struct datadir *datadir,
+                       const char *cluster_id,
+                       char *message,
+                       size_t message_len)
+{
+    char path[DATADIR_PATH_BYTES];
+    char raft[DATADIR_PATH_BYTES + sizeof "/raft"];
+    snprintf(path, sizeof path, "%s/former-%s", datadir->path, datadir->cluster_id);
+    snprintf(raft, sizeof raft, "%s/raft", path);
+    struct opening former = opening_of(datadir, message, message_len);
+    struct opening next = former;
+    former.path = path;
+    next.cluster_id = cluster_id;
+    next.version = 1;
+    if ((mkdir(path, 0750) != 0 && errno != EEXIST) ||
+        (rename(datadir->raft, raft) != 0 && errno != ENOENT)) {
+        return fail_errno(&former, "cannot move the log of the former cluster here");
+    }
+    return label(former) && label(next);
 }
 
 /* Whether a directory could be made at this path. */

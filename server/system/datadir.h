@@ -4,6 +4,7 @@
  *   lock    locked with flock() while the node runs
  *   format  "roster-data 1", then the lines cluster.id=... and node.id=...
  *   raft/   belongs to the replicated log (raftlog.h)
+ *   former-ID/  the data directory of the cluster before a restore; the node never reads it
  *
  * The version is the cluster's feature level plus 1, so a build that is too old does not start. */
 #ifndef SERVER_DATADIR_H
@@ -48,6 +49,14 @@ bool datadir_raise(struct datadir *datadir,
                    int32_t feature_level,
                    char *message,
                    size_t message_len);
+/* Reads the id of the cluster that a directory belongs to. False: it names none. */
+bool datadir_owner(const char *path, char *cluster_id, size_t size);
+/* Moves the log into former-ID/, and gives the directory to another cluster. After a crash or a
+ * failure it can be done again. */
+bool datadir_put_aside(const struct datadir *datadir,
+                       const char *cluster_id,
+                       char *message,
+                       size_t message_len);
 void datadir_close(struct datadir *datadir);
 
 #endif

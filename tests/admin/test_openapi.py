@@ -15,7 +15,7 @@ import groups
 from schema import Schemas
 
 ROOT = ask.HERE.parent.parent
-ROUTE = re.compile(r'^(LOCAL|READ|ASK|WRITE)\((?:"([A-Z]+)", )?"([^"]+)"(?:, "([^"]*)")?', re.M)
+ROUTE = re.compile(r'^(LOCAL|READ|ASK|WRITE|UPLOAD)\((?:"([A-Z]+)", )?"([^"]+)"(?:, "([^"]*)")?', re.M)
 
 
 def document():
@@ -85,6 +85,8 @@ class Conformance(ask.AdminTest):
             self.assertEqual(answer.body, b"", where)
         elif (kind := next(iter(content))).startswith("text/plain"):
             self.assertEqual(answer.headers["Content-Type"], f"{kind}; charset=utf-8", where)
+        elif "application/octet-stream" in content:
+            self.assertIn(answer.headers["Content-Type"], content, where)
         else:
             self.assertEqual(answer.headers["Content-Type"], "application/json", where)
             schema = content["application/json"]["schema"]
@@ -122,7 +124,7 @@ class Conformance(ask.AdminTest):
             if "415" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path),
                          headers={"Content-Type": "text/plain"})
-            if "413" in operation["responses"]:
+            if "413" in operation["responses"] and path != "/node/backup":
                 self.ask(cluster, leader, method, path, b"x" * 65537)
             if "409" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path))
@@ -146,8 +148,9 @@ class Conformance(ask.AdminTest):
                      for status in o["responses"]}
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
-    # (method, path, status) that a test cannot cause reliably.
-    NOT_BROUGHT_ABOUT = set()
+    # (method, path, status) that a test cannot cause with this cluster; see test_backup.py.
+    NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503),
+                         *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
 
     def lose_writes(self, cluster, leader):
         """Sends all requests at once, while the node still believes to lead. Their outcome is
@@ -207,7 +210,7 @@ class Conformance(ask.AdminTest):
         for method, path, _, _ in operations(self.api):
             if method == "GET":
                 found = self.ask(cluster, leader, method, path)
-                self.assertEqual(found.status, 200)
+                self.assertEqual(found.status, 409 if path == "/node/backup" else 200)
                 self.ask(cluster, leader, method, path, group="idle", topic="old")
                 self.ask(cluster, leader, method, path, group="assigned")
         for change, shards in (("end", [(0, 1), (1, 2), (2, 3)]), ("split", [(0, 100)]),

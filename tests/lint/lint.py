@@ -54,6 +54,7 @@ FOLDERS = {
         ("main.c",),
         ("service/",),
         ("admin/",),
+        ("backup/",),
         ("*",),
         ("driver/", "net/", "local/", "ctl/"),
         ("config/",),

@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/facts/fence.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/kind.h"
@@ -217,6 +218,9 @@ int32_t live_next_generation(const struct live_group *live)
 {
     int32_t last = live->slot->facts->generation;
     last = live->generation_tried > last ? live->generation_tried : last;
+    /* The cluster before a restore may have had this group, though its backup has not. */
+    int32_t fence = fence_restores(live->slot->facts->version) * FENCE_GENERATIONS;
+    last = fence > last ? fence : last;
     ensure(last < INT32_MAX);
     return last + 1;
 }

@@ -50,7 +50,7 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     if (topic == NULL) {
         return EXPIRY_TOPIC_DELETED;
     }
-    if (rule->scope == EXPIRES_NONE || now < 0) {
+    if (rule->scope == EXPIRES_NONE || now < 0 || now < rule->c->limits.offsets_kept_until_ms) {
         return EXPIRY_KEEP;
     }
     int64_t base = rule->since_ms >= 0 ? rule->since_ms : row->commit_ms;

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "server/core/facts/fence.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/store/shelf.h"
 #include "tests/core/apply/history.h"
@@ -241,6 +242,46 @@ Test(snapshot, two_versions_are_frozen_at_a_time)
         }
     }
     trial_close(&t);
+}
+
+static void assert_fenced(const struct state *old, const struct state *new, int32_t restores)
+{
+    uint64_t at = 0;
+    for (const struct group_slot *slot; (slot = state_next_group(old, &at)) != NULL;) {
+        const struct group *group = state_group(new, slot->facts->name)->facts;
+        cr_assert_eq(group->generation, slot->facts->generation + restores * FENCE_GENERATIONS);
+        cr_assert_eq(group->members_count + group->pending_count, 0);
+        cr_assert_eq(group->offsets.count, slot->facts->offsets.count);
+        cr_assert(group->consumer == NULL ||
+                  group->consumer->assignment_epoch == group->generation);
+    }
+    cr_assert_eq(fence_restores(state_totals(new)->index), restores);
+}
+
+Test(snapshot, is_sound_behind_the_fence_of_a_restore)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct history history;
+        struct state *old = state_new();
+        struct state *new = state_new();
+        history_init(&history, seed);
+        for (int i = 0; i < STEPS; i++) {
+            history_step(&history, old, NULL);
+        }
+        struct buf bytes = encode(old);
+        cr_assert_eq(state_restore(new, buf_span(&bytes)), 0);
+        for (int32_t restores = 1; restores <= FENCE_RESTORES_MAX; restores *= 10) {
+            cr_assert(state_fence(new, restores));
+            state_check(new);
+            buf_close(&bytes);
+            bytes = encode(new);
+            cr_assert_eq(state_restore(new, buf_span(&bytes)), 0);
+            assert_fenced(old, new, restores);
+        }
+        buf_close(&bytes);
+        state_free(old);
+        state_free(new);
+    }
 }
 
 Test(snapshot, copies_nothing_that_no_snapshot_holds)

@@ -1,0 +1,48 @@
+/* The entries that this node has and has not applied. Without a majority it cannot learn whether
+ * they are committed, and after a start that is so for all entries behind its snapshot. */
+#include "raftlog/internal.h"
+
+static raft_index last_of(const struct raft_log *log)
+{
+    size_t count = log->size == 0 ? 0 : (log->back + log->size - log->front) % log->size;
+    return count == 0 ? log->snapshot.last_index : log->offset + count;
+}
+
+/* While a snapshot is installed, the log begins behind the state. */
+bool raftlog_tail_end(const struct raftlog *log, uint64_t *term, uint64_t *index)
+{
+    const struct raft_log *entries = &log->raft.log;
+    *index = last_of(entries);
+    *term = guard_verified_term_at(entries, *index);
+    return log->is_started && *index > 0 && log->raft.last_applied >= entries->offset;
+}
+
+bool raftlog_tail_visit(const struct raftlog *log,
+                        void (*visit)(void *ctx, const struct raftlog_entry *entry),
+                        void *ctx)
+{
+    const struct raft_log *entries = &log->raft.log;
+    struct raftlog_entry entry = {.index = log->fsm.index, .stamp_ms = log->fsm.stamp_ms};
+    struct buf scratch = BUF_EMPTY;
+    raft_index at = log->raft.last_applied;
+    for (; at < last_of(entries); at++) {
+        const struct raft_entry *next =
+            &entries->entries[(entries->front + (size_t)(at - entries->offset)) % entries->size];
+        struct batch batch;
+        if (next->type != RAFT_COMMAND) {
+            continue;
+        }
+        if (batch_open(&batch, span_of(next->buf.base, next->buf.len), &scratch) != BATCH_OK) {
+            break;
+        }
+        entry.index++;
+        entry.term = batch.header.term;
+        entry.stamp_ms =
+            batch.header.stamp_ms > entry.stamp_ms ? batch.header.stamp_ms : entry.stamp_ms;
+        while (batch_next(&batch, &entry.number, &entry.data)) {
+            visit(ctx, &entry);
+        }
+    }
+    buf_close(&scratch);
+    return at >= last_of(entries);
+}

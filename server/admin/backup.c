@@ -1,0 +1,129 @@
+/* The routes of docs/BACKUP.md. GET /v1/backup is the leader's state. Without a majority,
+ * GET /node/log says how far a node's log goes, and GET /node/backup is the state at its end.
+ * PUT /node/backup gives a backup to a node that waits for it. */
+#include "rpc/errors.h"
+#include "server/admin/answer.h"
+#include "server/admin/exchange.h"
+#include "server/admin/shape.h"
+#include "server/admin/views.h"
+#include "server/backup/copy.h"
+#include "server/backup/restore.h"
+
+/* A backup in transit is held in memory, so there is one at a time. */
+static bool take_turn(struct exchange *exchange)
+{
+    struct server *server = exchange->server;
+    if (server->stop_phase != STOP_RUNNING || server->backups.is_in_transit) {
+        exchange->retry_later = true;
+        answer_error(exchange, 503, KAFKA_COORDINATOR_NOT_AVAILABLE, "This node %s. Try again.",
+                     server->stop_phase != STOP_RUNNING ? "is about to stop"
+                                                        : "is busy with another backup");
+        return false;
+    }
+    exchange->has_backup = server->backups.is_in_transit = true;
+    return true;
+}
+
+static void on_copied(void *ctx, struct buf file)
+{
+    struct exchange *exchange = ctx;
+    exchange->text = file;
+    if (file.len == 0) {
+        answer_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                     "This build cannot read all entries of this node's log. Ask another node.");
+    } else {
+        log_event(LOG_LEVEL_INFO, "backup_made bytes=%zu client=%s", file.len,
+                  exchange->client_host);
+        answer_written(exchange, 200, "application/octet-stream");
+    }
+    exchange_resume(exchange);
+}
+
+static void send_copy(struct exchange *exchange, bool with_tail)
+{
+    if (take_turn(exchange)) {
+        exchange->is_suspended = true;
+        copy_start(exchange->server, with_tail, on_copied, exchange);
+    }
+}
+
+void backup_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    send_copy(exchange, false);
+}
+
+static bool find_end(const struct server *server, uint64_t *term, uint64_t *index)
+{
+    return server->stop_phase == STOP_RUNNING && raftlog_tail_end(server->driver.log, term, index);
+}
+
+static bool awaits_backup(const struct server *server)
+{
+    return server->stop_phase == STOP_RUNNING && raftlog_awaits_origin(server->driver.log);
+}
+
+void backup_log_show(struct exchange *exchange, const void *response)
+{
+    const struct server *server = exchange->server;
+    json_t *json = shape_object();
+    uint64_t term = 0;
+    uint64_t index = 0;
+    uint64_t leader = server->driver.leader_id;
+    bool has_log = find_end(server, &term, &index);
+    (void)response;
+    shape_set(json, "cluster_id", json_string(server->config->cluster_id));
+    shape_set(json, "leader", leader == 0 ? json_null() : shape_number(leader));
+    shape_set(json, "last_term", has_log ? shape_number(term) : json_null());
+    shape_set(json, "last_index", has_log ? shape_number(index) : json_null());
+    shape_set(json, "awaits_backup", json_boolean(awaits_backup(server)));
+    answer_json(exchange, 200, json);
+}
+
+void backup_salvage_show(struct exchange *exchange, const void *response)
+{
+    uint64_t term;
+    uint64_t index;
+    (void)response;
+    if (exchange->server->driver.leader_id != 0) {
+        answer_error(
+            exchange, 409, KAFKA_POLICY_VIOLATION,
+            "The cluster has a leader, and needs no recovery. GET /v1/backup makes a backup.");
+    } else if (!find_end(exchange->server, &term, &index)) {
+        answer_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                     "This node has no log. Ask another one.");
+    } else {
+        send_copy(exchange, true);
+    }
+}
+
+static bool refuses_backup(struct exchange *exchange)
+{
+    if (!awaits_backup(exchange->server)) {
+        answer_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                     "This node does not wait for a backup. Only a new cluster can begin with one; "
+                     "rosterctl restore names its cluster.id.");
+    }
+    return exchange->is_answered;
+}
+
+void backup_restore_begin(struct exchange *exchange)
+{
+    if (!refuses_backup(exchange)) {
+        take_turn(exchange);
+    }
+}
+
+void backup_restore_show(struct exchange *exchange, const void *response)
+{
+    (void)response;
+    if (refuses_backup(exchange)) {
+        return;
+    }
+    const char *wrong = restore_take(exchange->server, buf_span(&exchange->body));
+    if (wrong == NULL) {
+        answer_nothing(exchange);
+    } else {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The file %s.", wrong);
+    }
+}

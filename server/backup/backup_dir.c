@@ -1,0 +1,113 @@
+#include "server/backup/backup_dir.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "server/core/store/editions.h"
+#include "server/core/store/ids.h"
+#include "server/system/backup_file.h"
+
+#define ENDING "-%Y%m%dT%H%M%SZ.backup"
+
+static void make_path(const struct config *config, const char *ending, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/%s-node%lld%s", config->backup_dir, config->cluster_id,
+             (long long)config->node_id, ending);
+}
+
+static void path_at(const struct config *config, time_t seconds, char path[PATH_MAX])
+{
+    char ending[40];
+    struct tm fields;
+    strftime(ending, sizeof ending, ENDING, gmtime_r(&seconds, &fields));
+    make_path(config, ending, path);
+}
+
+/* 0: the file is no backup of this node. */
+static time_t time_of(const struct config *config, const char *name)
+{
+    char path[PATH_MAX];
+    struct tm fields = {0};
+    const char *ending = strrchr(name, '-');
+    time_t seconds =
+        ending != NULL && strptime(ending, ENDING, &fields) != NULL ? timegm(&fields) : 0;
+    path_at(config, seconds, path);
+    return strcmp(strrchr(path, '/') + 1, name) == 0 ? seconds : 0;
+}
+
+/* Finds the times of all backups, in ascending order, and returns their number; -1: errno tells. */
+static int32_t list(const struct config *config, uint64_t **seconds)
+{
+    int32_t count = 0;
+    DIR *dir = opendir(config->backup_dir);
+    *seconds = NULL;
+    if (dir == NULL) {
+        return -1;
+    }
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        time_t found = time_of(config, entry->d_name);
+        if (found > 0) {
+            *seconds = memory_grow(*seconds, count, sizeof **seconds);
+            (*seconds)[count++] = (uint64_t)found;
+        }
+    }
+    closedir(dir);
+    return count == 0 ? 0 : ids_sort(*seconds, count);
+}
+
+int64_t backup_dir_newest_ms(const struct config *config)
+{
+    uint64_t *seconds;
+    int32_t count = list(config, &seconds);
+    int64_t newest_ms = count > 0 ? (int64_t)seconds[count - 1] * 1000 : 0;
+    free(seconds);
+    return newest_ms;
+}
+
+static bool would_crowd_the_log(const struct config *config, size_t bytes)
+{
+    struct stat ours;
+    struct stat logs;
+    struct statvfs disk;
+    return stat(config->backup_dir, &ours) == 0 && stat(config->data_dir, &logs) == 0 &&
+           ours.st_dev == logs.st_dev && statvfs(config->backup_dir, &disk) == 0 &&
+           disk.f_bavail * disk.f_frsize / 2 < bytes / 2 + (uint64_t)config->disk_free_min_bytes;
+}
+
+int backup_dir_add(const struct config *config,
+                   int64_t at_ms,
+                   struct span file,
+                   char path[PATH_MAX])
+{
+    char part[PATH_MAX];
+    make_path(config, ".part", part);
+    path_at(config, at_ms / 1000, path);
+    if (mkdir(config->backup_dir, 0750) != 0 && errno != EEXIST) {
+        return errno;
+    }
+    unlink(part); /* a crash may have left it */
+    return would_crowd_the_log(config, file.len) ? ENOSPC : backup_file_write(path, part, file);
+}
+
+int backup_dir_prune(const struct config *config, int64_t spared_ms)
+{
+    uint64_t *seconds;
+    int32_t count = list(config, &seconds);
+    int error = count < 0 ? errno : 0;
+    for (int32_t i = 0, left = count; i < count && left > config->backup_keep; i++) {
+        char path[PATH_MAX];
+        if ((int64_t)seconds[i] != spared_ms / 1000) {
+            path_at(config, (time_t)seconds[i], path);
+            error = unlink(path) == 0 || errno == ENOENT ? error : errno;
+            left--;
+        }
+    }
+    free(seconds);
+    return error;
+}

@@ -1,0 +1,24 @@
+/* This node's files in backup.dir, which are named CLUSTER-nodeN-20261225T053000Z.backup. It
+ * touches no others. The functions wait for the disk, so they run in the pool of threads. */
+#ifndef SERVER_BACKUP_BACKUP_DIR_H
+#define SERVER_BACKUP_BACKUP_DIR_H
+
+#include <limits.h>
+
+#include "server/config/config.h"
+
+/* The time in the name of the newest one; 0: there is none. */
+int64_t backup_dir_newest_ms(const struct config *config);
+
+/* Writes a backup, and tells its [path]. It leaves twice disk.free.min.bytes on the disk of
+ * data.dir. Returns 0 or an errno. */
+int backup_dir_add(const struct config *config,
+                   int64_t at_ms,
+                   struct span file,
+                   char path[PATH_MAX]);
+
+/* Deletes the oldest ones beyond backup.keep, but not that of [spared_ms], which may seem old if
+ * the clock was set back. Returns 0 or an errno. */
+int backup_dir_prune(const struct config *config, int64_t spared_ms);
+
+#endif

@@ -1,0 +1,89 @@
+#include "server/backup/restore.h"
+
+#include <string.h>
+
+#include "server/core/facts/fence.h"
+#include "server/core/snapshot/snapshot.h"
+#include "server/system/backup_file.h"
+
+bool restore_finds_former(const struct config *config, char former[CLUSTER_ID_BYTES_MAX + 1])
+{
+    struct cluster_id id;
+    return datadir_owner(config->data_dir, former, CLUSTER_ID_BYTES_MAX + 1) &&
+           cluster_id_parse(former, &id) && strcmp(id.name, config->cluster.name) == 0 &&
+           id.restores < config->cluster.restores;
+}
+
+bool restore_make_way(const struct config *config, char *message, size_t message_len)
+{
+    char former[CLUSTER_ID_BYTES_MAX + 1];
+    struct datadir datadir;
+    if (!restore_finds_former(config, former)) {
+        return true;
+    }
+    bool is_done = datadir_open(&datadir, config->data_dir, former, (uint64_t)config->node_id,
+                                "choose an empty data.dir", message, message_len) &&
+                   datadir_put_aside(&datadir, config->cluster_id, message, message_len);
+    datadir_close(&datadir);
+    if (is_done) {
+        log_event(LOG_LEVEL_WARN, "data_put_aside dir=%s/former-%s", config->data_dir, former);
+    }
+    return is_done;
+}
+
+static const char *load(const struct cluster_id *cluster, struct span bytes, struct state *state)
+{
+    struct backup_file file;
+    const char *wrong = backup_file_read(bytes, &file);
+    json_decref(file.about);
+    if (wrong != NULL) {
+        return wrong;
+    }
+    if (strcmp(file.id, cluster->backup) != 0) {
+        return "is not the backup that the cluster.id of this node names";
+    }
+    if (snapshot_feature_level(file.state) > FEATURE_LEVEL_HIGHEST) {
+        return "has a feature level that this rosterd lacks; use the release that has written it";
+    }
+    if (state_restore(state, file.state) != 0) {
+        return "does not hold a sound state; use another backup";
+    }
+    if (fence_restores(state_totals(state)->index) >= cluster->restores) {
+        return "is of a restored cluster; write a higher number than that had behind .restore in "
+               "cluster.id";
+    }
+    return NULL;
+}
+
+static void give_to_log(struct raftlog *log, struct state *state)
+{
+    const struct state_totals *totals = state_totals(state);
+    struct buf bytes = BUF_EMPTY;
+    void *frozen = state_freeze(state);
+    state_encode(frozen, &bytes);
+    state_release(state, frozen);
+    raftlog_set_origin(log,
+                       &(struct raftlog_origin){totals->index, totals->hash, buf_span(&bytes)});
+    buf_close(&bytes);
+}
+
+const char *restore_take(struct server *server, struct span bytes)
+{
+    const struct cluster_id *cluster = &server->config->cluster;
+    struct state *state = state_new();
+    const char *wrong = load(cluster, bytes, state);
+    struct state_totals before = *state_totals(state);
+    if (wrong == NULL && !state_fence(state, cluster->restores)) {
+        wrong = "has a group whose generation cannot rise so far";
+    }
+    if (wrong == NULL) {
+        give_to_log(server->driver.log, state);
+        log_event(
+            LOG_LEVEL_INFO,
+            "backup_accepted id=%s index=%llu state_hash=%016llx offsets=%llu members_fenced=%llu",
+            cluster->backup, (unsigned long long)before.index, (unsigned long long)before.hash,
+            (unsigned long long)before.offsets, (unsigned long long)before.members);
+    }
+    state_free(state);
+    return wrong;
+}

@@ -1,0 +1,20 @@
+/* A node whose cluster.id names a backup (config/cluster_id.h) puts the data of the cluster before
+ * it aside, and waits until it is given that backup. */
+#ifndef SERVER_BACKUP_RESTORE_H
+#define SERVER_BACKUP_RESTORE_H
+
+#include "server/server.h"
+
+/* Whether data.dir belongs to a cluster of the same name with fewer restores. [former] is its id.
+ */
+bool restore_finds_former(const struct config *config, char former[CLUSTER_ID_BYTES_MAX + 1]);
+
+/* Puts such data aside, before server_open(). False: [message] says why that failed. */
+bool restore_make_way(const struct config *config, char *message, size_t message_len);
+
+/* Checks and fences a backup, and gives it to the log, which must await it. The loop stands still
+ * meanwhile, as it does at a start. Returns NULL, or what is wrong as backup_file_read() says it.
+ */
+const char *restore_take(struct server *server, struct span bytes);
+
+#endif

@@ -1,0 +1,104 @@
+#include "server/backup/schedule.h"
+
+#include <string.h>
+
+#include "rpc/ensure.h"
+#include "server/backup/backup_dir.h"
+#include "server/backup/copy.h"
+#include "server/system/clock.h"
+
+enum { NOT_READY_MS = 1000, RETRY_MS = 60000 };
+
+/* No wait is longer than the interval, wherever the wall clock has jumped to. */
+static void wait_for(struct schedule *schedule, int64_t ms)
+{
+    const struct server *server = schedule->server;
+    ms = ms < server->config->backup_interval_ms ? ms : server->config->backup_interval_ms;
+    if (server->stop_phase == STOP_RUNNING) {
+        alarm_ask(&schedule->alarm, (int64_t)uv_now(&server->loop) + (ms > 0 ? ms : 0));
+    }
+}
+
+static void note_last(struct schedule *schedule)
+{
+    struct server *server = schedule->server;
+    server->backups.last_ms = schedule->at_ms;
+    wait_for(schedule, schedule->at_ms + server->config->backup_interval_ms - clock_wall_ms());
+}
+
+static void write_in_thread(uv_work_t *work)
+{
+    struct schedule *s = work->data;
+    const struct config *config = s->server->config;
+    s->write_error = backup_dir_add(config, s->at_ms, buf_span(&s->file), s->path);
+    s->prune_error = s->write_error == 0 ? backup_dir_prune(config, s->at_ms) : 0;
+    s->bytes = s->file.len;
+    buf_close(&s->file);
+}
+
+static void on_written(uv_work_t *work, int status)
+{
+    struct schedule *schedule = work->data;
+    struct server *server = schedule->server;
+    ensure(status == 0);
+    if (schedule->write_error != 0) {
+        server->backups.failures++;
+        log_event(LOG_LEVEL_ERROR,
+                  "backup_failed file=%s bytes=%zu reason=\"%s; check room and rights in "
+                  "backup.dir; the older backups are kept\"",
+                  schedule->path, schedule->bytes, strerror(schedule->write_error));
+        wait_for(schedule, RETRY_MS);
+        return;
+    }
+    if (schedule->prune_error != 0) {
+        log_event(LOG_LEVEL_WARN, "backup_not_pruned dir=%s reason=\"%s\"",
+                  server->config->backup_dir, strerror(schedule->prune_error));
+    }
+    log_event(LOG_LEVEL_INFO, "backup_written file=%s bytes=%zu", schedule->path, schedule->bytes);
+    server->backups.bytes = schedule->bytes;
+    note_last(schedule);
+}
+
+static void on_copied(void *ctx, struct buf file)
+{
+    struct schedule *schedule = ctx;
+    schedule->file = file;
+    ensure(uv_queue_work(&schedule->server->loop, &schedule->work, write_in_thread, on_written) ==
+           0);
+}
+
+static void on_due(void *ctx)
+{
+    struct schedule *schedule = ctx;
+    struct server *server = schedule->server;
+    if (server->stop_phase != STOP_RUNNING || driver_leader_id(&server->driver) == 0 ||
+        !driver_has_caught_up(&server->driver)) {
+        wait_for(schedule, NOT_READY_MS);
+        return;
+    }
+    schedule->at_ms = clock_wall_ms();
+    copy_start(server, false, on_copied, schedule);
+}
+
+static void look_in_thread(uv_work_t *work)
+{
+    struct schedule *schedule = work->data;
+    schedule->at_ms = backup_dir_newest_ms(schedule->server->config);
+}
+
+static void on_looked(uv_work_t *work, int status)
+{
+    ensure(status == 0);
+    note_last(work->data);
+}
+
+void schedule_open(struct schedule *schedule, struct server *server)
+{
+    if (server->config->backup_dir[0] == '\0') {
+        return;
+    }
+    *schedule = (struct schedule){.server = server, .work.data = schedule};
+    alarm_init(&schedule->alarm, &server->loop, on_due, schedule);
+    server->backups.alarm = &schedule->alarm;
+    ensure(uv_queue_work(&server->loop, &schedule->work, look_in_thread, on_looked) == 0);
+}

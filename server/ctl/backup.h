@@ -1,0 +1,16 @@
+/* A backup in the hands of rosterctl. The file "-" is standard input or output. All functions print
+ * what is wrong. */
+#ifndef SERVER_CTL_BACKUP_H
+#define SERVER_CTL_BACKUP_H
+
+#include "server/ctl/ctl.h"
+#include "server/system/backup_file.h"
+
+/* Reads and checks a file. The caller closes [bytes] and frees file->about, also after a failure.
+ */
+enum ctl_status backup_load(const char *name, struct buf *bytes, struct backup_file *file);
+
+/* Gets a backup with client_transfer(), checks it, writes a new file, and describes it. */
+enum ctl_status backup_fetch(struct ctl *ctl, size_t node, const char *path, const char *name);
+
+#endif

@@ -1,0 +1,77 @@
+/* rosterctl recover: makes a backup of the best log that is left, and restores it. */
+#include <string.h>
+
+#include "server/ctl/backup.h"
+#include "server/ctl/client.h"
+
+static json_int_t number_of(const json_t *log, const char *name)
+{
+    return json_integer_value(json_object_get(log, name));
+}
+
+static bool is_ahead(const json_t *a, const json_t *b)
+{
+    const char *by =
+        number_of(a, "last_term") != number_of(b, "last_term") ? "last_term" : "last_index";
+    return number_of(a, by) > number_of(b, by);
+}
+
+/* Tells how a node stands. False: that forbids a recovery. */
+static bool look_at(const char *address, const json_t *log, const json_t *best)
+{
+    if (number_of(log, "last_index") == 0) {
+        fprintf(stderr, "%s %s\n", address, log == NULL ? "does not answer" : "has no log");
+        return true;
+    }
+    fprintf(stderr, "%s has a log up to term %s, index %s\n", address, ctl_text(log, "last_term"),
+            ctl_text(log, "last_index"));
+    if (number_of(log, "leader") != 0) {
+        ctl_complain("node %s leads, so the cluster has a majority and needs no recovery",
+                     ctl_text(log, "leader"));
+        return false;
+    }
+    if (best != NULL && strcmp(ctl_text(log, "cluster_id"), ctl_text(best, "cluster_id")) != 0) {
+        ctl_complain("these nodes belong to different clusters; correct --bootstrap");
+        return false;
+    }
+    return true;
+}
+
+static enum ctl_status choose(struct client *client, size_t *chosen)
+{
+    json_t *best = NULL;
+    enum ctl_status status = CTL_UNREACHABLE;
+    for (size_t i = 0; status != CTL_REFUSED && client_node(client, i) != NULL; i++) {
+        json_t *log = client_glance_at(client, i, "/node/log");
+        if (!look_at(client_node(client, i), log, best)) {
+            status = CTL_REFUSED;
+        } else if (is_ahead(log, best)) {
+            json_decref(best);
+            best = json_incref(log);
+            *chosen = i;
+            status = CTL_OK;
+        }
+        json_decref(log);
+    }
+    if (status == CTL_UNREACHABLE) {
+        ctl_complain(
+            "no node with a log answers; start those that still have their data, or restore a "
+            "backup");
+    }
+    json_decref(best);
+    return status;
+}
+
+enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
+{
+    size_t node = 0;
+    enum ctl_status status = choose(ctl->client, &node);
+    if (status != CTL_OK) {
+        return status;
+    }
+    fprintf(stderr, "Taking the log of %s. What only lost nodes had is not in it.\n",
+            client_node(ctl->client, node));
+    status = backup_fetch(ctl, node, "/node/backup", argv[0]);
+    fflush(stdout);
+    return status != CTL_OK || strcmp(argv[0], "-") == 0 ? status : restore_run(ctl, argc, argv);
+}

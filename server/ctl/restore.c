@@ -1,0 +1,136 @@
+#include "server/ctl/restore.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "server/ctl/backup.h"
+#include "server/ctl/client.h"
+#include "server/system/clock.h"
+
+/* Without --timeout the operator has this long to start the nodes. */
+enum { WAIT_S = 3600, PAUSE_US = 500000 };
+
+struct restore {
+    struct ctl *ctl;
+    struct buf bytes;
+    struct backup_file file;
+    char id[CLUSTER_ID_BYTES_MAX + 1]; /* of the nodes that name this backup; "": none was seen */
+    int32_t restores;                  /* the highest count of any node */
+    bool is_served[CLIENT_NODES_MAX];
+    size_t missing;
+    size_t sent;
+};
+
+void restore_suggest(const struct backup_file *file,
+                     int32_t restores,
+                     char text[CLUSTER_ID_BYTES_MAX + 1])
+{
+    struct cluster_id id;
+    cluster_id_parse(ctl_text(file->about, "cluster_id"), &id);
+    id.restores = 1 + (restores > id.restores ? restores : id.restores);
+    id.day_ms = clock_wall_ms();
+    _Static_assert(sizeof id.backup == sizeof file->id, "a cluster's id has all of the backup's");
+    memcpy(id.backup, file->id, sizeof id.backup);
+    cluster_id_format(&id, text);
+}
+
+/* [log]: what the node says of itself, or NULL. */
+static enum ctl_status serve(struct restore *r, size_t node, const json_t *log)
+{
+    const char *address = client_node(r->ctl->client, node);
+    const char *text = ctl_text(log, "cluster_id");
+    struct cluster_id id;
+    cluster_id_parse(text, &id);
+    r->restores = id.restores > r->restores ? id.restores : r->restores;
+    if (strcmp(id.backup, r->file.id) != 0) {
+        r->missing++;
+        return CTL_OK;
+    }
+    if (r->id[0] != '\0' && strcmp(r->id, text) != 0) {
+        ctl_complain("%s has cluster.id=%s, but another node has %s; give all nodes the same",
+                     address, text, r->id);
+        return CTL_REFUSED;
+    }
+    snprintf(r->id, sizeof r->id, "%s", text);
+    struct span bytes = buf_span(&r->bytes);
+    bool awaits = json_is_true(json_object_get(log, "awaits_backup"));
+    enum ctl_status status =
+        awaits ? client_transfer(r->ctl->client, node, "/node/backup", &bytes) : CTL_OK;
+    fprintf(stderr, "%s %s\n", address,
+            status != CTL_OK ? "has not taken the backup"
+            : awaits         ? "has taken the backup"
+                             : "has it already");
+    r->sent += awaits;
+    r->is_served[node] = true;
+    return status;
+}
+
+static enum ctl_status serve_all(struct restore *r)
+{
+    enum ctl_status status = CTL_OK;
+    r->missing = 0;
+    for (size_t i = 0; status == CTL_OK && client_node(r->ctl->client, i) != NULL; i++) {
+        if (!r->is_served[i]) {
+            json_t *log = client_glance_at(r->ctl->client, i, "/node/log");
+            status = serve(r, i, log);
+            json_decref(log);
+        }
+    }
+    return status;
+}
+
+static void print_missing(const struct restore *r, const char *before)
+{
+    fputs(before, stderr);
+    for (size_t i = 0; client_node(r->ctl->client, i) != NULL; i++) {
+        if (!r->is_served[i]) {
+            fprintf(stderr, " %s", client_node(r->ctl->client, i));
+        }
+    }
+    fputc('\n', stderr);
+}
+
+static enum ctl_status carry_out(struct restore *r)
+{
+    char next[CLUSTER_ID_BYTES_MAX + 1];
+    int64_t until_ms =
+        clock_monotonic_ms() + 1000 * (r->ctl->timeout_s > 0 ? r->ctl->timeout_s : WAIT_S);
+    enum ctl_status status = serve_all(r);
+    restore_suggest(&r->file, r->restores, next);
+    if (status == CTL_OK && r->missing > 0) {
+        fprintf(stderr,
+                "Stop all nodes of the old cluster. Then start all nodes of the new one with\n\n"
+                "    cluster.id=%s\n\n",
+                r->id[0] != '\0' ? r->id : next);
+        print_missing(r, "Waiting for");
+    }
+    while (status == CTL_OK && r->missing > 0) {
+        if (clock_monotonic_ms() >= until_ms) {
+            print_missing(
+                r, "rosterctl: the time is up; run rosterctl restore when these run with that id:");
+            return CTL_UNREACHABLE;
+        }
+        usleep(PAUSE_US);
+        status = serve_all(r);
+    }
+    if (status == CTL_OK && r->sent == 0) {
+        fprintf(stderr,
+                "Nothing was changed. To go back to this backup once more, use cluster.id=%s\n",
+                next);
+    } else if (status == CTL_OK) {
+        fputs("The cluster forms when all its nodes have the backup; rosterctl cluster shows it.\n",
+              stderr);
+    }
+    return status;
+}
+
+enum ctl_status restore_run(struct ctl *ctl, int argc, char **argv)
+{
+    struct restore r = {.ctl = ctl};
+    (void)argc;
+    enum ctl_status status = backup_load(argv[0], &r.bytes, &r.file);
+    status = status == CTL_OK ? carry_out(&r) : status;
+    json_decref(r.file.about);
+    buf_close(&r.bytes);
+    return status;
+}

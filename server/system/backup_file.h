@@ -1,0 +1,38 @@
+/* A backup as a file, for rosterd and rosterctl:
+ *
+ *   the line "roster-backup 1"
+ *   a line of JSON that describes it (docs/RECORDS.md)
+ *   the state, as state_encode() writes it
+ *   SHA-256 of all that; its first bytes are the backup's id */
+#ifndef SERVER_SYSTEM_BACKUP_FILE_H
+#define SERVER_SYSTEM_BACKUP_FILE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "rpc/buf.h"
+#include "rpc/span.h"
+
+enum { BACKUP_FILE_ID_BYTES = 8 };
+
+/* The state of a larger one would not fit into a snapshot. */
+#define BACKUP_FILE_BYTES_MAX ((size_t)2046 << 20)
+
+/* The caller appends the state between these two calls. [out] is empty before. */
+void backup_file_begin(struct buf *out, const json_t *about);
+void backup_file_end(struct buf *out);
+
+struct backup_file {
+    json_t *about;     /* the caller's to free; NULL after a failure */
+    struct span state; /* borrowed */
+    char id[2 * BACKUP_FILE_ID_BYTES + 1];
+};
+
+/* Returns NULL, or what is wrong, to follow the file's name in a sentence. */
+const char *backup_file_read(struct span bytes, struct backup_file *file);
+
+/* Writes the new file [part] and renames it, so that [path] is whole or missing after a crash.
+ * Returns 0 when it is durable, or an errno; no part is left then. */
+int backup_file_write(const char *path, const char *part, struct span bytes);
+
+#endif
