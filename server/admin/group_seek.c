@@ -126,6 +126,22 @@ static void refuse_for_members(struct exchange *exchange)
                  "them, or wait until their sessions have ended.");
 }
 
+static void refuse_unknown(struct exchange *exchange,
+                           const struct offset_commit_request_topic *asked)
+{
+    const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
+    int len = (int)asked->name.len;
+    const char *name = (const char *)asked->name.data;
+    if (topic == NULL) {
+        answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                     "There is no topic \"%.*s\". Create or import it first.", len, name);
+    } else {
+        answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                     "The topic \"%.*s\" has no partition %d; its partitions are 0 to %d.", len,
+                     name, asked->partitions->partition_index, topic->partitions_count - 1);
+    }
+}
+
 /* The answer to a dry run has the offsets that would be replaced. */
 static void show_present(struct exchange *exchange,
                          const struct offset_commit_request *request,
@@ -151,11 +167,7 @@ static void show_read(struct exchange *exchange, const struct offset_commit_requ
     const struct offset_commit_request_topic *unknown = find_unknown(exchange, request);
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
     if (unknown != NULL) {
-        answer_error(
-            exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-            "There is no partition %d of a topic \"%.*s\". Create or enlarge the topic first.",
-            unknown->partitions->partition_index, (int)unknown->name.len,
-            (const char *)unknown->name.data);
+        refuse_unknown(exchange, unknown);
     } else if (slot != NULL && slot->facts->members_count > 0) {
         refuse_for_members(exchange);
     } else if (is_dry_run(exchange)) {

@@ -1,4 +1,4 @@
-/* POST /v1/topics, DELETE /v1/topics/{topic} */
+/* POST /v1/topics, PUT /v1/topics/{topic}/partitions, DELETE /v1/topics/{topic} */
 #include "rpc/api.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
@@ -46,6 +46,34 @@ void topic_create_show(struct exchange *exchange, const void *response)
     shape_set(json, "id", shape_uuid(topic->topic_id));
     shape_set(json, "partition_count", json_integer(topic->num_partitions));
     answer_json(exchange, 201, json);
+}
+
+void topic_grow_begin(struct exchange *exchange)
+{
+    struct create_partitions_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct create_partitions_request_topic *topic = arena_alloc(&exchange->arena, sizeof *topic);
+    int64_t partitions;
+    if (!body_has_only(exchange, exchange->json, "partitions") ||
+        !body_number(exchange, exchange->json, "partitions", 1, INT32_MAX, NULL, &partitions)) {
+        return;
+    }
+    topic->name = exchange->parts[0];
+    topic->count = (int32_t)partitions;
+    topic->assignments_count = -1;
+    request->topics = topic;
+    request->topics_count = 1;
+    request->timeout_ms = TIMEOUT_MS;
+    exchange_call(exchange, API_CreatePartitions, 3, request);
+}
+
+void topic_grow_show(struct exchange *exchange, const void *response)
+{
+    const struct create_partitions_response *grown = response;
+    if (grown->results->error_code == KAFKA_NONE) {
+        answer_nothing(exchange);
+    } else {
+        refusal_by_coordinator(exchange, grown->results->error_code, grown->results->error_message);
+    }
 }
 
 void topic_delete_begin(struct exchange *exchange)

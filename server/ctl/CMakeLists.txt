@@ -28,7 +28,9 @@ add_executable(rosterctl
     topic_delete.c
     topic_describe.c
     topic_end.c
+    topic_export.c
     topic_holders.c
+    topic_import.c
     topic_merge.c
     topic_seal.c
     topic_split.c

@@ -46,6 +46,8 @@ ctl_command topics_run;
 ctl_command topic_create_run;
 ctl_command topic_delete_run;
 ctl_command topic_describe_run;
+ctl_command topic_export_run;
+ctl_command topic_import_run;
 ctl_command topic_split_run;
 ctl_command topic_merge_run;
 ctl_command topic_seal_run;

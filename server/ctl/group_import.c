@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/limits.h"
 #include "server/ctl/plan.h"
 
 /* Removes the quotes around a field, and one of each two inside it. */
@@ -37,20 +38,26 @@ static const char *cut_last(char **line)
     return unquote(field);
 }
 
-/* Returns false if the line is malformed. A line of another group adds nothing. */
-static bool add_line(json_t *plan, const char *group, char *line)
+/* Returns what is wrong with the line, or NULL. A line of another group adds nothing. */
+static const char *add_line(json_t *plan, const char *group, char *line)
 {
     json_int_t offset = plan_number(cut_last(&line));
     json_int_t partition = plan_number(cut_last(&line));
     const char *topic = cut_last(&line);
-    if (offset < 0 || partition < 0 || topic[0] == '\0') {
-        return false;
+    if (topic[0] == '\0') {
+        return "write TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
+    }
+    if (partition < 0 || partition > INT32_MAX) {
+        return "the partition must be a number from 0 to 2147483647";
+    }
+    if (offset < 0 || offset >= OFFSET_UNBOUNDED) {
+        return "the offset must be a number from 0 to 9223372036854775805";
     }
     if (line != NULL && strcmp(unquote(line), group) != 0) {
-        return true;
+        return NULL;
     }
     json_t *row = json_pack("{ss sI sI}", "topic", topic, "partition", partition, "offset", offset);
-    return json_array_append_new(plan, row) == 0;
+    return json_array_append_new(plan, row) == 0 ? NULL : "the topic's name is not valid UTF-8";
 }
 
 static bool read_csv(FILE *file, const char *name, const char *group, json_t *plan)
@@ -60,12 +67,10 @@ static bool read_csv(FILE *file, const char *name, const char *group, json_t *pl
     bool is_good = true;
     for (size_t number = 1; is_good && getline(&line, &size, file) >= 0; number++) {
         line[strcspn(line, "\r\n")] = '\0';
-        is_good = line[0] == '\0' || add_line(plan, group, line);
-        if (!is_good) {
-            ctl_complain(
-                "%s:%zu: write TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, with "
-                "numbers from 0 on",
-                name, number);
+        const char *wrong = line[0] == '\0' ? NULL : add_line(plan, group, line);
+        if (wrong != NULL) {
+            ctl_complain("%s:%zu: %s", name, number, wrong);
+            is_good = false;
         }
     }
     free(line);

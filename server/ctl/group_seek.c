@@ -6,6 +6,7 @@
 
 #include "server/ctl/client.h"
 #include "server/ctl/plan.h"
+#include "server/system/clock.h"
 
 struct seek {
     struct ctl *ctl;
@@ -80,6 +81,19 @@ static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, js
     return status;
 }
 
+static void explain_empty(const struct seek *seek, const char *scope, size_t partitions)
+{
+    if (scope == NULL) {
+        ctl_complain("the group has no partition to seek in; name TOPIC or TOPIC:PARTITION");
+    } else if (seek->to == TO_TIME) {
+        ctl_complain("the group has no offset in %s; rosterctl group describe lists its offsets",
+                     scope);
+    } else {
+        ctl_complain("there is no partition %s; the topic's partitions are 0 to %zu", scope,
+                     partitions - 1);
+    }
+}
+
 /* [scope]: TOPIC or TOPIC:P; NULL: all topics of the group. */
 static enum ctl_status add_scope(struct seek *seek, const char *scope)
 {
@@ -96,8 +110,7 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
         }
     }
     if (status == CTL_OK && json_array_size(seek->plan) == before) {
-        ctl_complain("%s has no partition to seek in; name TOPIC or TOPIC:PARTITION",
-                     scope == NULL ? "the group" : scope);
+        explain_empty(seek, scope, json_array_size(rows));
         status = CTL_REFUSED;
     }
     json_decref(rows);
@@ -113,6 +126,11 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
             "cannot seek to %s: write an offset, earliest, end, or a minute such as "
             "2026-12-01T04:30Z; rosterctl group import takes a file",
             argv[1]);
+        return CTL_USAGE;
+    }
+    if (seek.to == TO_TIME && seek.number > clock_wall_ms()) {
+        ctl_complain("cannot seek to %s: that is in the future; check the date and the time zone",
+                     argv[1]);
         return CTL_USAGE;
     }
     seek.plan = json_array();

@@ -9,6 +9,7 @@
 
 /* One request fits ADMIN_PAGE_ITEMS and the default of admin.request.max.bytes. */
 enum { PART_OFFSETS = 500, PART_BYTES = 60000 };
+enum { PLACE_BYTES = 300 }; /* of TOPIC:PARTITION */
 
 json_int_t plan_number(const char *text)
 {
@@ -102,10 +103,40 @@ static void print(const struct ctl *ctl, const char *group, json_t *plan, const 
     }
 }
 
+/* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
+static bool drop_repeated(json_t *plan)
+{
+    json_t *seen = json_object();
+    json_t *rows = json_copy(plan);
+    bool is_good = true;
+    json_array_clear(plan);
+    for (size_t i = 0; i < json_array_size(rows) && is_good; i++) {
+        char key[PLACE_BYTES];
+        json_t *row = json_array_get(rows, i);
+        snprintf(key, sizeof key, "%s:%s", ctl_text(row, "topic"), ctl_text(row, "partition"));
+        const json_t *first = json_object_get(seen, key);
+        if (first == NULL) {
+            json_object_set(seen, key, row);
+            json_array_append(plan, row);
+        } else if (json_equal(first, row)) {
+            ctl_complain("%s is named more than once; it counts once", key);
+        } else {
+            ctl_complain(
+                "%s has two rows that differ (offsets %s and %s); remove one. Nothing was changed.",
+                key, ctl_text(first, "offset"), ctl_text(row, "offset"));
+            is_good = false;
+        }
+    }
+    json_decref(rows);
+    json_decref(seen);
+    return is_good;
+}
+
 enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
     json_t *previous = json_array();
-    enum ctl_status status = send_parts(ctl, group, plan, previous);
+    enum ctl_status status =
+        drop_repeated(plan) ? send_parts(ctl, group, plan, previous) : CTL_USAGE;
     if (status == CTL_OK && ctl->executes) {
         status = send_parts(ctl, group, plan, NULL);
     }

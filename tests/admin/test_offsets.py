@@ -57,8 +57,9 @@ class Offsets(ask.AdminTest):
                       base.log_text(self.cluster, 1))
         self.ctl("topic", "end", "jobs", "0=900")
         self.assertIn("jobs:1: no end was reported", self.seek("end", status=REFUSED))
-        self.assertIn("jobs:2 has no partition", self.seek(5, "jobs:0", "jobs:2", status=REFUSED))
-        for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00"):
+        self.assertIn("no partition jobs:2; the topic's partitions are 0 to 1",
+                      self.seek(5, "jobs:0", "jobs:2", status=REFUSED))
+        for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
             self.assertIn("cannot seek to", self.seek(wrong, status=USAGE))
         self.assertEqual(self.stored(), {0: 1700, 1: 0})
         self.seek("end", "jobs:0")
@@ -97,7 +98,14 @@ class Offsets(ask.AdminTest):
         full = self.ctl("group", "export", "g", "-o", "json")
         self.assertEqual(text.splitlines()[0], f"wide,1,{1 + 2**60}")
         self.assertIn("no partition 700", self.load("csv", text + "wide,700,1\n", REFUSED))
-        self.assertIn("export:700: write", self.load("csv", text + "wide,0,-1\n", USAGE))
+        self.assertIn('no topic "none"', self.load("csv", text + "none,0,1\n", REFUSED))
+        for line, complaint in (("wide,0", "export:700: write"),
+                                ("wide,0,-1", "export:700: the offset"),
+                                (f"wide,0,{UNBOUNDED}", f"from 0 to {UNBOUNDED - 1}"),
+                                (f"wide,{2**31},1", "export:700: the partition"),
+                                ("wide,1,7", "wide:1 has two rows that differ")):
+            self.assertIn(complaint, self.load("csv", f"{text}{line}\n", USAGE))
+        self.assertIn("none:0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
         self.assertEqual(self.stored("csv"), {})
         self.load("csv", text)
         self.assertEqual(self.stored("csv"), self.stored())
@@ -108,6 +116,33 @@ class Offsets(ask.AdminTest):
         self.load('a,"b', several)
         self.assertEqual(self.stored('a,"b'), {0: 5})
         self.assertIn("no offsets for the group c", self.load("c", several, USAGE))
+
+    def test_a_topic_is_exported_and_imported_with_its_lineage(self):
+        def load(text, *words, status=OK):
+            path.write_text(text)
+            return self.ctl("topic", "import", "copy", path, *words, status=status)
+
+        self.begin()
+        path = self.cluster.node_dir(1) / "export"
+        self.ctl("topic", "split", "jobs", "1=10")
+        grown = ask.send(self.cluster.admin_ports[1], "PUT", "/v1/topics/jobs/partitions",
+                         {"partitions": 600})
+        self.assertEqual(grown.status, 204, grown)
+        self.ctl("topic", "merge", "jobs", "5=20", "2=30")
+        self.ctl("topic", "seal", "jobs", "600=40")
+        self.ctl("topic", "end", "jobs", *(f"{p}={p}" for p in range(300, 600)))
+        text = self.ctl("topic", "export", "jobs")
+        for wrong, complaint in (("{}", "not an export"),
+                                 (text.replace('"sealed"', '"active"'), "partition 2 of"),
+                                 (text.replace('"end": 40,', '"end": null,'), "needs an end")):
+            self.assertIn(complaint, load(wrong, "--execute", status=USAGE))
+        self.assertIn("Add --execute", load(text))
+        self.assertNotIn("copy", self.ctl("topics"))
+        self.assertIn("import.copy", load(text, "--execute"))
+        self.assertEqual(json.loads(self.ctl("topic", "export", "copy"))["shards"],
+                         json.loads(text)["shards"])
+        self.assertEqual(self.stored("import.copy"), {1: 0, 2: 0, 5: 0, 600: 0})
+        self.assertIn("exists", load(text, "--execute", status=REFUSED))
 
     def test_a_request_is_carried_out_as_a_whole(self):
         def post(*offsets):

@@ -180,6 +180,8 @@ class Conformance(ask.AdminTest):
             return {"at": "latest"}
         if path.endswith("/feature-level"):
             return {"level": 1 if topic == "new" else 2}
+        if path.endswith("/partitions"):
+            return {"partitions": 9}
         if method != "POST":
             return None
         if path.endswith("/offsets"):
@@ -230,6 +232,7 @@ class Conformance(ask.AdminTest):
                 ("PUT", "/v1/cluster/feature-level", 204, {}),
                 ("POST", "/v1/topics", 201, {}),
                 ("POST", "/v1/groups/{group}/offsets", 204, {"group": "gone"}),
+                ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
                 ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
                 ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),
                 ("DELETE", "/v1/groups/{group}", 204, {"group": "gone"})):
