@@ -15,7 +15,7 @@ import groups
 from schema import Schemas
 
 ROOT = ask.HERE.parent.parent
-ROUTE = re.compile(r'^(LOCAL|READ|ASK|WRITE|UPLOAD)\((?:"([A-Z]+)", )?"([^"]+)"(?:, "([^"]*)")?', re.M)
+ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, "([^"]*)")?', re.M)
 
 
 def document():

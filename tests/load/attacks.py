@@ -306,7 +306,8 @@ def ask_admin(e, method, path, bodies):
 
     port = e.cluster.admin_ports[e.cluster.wait_leader()]
     code, text = min(at_once(ask, bodies))
-    if code >= 400 and code != 503:
+    # A working cluster refuses the routes of a recovery.
+    if code >= 400 and code != 503 and (path, code) != ("/node/backup", 409):
         raise RuntimeError(f"{method} {path}: {code} {text[:200]}")
 
 
@@ -321,6 +322,9 @@ ROUTES = (
     *(("GET", path, "", "", None) for path in (
         "/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")),
     ("GET", "/metrics", "", "", None),
+    *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
+    ("PUT", "/node/backup", "", "", None),
+    ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 1}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
@@ -332,6 +336,7 @@ ROUTES = (
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
     ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),
     ("GET", "/v1/topics/{topic}", "", "?limit=500", None),
+    ("PUT", "/v1/topics/{topic}/partitions", "", "", lambda e, i: {"partitions": e.width}),
     ("DELETE", "/v1/topics/{topic}", "", "", None),
     ("GET", "/v1/topics/{topic}/shards", "", "?limit=500", None),
     ("GET", "/v1/topics/{topic}/shards/{partition}/holders", "", "?limit=500", None),
