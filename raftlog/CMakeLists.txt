@@ -4,14 +4,19 @@ pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET GLOBAL libcrypto>=3.0)
 add_library(raftlog STATIC
     batch.c
     caught_up.c
+    change.c
     clocks.c
+    closing.c
     crc32c.c
     disk_space.c
     divergence.c
+    era.c
     fsm.c
     handover.c
+    kinship.c
     leadership.c
     library.c
+    members.c
     network.c
     node.c
     open.c
@@ -23,12 +28,14 @@ add_library(raftlog STATIC
     start.c
     startup.c
     submission.c
+    succession.c
     tail.c
     voters.c
     wall_clock.c
     disk/ballot.c
     disk/data_dir.c
     disk/disk_error.c
+    disk/era_file.c
     disk/log_reader.c
     disk/log_snapshot.c
     disk/place.c
@@ -46,6 +53,7 @@ add_library(raftlog STATIC
     guard/guard_compacted.c
     guard/guard_disk.c
     guard/guard_edges.c
+    guard/guard_era.c
     guard/guard_haste.c
     guard/guard_network.c
     guard/guard_order.c

@@ -7,7 +7,7 @@
 #include "raftlog/crc32c.h"
 #include "rpc/ensure.h"
 
-enum { FLAG_LZ4 = 1, SUM_AT = 20, PAD = 8 };
+enum { FLAG_LZ4 = 1, FLAG_ENDS_ERA = 2, SUM_AT = 20, PAD = 8 };
 static const uint32_t magic = 0x524c4231; /* "RLB1" */
 
 static size_t padded(size_t len)
@@ -72,7 +72,7 @@ void batch_seal(const struct batch_header *header, struct span body, struct buf 
     size_t len = put_body(body, out, &flags);
     static const uint8_t zeros[PAD];
     buf_append(out, zeros, padded(len) - len);
-    out->data[start + 7] = (uint8_t)flags;
+    out->data[start + 7] = (uint8_t)(flags | (header->ends_era ? FLAG_ENDS_ERA : 0));
     buf_set_be32(out, start + 8, (uint32_t)len);
     buf_set_be32(out, start + SUM_AT, sum_of(span_of(out->data + start, out->len - start)));
 }
@@ -86,7 +86,7 @@ enum batch_error batch_check(struct span entry)
         return BATCH_BAD_SUM;
     }
     uint16_t flags = bytes_be16(entry.data + 6);
-    if (bytes_be16(entry.data + 4) != BATCH_VERSION || (flags & ~FLAG_LZ4) != 0) {
+    if (bytes_be16(entry.data + 4) != BATCH_VERSION || (flags & ~(FLAG_LZ4 | FLAG_ENDS_ERA)) != 0) {
         return BATCH_NEWER;
     }
     size_t len = bytes_be32(entry.data + 8);
@@ -101,6 +101,11 @@ enum batch_error batch_check(struct span entry)
         }
     }
     return BATCH_OK;
+}
+
+bool batch_ends_era(struct span entry)
+{
+    return batch_check(entry) == BATCH_OK && (entry.data[7] & FLAG_ENDS_ERA) != 0;
 }
 
 static bool unpack(struct span stored, size_t raw_len, struct buf *scratch)
@@ -145,7 +150,8 @@ enum batch_error batch_open(struct batch *batch, struct span entry, struct buf *
                                           .session = bytes_be64(at + 32),
                                           .term = bytes_be64(at + 40),
                                           .stamp_ms = (int64_t)bytes_be64(at + 48),
-                                          .count = bytes_be32(at + 16)};
+                                          .count = bytes_be32(at + 16),
+                                          .ends_era = (at[7] & FLAG_ENDS_ERA) != 0};
     batch->at = 0;
     batch->body = span_of(at + BATCH_HEADER_LEN, bytes_be32(at + 8));
     if ((bytes_be16(at + 6) & FLAG_LZ4) != 0) {

@@ -2,7 +2,7 @@
  *
  *    0  u32 magic "RLB1"          24  u64 origin: node id of the submitter
  *    4  u16 version (1)           32  u64 session: of its leadership, random
- *    6  u16 flags (1: LZ4)        40  u64 term in which it was submitted
+ *    6  u16 flags (below)         40  u64 term in which it was submitted
  *    8  u32 length of the body    48  i64 stamp, ms
  *   12  u32 its raw length        56  the body, zero-padded to a multiple of 8
  *   16  u32 count of proposals
@@ -11,6 +11,10 @@
  * The body has for each proposal u64 number, u32 length, and the bytes. All numbers are big-endian.
  * The batch is padded because the library, when it starts, silently drops entries whose length is
  * not a multiple of 8.
+ *
+ * Flag 1 says that the body is compressed with LZ4. Flag 2 marks the closing entry of an era. Its
+ * one proposal is the record of the next era (era.h). The owner of the log never sees such a batch,
+ * and our index does not count it.
  *
  * Pure: no clock, no I/O. */
 #ifndef RAFTLOG_BATCH_H
@@ -36,6 +40,7 @@ struct batch_header {
     uint64_t term;
     int64_t stamp_ms;
     uint32_t count;
+    bool ends_era;
 };
 
 /* Appends one proposal to a body. */
@@ -64,6 +69,9 @@ enum batch_error batch_open(struct batch *batch, struct span entry, struct buf *
 
 /* Makes the checks of batch_open() that need no memory. Entries that come from a peer must pass. */
 enum batch_error batch_check(struct span entry);
+
+/* Whether [entry] is a sound closing entry. */
+bool batch_ends_era(struct span entry);
 
 /* The next proposal; false after the last one. */
 bool batch_next(struct batch *batch, uint64_t *number, struct span *data);

@@ -93,6 +93,14 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
                      fsm->library->last_applied + 1, batch_error_text(error),
                      error == BATCH_NEWER ? "install a newer release" : fsm->remedy);
     }
+    if (batch.header.ends_era) {
+        uint64_t number;
+        struct span record;
+        ensure(batch_next(&batch, &number, &record));
+        fsm->apply_closing(fsm->closing_ctx, record);
+        return 0;
+    }
+    ensure(fsm->guard->closed_behind == 0); /* no leader serves behind a closing entry */
     apply_batch(fsm, &batch);
     size_t cost = buf->len + FSM_ENTRY_OVERHEAD;
     fsm->log_bytes += cost;
@@ -139,7 +147,8 @@ static int on_snapshot(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
     const struct raftlog_events *events = fsm->report->events;
     *bufs = NULL;
     *n_bufs = 0;
-    if (fsm->job.is_running) {
+    /* A snapshot must not hold a closing entry that the next era may replace. */
+    if (fsm->job.is_running || fsm->guard->is_ending) {
         return RAFT_BUSY;
     }
     raft_set_snapshot_threshold(fsm->library, UINT_MAX);

@@ -42,8 +42,10 @@ struct fsm {
     struct guard *guard;
     const struct report *report;
     uint64_t node_id;
-    const char *dir;    /* the library's */
-    const char *remedy; /* raftlog_remedy() */
+    const char *dir;                                      /* the library's */
+    const char *remedy;                                   /* raftlog_remedy() */
+    void (*apply_closing)(void *ctx, struct span record); /* gets the closing entry of an era */
+    void *closing_ctx;
     size_t threshold_bytes;
     size_t trailing_bytes;
     uint64_t snapshot_bytes_max;       /* fsm_init() sets it; tests lower it */

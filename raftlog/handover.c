@@ -1,10 +1,14 @@
 #include "raftlog/handover.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "raftlog/internal.h"
+#include "raftlog/members.h"
 #include "rpc/ensure.h"
+
+enum { WANTED_TIMEOUTS = 2 }; /* election timeouts for a handover to a certain node */
 
 static void finish(struct raftlog *log, bool transferred)
 {
@@ -17,22 +21,18 @@ static void finish(struct raftlog *log, bool transferred)
     }
 }
 
-static bool is_heard(const struct raftlog *log, const struct peer *peer)
-{
-    return peer->is_known && uv_now(log->loop) - peer->heard_at_ms <= PEER_CONTROL_SILENCE_MS;
-}
-
 bool raftlog_hears(const struct raftlog *log, uint64_t node_id)
 {
-    const struct peer *peer = peers_find(&log->peers, node_id);
-    return peer != NULL && is_heard(log, peer);
+    const struct peer *peer = raftlog_members_find(log, node_id);
+    return peer != NULL && peers_is_heard(peer, uv_now(log->loop));
 }
 
 /* Whether this node could lead. One that is rejoining does not stand for election, and one whose
  * disk is nearly full would hand leadership back. */
 static bool is_fit(const struct raftlog *log, const struct peer *peer)
 {
-    return peer->standing == HELLO_VOTER && !peer->is_disk_low && is_heard(log, peer);
+    return peer->standing == HELLO_VOTER && !peer->is_disk_low &&
+           peers_is_heard(peer, uv_now(log->loop));
 }
 
 bool raftlog_handover_is_possible(const struct raftlog *log)
@@ -75,7 +75,7 @@ static void on_library_done(struct raft_transfer *request)
 static void ask_next(struct raftlog *log)
 {
     struct handover *handover = &log->handover;
-    uint64_t id = choose(log, handover->tried_id);
+    uint64_t id = handover->wanted_id != 0 ? handover->wanted_id : choose(log, handover->tried_id);
     if (id == 0) {
         id = choose(log, 0);
     }
@@ -115,11 +115,24 @@ void raftlog_handover_turn(struct raftlog *log)
         finish(log, false);
         return;
     }
-    bool has_work = log->submission.is_in_flight || log->submission.queue.count > 0;
+    bool has_work = log->submission.is_in_flight || log->submission.queue.count > 0 ||
+                    log->closing.is_active || log->guard.is_ending;
     if (is_leader && !handover->is_requested && !has_work && log->raft.transfer == NULL &&
         now_ms >= handover->next_try_ms) {
         ask_next(log);
     }
+}
+
+static void begin(struct raftlog *log, uint64_t wanted_id, unsigned timeout_ms)
+{
+    struct handover *handover = &log->handover;
+    handover->is_active = true;
+    handover->deadline_ms = uv_now(log->loop) + timeout_ms;
+    handover->next_try_ms = 0;
+    handover->wanted_id = wanted_id;
+    handover->tried_id = 0;
+    handover->done = NULL;
+    report_log(&log->report, RAFTLOG_INFO, "raftlog_handover_begun timeout_ms=%u", timeout_ms);
 }
 
 void raftlog_transfer(struct raftlog *log,
@@ -135,14 +148,41 @@ void raftlog_transfer(struct raftlog *log,
         }
         return;
     }
-    handover->is_active = true;
-    handover->deadline_ms = uv_now(log->loop) + timeout_ms;
-    handover->next_try_ms = 0;
-    handover->tried_id = 0;
+    begin(log, 0, timeout_ms);
     handover->done = done;
     handover->ctx = ctx;
-    report_log(&log->report, RAFTLOG_INFO, "raftlog_handover_begun timeout_ms=%u", timeout_ms);
     raftlog_handover_turn(log);
+}
+
+enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
+                                         uint64_t node_id,
+                                         char *message,
+                                         size_t message_len)
+{
+    const struct peer *peer = peers_find(&log->peers, node_id);
+    enum raftlog_outcome outcome = RAFTLOG_REFUSED;
+    const char *text;
+    if (!raftlog_closing_may_begin(log)) {
+        outcome = RAFTLOG_PENDING;
+        text = "waits for a change that is in progress";
+    } else if (node_id == log->options.node_id) {
+        outcome = RAFTLOG_DONE;
+        text = "leads";
+    } else if (peer == NULL) {
+        text = "does not belong to the cluster. Add it, or choose another one";
+    } else if (peer->is_down) {
+        text = "is down. Start it, or choose another one";
+    } else if (peer->is_disk_low) {
+        text = "has a disk that is nearly full. Make room, or choose another one";
+    } else {
+        outcome = RAFTLOG_PENDING;
+        text = "takes over when it has the whole log";
+        if (is_fit(log, peer) && raftlog_members_keeps_up(log, node_id)) {
+            begin(log, node_id, WANTED_TIMEOUTS * log->options.election_timeout_ms);
+        }
+    }
+    snprintf(message, message_len, "Node %" PRIu64 " %s.", node_id, text);
+    return outcome;
 }
 
 void raftlog_handover_close(struct raftlog *log)

@@ -1,6 +1,6 @@
 /* Hands leadership over. First what was accepted is submitted and applied. Then the voter that is
  * most up to date is asked to stand for election, then the next one, until another node leads or
- * the time is up. raftlog_transfer() and raftlog_hears() are here. */
+ * the time is up. raftlog_transfer(), raftlog_transfer_to() and raftlog_hears() are here. */
 #ifndef RAFTLOG_HANDOVER_H
 #define RAFTLOG_HANDOVER_H
 
@@ -22,7 +22,8 @@ struct handover {
     bool is_requested; /* the library was asked, and its callback has not come yet */
     uint64_t deadline_ms;
     uint64_t next_try_ms;
-    uint64_t tried_id; /* the node that was asked last */
+    uint64_t wanted_id; /* no other node is asked; 0: any may be */
+    uint64_t tried_id;  /* the node that was asked last */
     void (*done)(void *ctx, bool transferred);
     void *ctx;
     struct handover_request *requests;

@@ -4,6 +4,10 @@
  *   recover.c     what a start does with the data directory
  *   library.c     the raft library
  *   voters.c      the cluster's voters, as configured and as the log names them
+ *   members.c     the other members, and the guests
+ *   change.c      whether a change of the nodes may be made
+ *   closing.c     a leader ends its era
+ *   succession.c  a node begins a later era
  *   start.c       starts the library, when the rules of startup.h allow it
  *   origin.c      a cluster that begins with a state
  *   tail.c        the entries that are not applied yet, for a recovery
@@ -21,6 +25,7 @@
 #include <raft.h>
 #include <raft/uv.h>
 
+#include "raftlog/closing.h"
 #include "raftlog/disk/ballot.h"
 #include "raftlog/disk/data_dir.h"
 #include "raftlog/disk/truncation.h"
@@ -36,14 +41,23 @@
 #include "raftlog/raftlog.h"
 #include "raftlog/startup.h"
 #include "raftlog/submission.h"
+#include "raftlog/succession.h"
+#include "raftlog/voters.h"
 
 struct raftlog {
     struct raftlog_options options;
     struct report report;
     uv_loop_t *loop;
-    uint64_t boot_id;                    /* random, of this process */
-    uint8_t config_hash[HELLO_HASH_LEN]; /* of the list of voters */
-    struct raft_buffer configuration;    /* the list of voters as the library encodes it */
+    uint64_t boot_id; /* random, of this process */
+    uint64_t disk;    /* random, of this data directory (era.h) */
+
+    struct era era;
+    struct buf record;                       /* the same, encoded */
+    struct raft_configuration founders;      /* as the first entry names them */
+    uint8_t configuration[VOTERS_BYTES_MAX]; /* the same, as the library encodes them */
+    uint8_t config_hash[HELLO_HASH_LEN];
+    struct closing closing;
+    struct succession succession;
 
     struct data_dir data;
     struct ballot ballot;
@@ -60,7 +74,8 @@ struct raftlog {
                 raft_io_send_cb);
     struct fsm fsm;
 
-    struct peers peers;
+    struct peers peers; /* the other members */
+    struct peers guests;
     struct handshake_self self;
     struct peer_transport transport;
     struct peer_listener listener;

@@ -6,6 +6,7 @@
 #include "raftlog/disk/raft_files.h"
 #include "raftlog/internal.h"
 #include "raftlog/library.h"
+#include "raftlog/network.h"
 #include "rpc/ensure.h"
 
 static void on_fatal(void *ctx, const char *what)
@@ -68,6 +69,9 @@ static void on_serving(void *ctx, raft_term term)
                    "had to catch up",
                    took_ms);
     }
+    if (log->guests.count > 0) { /* they get the log when they answer */
+        raftlog_network_tell_all(log);
+    }
     log->report.events->elected(log->report.ctx, term);
 }
 
@@ -76,6 +80,8 @@ static void on_stepped_down(void *ctx)
     struct raftlog *log = ctx;
     log->fsm.session = 0;
     raftlog_submission_drop(log);
+    log->closing.is_active = false;
+    log->closing.is_submitted = false;
     report_log(&log->report, RAFTLOG_INFO, "raftlog_deposed term=%llu", log->raft.current_term);
     log->report.events->deposed(log->report.ctx);
 }

@@ -29,7 +29,7 @@ bool raftlog_library_open(struct raftlog *log, char *message, size_t len)
     rv = raft_init(&log->raft, &log->io, &log->fsm.raft, log->options.node_id, address);
     if (rv != 0) {
         snprintf(message, len, "cannot open %s: %s (%s); if that persists, %s", log->data.raft_dir,
-                 raft_strerror(rv), log->raft.errmsg, raftlog_remedy(log->options.peers_count));
+                 raft_strerror(rv), log->raft.errmsg, raftlog_remedy(log->era.count));
         raft_uv_close(&log->io);
         return false;
     }

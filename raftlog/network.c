@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "raftlog/internal.h"
+#include "raftlog/members.h"
 #include "raftlog/node.h"
 
 _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
@@ -13,13 +14,13 @@ _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
 static bool find_target(void *ctx, uint64_t node_id, struct dial_target *target)
 {
     struct raftlog *log = ctx;
-    const struct peer *peer = peers_find(&log->peers, node_id);
-    if (peer == NULL) {
+    const struct peer *peer = raftlog_members_find(log, node_id);
+    if (peer == NULL || !raftlog_members_is_dialed(log, peer)) {
         return false;
     }
     *target = (struct dial_target){.node_id = node_id,
-                                   .host = peer->host,
-                                   .port = peer->port,
+                                   .host = peer->address.host,
+                                   .port = peer->address.port,
                                    .bind_host = log->options.bind_host};
     return true;
 }
@@ -58,11 +59,12 @@ static void on_refused(void *ctx, const char *from, const struct handshake_resul
 static void on_ended(void *ctx, uint64_t node_id, enum peer_message_error error, const char *reason)
 {
     struct raftlog *log = ctx;
-    struct peer *peer = peers_find(&log->peers, node_id);
+    struct peer *peer = raftlog_members_find(log, node_id);
     enum raftlog_level level = error != PEER_MESSAGE_OK ? RAFTLOG_ERROR : RAFTLOG_DEBUG;
     uint64_t suppressed = 0;
     if (error == PEER_MESSAGE_OK ||
-        report_limit_allows(&peer->broken, uv_now(log->loop), &suppressed)) {
+        report_limit_allows(peer != NULL ? &peer->broken : &log->strangers, uv_now(log->loop),
+                            &suppressed)) {
         report_log(&log->report, level,
                    "raftlog_peer_ended node=%" PRIu64 " reason='%s' more_before=%" PRIu64, node_id,
                    reason, suppressed);
@@ -81,16 +83,17 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
         raftlog_node_met(log, result);
         return;
     }
-    struct peer *peer = peers_find(&log->peers, node_id);
+    struct peer *peer = raftlog_members_find(log, node_id);
     bool is_io = result->error != 0;
     uint64_t suppressed = 0;
-    if (report_limit_allows(is_io ? &peer->unreachable : &peer->refused, uv_now(log->loop),
+    if (peer != NULL && (!is_io || era_find(&log->era, node_id) != NULL) &&
+        report_limit_allows(is_io ? &peer->unreachable : &peer->refused, uv_now(log->loop),
                             &suppressed)) {
         report_log(&log->report, RAFTLOG_WARN,
                    "%s node=%" PRIu64 " host=%s port=%u reason='%s' by=%s more_before=%" PRIu64
                    ": %s",
-                   is_io ? "raftlog_peer_unreachable" : "raftlog_peer_unfit", node_id, peer->host,
-                   (unsigned)peer->port,
+                   is_io ? "raftlog_peer_unreachable" : "raftlog_peer_unfit", node_id,
+                   peer->address.host, (unsigned)peer->address.port,
                    is_io ? uv_strerror(result->error) : hello_verdict_text(result->verdict),
                    is_io               ? "network"
                    : result->is_theirs ? "peer"
@@ -101,13 +104,22 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     }
 }
 
+static void on_control_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
+{
+    on_dialed(ctx, node_id, result);
+    struct peer *peer = raftlog_members_find(ctx, node_id);
+    if (result->tcp == NULL && peer != NULL) {
+        peers_miss(peer);
+    }
+}
+
 static bool find_for_library(void *ctx, uint64_t node_id, struct dial_target *target)
 {
     struct raftlog *log = ctx;
     if (!find_target(ctx, node_id, target)) {
         return false;
     }
-    peers_find(&log->peers, node_id)->connected_boot_id = 0;
+    raftlog_members_find(log, node_id)->connected_boot_id = 0;
     return true;
 }
 
@@ -115,7 +127,7 @@ static void on_library_dialed(void *ctx, uint64_t node_id, const struct handshak
 {
     struct raftlog *log = ctx;
     if (result->tcp != NULL) {
-        peers_find(&log->peers, node_id)->connected_boot_id = result->peer.boot_id;
+        raftlog_members_admit(log, node_id)->connected_boot_id = result->peer.boot_id;
     }
     on_dialed(ctx, node_id, result);
 }
@@ -129,7 +141,7 @@ static int send_message(struct raft_io *io,
                         raft_io_send_cb cb)
 {
     struct raftlog *log = (struct raftlog *)(void *)((char *)io - offsetof(struct raftlog, io));
-    struct peer *peer = peers_find(&log->peers, message->server_id);
+    struct peer *peer = raftlog_members_find(log, message->server_id);
     if (peer == NULL) {
         return RAFT_NOCONNECTION;
     }
@@ -161,7 +173,7 @@ static const struct peer_control_events control_events = {
     .find = find_target,
     .describe = raftlog_node_describe_status,
     .heard = raftlog_node_heard,
-    .dialed = on_dialed,
+    .dialed = on_control_dialed,
     .died = on_died,
 };
 
@@ -175,7 +187,6 @@ void raftlog_network_init(struct raftlog *log)
                                         .ctx = log};
     log->transport.loop = log->loop;
     log->transport.self = &log->self;
-    log->transport.configuration = span_of(log->configuration.base, log->configuration.len);
     log->transport.find = find_for_library;
     log->transport.dialed = on_library_dialed;
     log->transport.ended = on_ended;
@@ -207,14 +218,25 @@ bool raftlog_network_open(struct raftlog *log, char *message, size_t len)
         return false;
     }
     log->open_parts++;
-    uint64_t ids[OPTIONS_PEERS_MAX];
-    for (size_t i = 0; i < log->peers.count; i++) {
-        ids[i] = log->peers.items[i].id;
-    }
-    peer_control_start(&log->control, ids, log->peers.count);
+    peer_control_start(&log->control);
     log->has_control = true;
     log->open_parts++;
+    raftlog_network_tell_all(log);
     return true;
+}
+
+void raftlog_network_tell_all(struct raftlog *log)
+{
+    if (!log->has_control || log->is_closing) {
+        return;
+    }
+    for (size_t i = 0; i < log->peers.count; i++) {
+        peer_control_add(&log->control, log->peers.items[i].id);
+    }
+    for (size_t i = 0; i < log->guests.count; i++) {
+        peer_control_add(&log->control, log->guests.items[i].id);
+    }
+    peer_control_set_period(&log->control, log->control.period_ms);
 }
 
 void raftlog_network_close(struct raftlog *log, void (*closed)(void *ctx))

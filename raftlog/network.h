@@ -15,8 +15,12 @@ void raftlog_network_init(struct raftlog *log);
  * is open, before guard_attach(). */
 void raftlog_network_attach(struct raftlog *log);
 
-/* Listens and dials, unless this node is alone. False: [message] says why it cannot. */
+/* Listens and dials, unless the configuration names only this node. False: [message] says why it
+ * cannot. */
 bool raftlog_network_open(struct raftlog *log, char *message, size_t len);
+
+/* Exchanges a status with all other nodes now, and dials those that are new. */
+void raftlog_network_tell_all(struct raftlog *log);
 
 /* Ends all connections but the library's. [closed] is called once for each of the parts that
  * raftlog_network_open() has added to log->open_parts. */

@@ -5,7 +5,9 @@
 
 #include "raftlog/clocks.h"
 #include "raftlog/internal.h"
+#include "raftlog/kinship.h"
 #include "raftlog/library.h"
+#include "raftlog/members.h"
 #include "raftlog/start.h"
 #include "rpc/ensure.h"
 
@@ -14,7 +16,7 @@
 static void remember_acks(struct raftlog *log)
 {
     const struct raft *raft = &log->raft;
-    if (!log->is_started || raft->state != RAFT_LEADER) {
+    if (!log->is_started || raft->state != RAFT_LEADER || log->guard.is_ending) {
         return;
     }
     for (unsigned i = 0; i < raft->configuration.n; i++) {
@@ -31,8 +33,9 @@ static void remember_acks(struct raftlog *log)
  * disk has lost some, and this node must not vote before it has them again. */
 static void check_memory(struct raftlog *log, uint64_t peer_id, uint64_t remembered)
 {
-    if (!log->is_started || log->startup.standing != HELLO_VOTER ||
-        remembered <= raftlog_library_last_index(log)) {
+    bool has_vote = log->startup.standing == HELLO_VOTER ||
+                    era_lists(&log->era, log->options.node_id, log->disk);
+    if (!log->is_started || !has_vote || remembered <= raftlog_library_last_index(log)) {
         return;
     }
     int rv = data_dir_set_marker(&log->data, DATA_DIR_MARKER_REJOIN);
@@ -58,14 +61,6 @@ static void maybe_release_votes(struct raftlog *log)
     }
 }
 
-static void start_if_possible(struct raftlog *log)
-{
-    char message[REPORT_LINE_MAX / 2];
-    if (!raftlog_start_advance(log, message, sizeof message)) {
-        report_fatal(&log->report, "raftlog_start_failed: %s", message);
-    }
-}
-
 static void note(struct raftlog *log,
                  struct peer *peer,
                  enum hello_standing standing,
@@ -78,9 +73,14 @@ static void note(struct raftlog *log,
     peer->term = term;
     peer->last_index = last_index;
     peer->heard_at_ms = uv_now(log->loop);
-    check_memory(log, peer->id, remembered);
+    /* What it has said on two connections may arrive in any order. */
+    peer->era = era_of_term(term) > peer->era ? era_of_term(term) : peer->era;
+    if (era_of_term(term) == log->era.number) { /* else it may speak of another disk */
+        check_memory(log, peer->id, remembered);
+    }
     maybe_release_votes(log);
-    start_if_possible(log);
+    raftlog_members_serve_guests(log);
+    raftlog_start_if_possible(log);
 }
 
 /* ---- Handshakes ---- */
@@ -90,6 +90,7 @@ void raftlog_node_describe(void *ctx, uint64_t peer_id, struct hello *hello)
     struct raftlog *log = ctx;
     remember_acks(log);
     const struct peer *peer = peers_find(&log->peers, peer_id);
+    const struct raftlog_peer *self = options_self(&log->options);
     *hello = (struct hello){.node_id = log->options.node_id,
                             .peer_id = peer_id,
                             .boot_id = log->boot_id,
@@ -99,8 +100,37 @@ void raftlog_node_describe(void *ctx, uint64_t peer_id, struct hello *hello)
                             .wall_ms = raftlog_clocks_now_ms(),
                             .standing = log->startup.standing,
                             .cluster_id = span_from_cstr(log->options.cluster_id),
-                            .card = log->options.card};
+                            .card = log->options.card,
+                            .disk = log->disk,
+                            .port = self->port,
+                            .host = span_from_cstr(self->host),
+                            .era = buf_span(&log->record)};
     memcpy(hello->config_hash, log->config_hash, HELLO_HASH_LEN);
+}
+
+static enum hello_verdict judge_kinship(const struct raftlog *log, const struct kinship_node *them)
+{
+    const struct kinship_node us = {log->options.node_id, log->disk, log->startup.standing,
+                                    log->guard.is_ending ? &log->succession.next : &log->era};
+    return kinship_judge(&us, them);
+}
+
+static enum hello_verdict judge_nodes(const struct raftlog *log, const struct hello *hello)
+{
+    struct era era;
+    if (hello->disk != 0) {
+        const struct kinship_node them = {hello->node_id, hello->disk, hello->standing, &era};
+        bool is_sound = them.id > 0 && them.id <= INT32_MAX && era_decode(hello->era, &era);
+        return is_sound ? judge_kinship(log, &them) : HELLO_MALFORMED;
+    }
+    if (log->era.number > 0) {
+        return HELLO_BAD_VERSION;
+    }
+    if (peers_find(&log->peers, hello->node_id) == NULL) {
+        return HELLO_UNKNOWN_NODE;
+    }
+    return memcmp(hello->config_hash, log->config_hash, HELLO_HASH_LEN) == 0 ? HELLO_OK
+                                                                             : HELLO_WRONG_CONFIG;
 }
 
 enum hello_verdict raftlog_node_judge(void *ctx, const struct hello *hello)
@@ -112,11 +142,9 @@ enum hello_verdict raftlog_node_judge(void *ctx, const struct hello *hello)
     if (hello->node_id == log->options.node_id) { /* this process has called itself, or ... */
         return hello->boot_id == log->boot_id ? HELLO_WRONG_NODE : HELLO_ID_TAKEN;
     }
-    if (peers_find(&log->peers, hello->node_id) == NULL) {
-        return HELLO_UNKNOWN_NODE;
-    }
-    if (memcmp(hello->config_hash, log->config_hash, HELLO_HASH_LEN) != 0) {
-        return HELLO_WRONG_CONFIG;
+    enum hello_verdict verdict = judge_nodes(log, hello);
+    if (verdict != HELLO_OK) {
+        return verdict;
     }
     if (hello->peer_id != log->options.node_id) {
         return HELLO_WRONG_NODE;
@@ -127,20 +155,42 @@ enum hello_verdict raftlog_node_judge(void *ctx, const struct hello *hello)
     return boot_id == 0 || boot_id == hello->boot_id ? HELLO_OK : HELLO_ID_TAKEN;
 }
 
+static void note_era(struct raftlog *log, struct peer *peer, const struct hello *hello)
+{
+    struct era era;
+    struct era_address address = era_address_of(hello->host, hello->port);
+    ensure(era_decode(hello->era, &era)); /* else raftlog_node_judge() would have refused it */
+    peer->leaves_us_out = era_find(&era, log->options.node_id) == NULL;
+    /* In era 0 only its address tells a member from another process with its id. */
+    if (log->era.number > 0 || era_find(&log->era, peer->id) == NULL) {
+        peers_learn_address(peer, &address);
+    }
+    raftlog_succession_learn(log, &era);
+}
+
 void raftlog_node_met(struct raftlog *log, const struct handshake_result *result)
 {
     const struct hello *hello = &result->peer;
-    struct peer *peer = peers_find(&log->peers, hello->node_id);
-    ensure(peer != NULL); /* else raftlog_node_judge() would have refused it */
+    struct peer *peer = raftlog_members_admit(log, hello->node_id);
     if (peer->boot_id != hello->boot_id) {
+        peer->era = 0;
+        peer->alive_at_ms = 0;
         report_log(&log->report, RAFTLOG_INFO,
                    "raftlog_peer_met node=%" PRIu64 " term=%" PRIu64 " last_index=%" PRIu64
                    " standing=%d",
                    peer->id, hello->term, hello->last_index, (int)hello->standing);
     }
     peer->boot_id = hello->boot_id;
+    peer->disk = hello->disk;
+    peer->is_down = false;
+    peer->card.len = 0;
+    buf_append(&peer->card, hello->card.data, hello->card.len);
+    if (hello->disk != 0) {
+        note_era(log, peer, hello);
+    }
     raftlog_clocks_note_hello(log, peer, hello->wall_ms);
-    if (result->purpose == HELLO_CONTROL) {
+    if (result->purpose == HELLO_CONTROL && log->is_started &&
+        era_find(&log->era, peer->id) != NULL) {
         log->report.events->peer_card(log->report.ctx, peer->id, hello->card);
     }
     note(log, peer, hello->standing, hello->term, hello->last_index, hello->remembered);
@@ -160,6 +210,8 @@ void raftlog_node_describe_status(void *ctx, uint64_t peer_id, struct peer_statu
                                    .wall_ms = raftlog_clocks_now_ms(),
                                    .standing = log->startup.standing,
                                    .is_disk_low = log->is_disk_low};
+    status->disk = log->disk;
+    status->era = log->era.number > 0 ? buf_span(&log->record) : SPAN_NULL;
     divergence_fill(&log->fsm.divergence, status);
 }
 
@@ -190,13 +242,32 @@ static void compare_hashes(struct raftlog *log, uint64_t peer_id, const struct p
     }
 }
 
+/* False: since the hello, the two nodes have joined different clusters. */
+static bool hear_era(struct raftlog *log, struct peer *peer, const struct peer_status *status)
+{
+    struct era era;
+    const struct kinship_node them = {peer->id, status->disk, status->standing, &era};
+    if (!era_decode(status->era, &era) || judge_kinship(log, &them) != HELLO_OK) {
+        return false;
+    }
+    peer->disk = status->disk;
+    raftlog_succession_learn(log, &era);
+    return true;
+}
+
 void raftlog_node_heard(void *ctx,
                         uint64_t peer_id,
                         const struct peer_status *status,
                         int64_t round_trip_ms)
 {
     struct raftlog *log = ctx;
-    struct peer *peer = peers_find(&log->peers, peer_id);
+    struct peer *peer = raftlog_members_find(log, peer_id);
+    if (peer == NULL || (status->era.len > 0 && !hear_era(log, peer, status))) {
+        return;
+    }
+    if (round_trip_ms >= 0) {
+        peer->alive_at_ms = uv_now(log->loop) - (uint64_t)round_trip_ms;
+    }
     raftlog_clocks_note_answer(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;
     peer->applied_index = status->applied_index;
@@ -213,7 +284,7 @@ bool raftlog_progress(const struct raftlog *log,
                                               .applied_index = log->fsm.index};
         return true;
     }
-    const struct peer *peer = peers_find(&log->peers, node_id);
+    const struct peer *peer = raftlog_members_find(log, node_id);
     if (peer == NULL || !peer->is_known) {
         return false;
     }
@@ -225,7 +296,5 @@ bool raftlog_progress(const struct raftlog *log,
 void raftlog_node_second(struct raftlog *log)
 {
     remember_acks(log);
-    if (!log->is_started) {
-        start_if_possible(log);
-    }
+    raftlog_start_if_possible(log);
 }

@@ -9,6 +9,7 @@
 #include "raftlog/internal.h"
 #include "raftlog/leadership.h"
 #include "raftlog/library.h"
+#include "raftlog/members.h"
 #include "raftlog/network.h"
 #include "raftlog/node.h"
 #include "raftlog/recover.h"
@@ -28,6 +29,8 @@ static void on_check(uv_check_t *check)
     close_if_asked(log);
     if (!log->is_closing) {
         guard_turn(&log->guard);
+        raftlog_succession_turn(log);
+        raftlog_closing_turn(log);
         raftlog_handover_turn(log);
         raftlog_submission_check(log);
     }
@@ -54,6 +57,8 @@ static void on_second(uv_timer_t *timer)
     raftlog_disk_space_second(log);
     raftlog_clocks_second(log);
     raftlog_node_second(log);
+    raftlog_members_serve_guests(log);
+    raftlog_closing_second(log);
 }
 
 static void start_handles(struct raftlog *log)
@@ -93,7 +98,9 @@ static void came_back(void *ctx)
     truncation_close(&log->truncation);
     fsm_close(&log->fsm);
     peers_close(&log->peers);
-    raft_free(log->configuration.base);
+    peers_close(&log->guests);
+    buf_close(&log->record);
+    raft_configuration_close(&log->founders);
     free(log);
     if (closed != NULL) {
         closed(closed_ctx);
@@ -164,13 +171,7 @@ static struct raftlog *new_log(const struct raftlog_options *options,
     log->report = (struct report){.events = events, .ctx = ctx};
     log->loop = options->loop;
     ensure(getrandom(&log->boot_id, sizeof log->boot_id, 0) == sizeof log->boot_id);
-    peers_init(&log->peers, options);
-    uint64_t ids[OPTIONS_PEERS_MAX];
-    for (size_t i = 0; i < options->peers_count; i++) {
-        ids[i] = options->peers[i].id;
-    }
-    hello_config_hash(options->cluster_id, ids, options->peers_count, log->config_hash);
-    raftlog_voters_encode(log);
+    raftlog_voters_assume(log);
     log->ballot.file.fd = -1;
     log->truncation.note.fd = -1;
     log->fsm.library = &log->raft;
@@ -178,7 +179,8 @@ static struct raftlog *new_log(const struct raftlog_options *options,
     log->fsm.report = &log->report;
     log->fsm.node_id = options->node_id;
     log->fsm.dir = log->data.raft_dir;
-    log->fsm.remedy = raftlog_remedy(options->peers_count);
+    log->fsm.apply_closing = raftlog_succession_apply;
+    log->fsm.closing_ctx = log;
     log->fsm.threshold_bytes = options->snapshot_threshold_bytes;
     log->fsm.trailing_bytes = options->snapshot_trailing_bytes;
     fsm_init(&log->fsm);
@@ -208,6 +210,10 @@ enum raftlog_error raftlog_open(struct raftlog **out,
         raftlog_network_attach(log);
         guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false,
                      &raftlog_leadership_events, log);
+        log->guard.founders = &log->founders;
+        if (log->era.number > 0) {
+            guard_era_begin(&log->guard, &log->era, log->disk);
+        }
         start_handles(log);
         is_good = raftlog_network_open(log, message, message_len) &&
                   raftlog_start_advance(log, message, message_len);
@@ -222,6 +228,7 @@ enum raftlog_error raftlog_open(struct raftlog **out,
 
 void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
 {
+    bool is_member = raftlog_members_has_self(log);
     *stats =
         (struct raftlog_stats){.term = raftlog_library_term(log),
                                .leader_id = log->guard.leader_id,
@@ -238,5 +245,8 @@ void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats)
                                .free_bytes = log->is_disk_known ? (int64_t)log->free_bytes : -1,
                                .times = &log->times,
                                .queue_bytes = proposal_queue_bytes(&log->submission.queue),
-                               .rejoining = log->startup.standing == HELLO_REJOINING};
+                               .rejoining = is_member && log->startup.standing == HELLO_REJOINING,
+                               .era = log->era.number,
+                               .members = log->era.count,
+                               .is_member = is_member};
 }

@@ -25,7 +25,8 @@ static const char *check_peers(const struct raftlog_options *options)
         if (peer->id == 0 || peer->id > INT32_MAX) {
             return "node ids must be 1 to 2147483647";
         }
-        if (peer->host == NULL || peer->host[0] == '\0' || peer->port == 0) {
+        if (peer->host == NULL || peer->host[0] == '\0' || peer->port == 0 ||
+            strlen(peer->host) > ERA_HOST_BYTES_MAX) {
             return "each node needs a host and a port";
         }
         for (size_t k = 0; k < i; k++) {
@@ -78,6 +79,7 @@ const char *options_check(const struct raftlog_options *options)
 
 const char *raftlog_remedy(size_t peers_count)
 {
-    return peers_count > 1 ? "remove this node's data directory, it rejoins by itself"
+    return peers_count > 1 ? "remove this node's data directory, it rejoins by itself (but keep it "
+                             "if the cluster has no other member)"
                            : "no other node has a copy of the lost data: restore a backup";
 }

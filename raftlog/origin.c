@@ -45,11 +45,11 @@ static int write_file(const char *dir, const char *name, struct span bytes)
 
 /* The library's form has four little-endian u64: its version, a checksum of all that follows, the
  * index of the list of voters, and the length of that list. Then the list follows. */
-static void encode_meta(const struct raft_buffer *voters, struct buf *out)
+static void encode_meta(struct span voters, struct buf *out)
 {
-    uint64_t head[] = {htole64(1), 0, htole64(1), htole64(voters->len)};
+    uint64_t head[] = {htole64(1), 0, htole64(1), htole64(voters.len)};
     buf_append(out, head, sizeof head);
-    buf_append(out, voters->base, voters->len);
+    buf_append(out, voters.data, voters.len);
     head[1] = htole64(raft_segment_sum(out->data + 16, out->len - 16));
     memcpy(out->data, head, sizeof head);
 }
@@ -60,7 +60,7 @@ bool raftlog_origin_write(struct raftlog *log, char *message, size_t len)
     char first_entry[RAFT_FILES_NAME_LEN];
     struct buf meta = BUF_EMPTY;
     raft_files_name_closed(&(struct raft_files_range){1, 1}, first_entry);
-    encode_meta(&log->configuration, &meta);
+    encode_meta(log->transport.configuration, &meta);
     int rv = write_file(dir, RAFT_FILES_ORIGIN, buf_span(&log->origin));
     rv = rv == 0 ? write_file(dir, RAFT_FILES_ORIGIN ".meta", buf_span(&meta)) : rv;
     rv = rv == 0 ? raft_files_remove(dir, first_entry) : rv;

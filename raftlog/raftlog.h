@@ -29,8 +29,7 @@ struct raftlog;
 
 enum raftlog_level { RAFTLOG_DEBUG, RAFTLOG_INFO, RAFTLOG_WARN, RAFTLOG_ERROR };
 
-/* A node of the cluster. Nodes are never added or removed, but one can move to another host: its
- * name is resolved at each connect. */
+/* A node of the configuration. The name of its host is resolved at each connect. */
 struct raftlog_peer {
     uint64_t id; /* 1 to INT32_MAX */
     const char *host;
@@ -41,13 +40,16 @@ struct raftlog_options {
     uv_loop_t *loop;
     const char *dir; /* for the log alone; it is created, but its parent must exist */
     const char *cluster_id;
-    uint64_t node_id;                 /* must be among the peers */
-    const struct raftlog_peer *peers; /* all nodes, this one included; the same on all of them */
+    uint64_t node_id; /* must be among the peers */
+    /* These nodes form a cluster if all of them are empty. After that the log says who belongs. A
+     * node that names only itself has no port for peers. */
+    const struct raftlog_peer *peers;
     size_t peers_count;
-    const char *bind_host; /* where the other nodes connect; NULL: at any address. If it is an
-                            * address, this node's own connections begin there, too */
-    struct span secret;    /* all nodes know it, and prove that to each other (peer/hello.h) */
-    struct span card;      /* bytes about this node that the others hear: see peer_card() */
+    bool may_name_newcomers; /* else a member refuses [peers] with a node that never belonged */
+    const char *bind_host;   /* where the other nodes connect; NULL: at any address. If it is an
+                              * address, this node's own connections begin there, too */
+    struct span secret;      /* all nodes know it, and prove that to each other (peer/hello.h) */
+    struct span card;        /* bytes about this node that the others hear: see peer_card() */
 
     /* The cluster does not begin empty, so this node forms none before raftlog_set_origin(). The
      * cluster's id must determine this and the origin, since nodes compare nothing else. */
@@ -97,7 +99,8 @@ struct raftlog_events {
     /* Another node leads now, or this one; 0: this node knows of no leader. */
     void (*leader)(void *ctx, uint64_t node_id);
 
-    /* The card of another node, which it tells at each new connection. */
+    /* The card of a member, which it tells at each new connection. An empty one says that the node
+     * was removed. When the nodes change, this node's own card comes, too. */
     void (*peer_card)(void *ctx, uint64_t node_id, struct span card);
 
     /* Returns a version of the state that stays as it is while apply() goes on. NULL: it may take
@@ -183,6 +186,53 @@ void raftlog_transfer(struct raftlog *log,
                       void (*done)(void *ctx, bool transferred),
                       void *ctx);
 
+/* ---- Changes of the cluster ----
+ *
+ * The caller repeats its call, at whichever node leads, as long as the outcome is RAFTLOG_PENDING.
+ * [message] says in whole sentences how things stand, or what to do. These functions may be called
+ * from within apply(). A leader may have been deposed without knowing it, so RAFTLOG_DONE is
+ * current only after a read (raftlog_propose()). */
+enum raftlog_outcome { RAFTLOG_DONE, RAFTLOG_PENDING, RAFTLOG_REFUSED };
+
+/* Ids are 1 to INT32_MAX. One that stands in both lists stays, and is awaited with a new disk. */
+struct raftlog_change {
+    const uint64_t *add;
+    size_t add_count;
+    const uint64_t *remove;
+    size_t remove_count;
+    size_t nodes_max;     /* 31 at most */
+    bool is_forced;       /* the result may have two nodes */
+    const char *obstacle; /* the owner's reason to refuse it unless it is done already, or NULL */
+};
+
+/* Adds and removes nodes in one step: R23 (eras). */
+enum raftlog_outcome raftlog_change(struct raftlog *log,
+                                    const struct raftlog_change *change,
+                                    char *message,
+                                    size_t message_len);
+
+/* Makes that node the leader. */
+enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
+                                         uint64_t node_id,
+                                         char *message,
+                                         size_t message_len);
+
+/* ---- Questions ---- */
+
+/* Host and card are borrowed until the loop goes on. */
+struct raftlog_node {
+    uint64_t id;
+    bool is_member;   /* else it is a guest: it asks to join, or was removed */
+    const char *host; /* where it accepts peers */
+    uint16_t port;
+    struct span card; /* empty: since its start, this node has not met that one */
+};
+
+enum { RAFTLOG_NODES_MAX = 63 };
+
+/* Lists the members by ascending id, then the guests that are up. Returns their number. */
+size_t raftlog_nodes(const struct raftlog *log, struct raftlog_node nodes[RAFTLOG_NODES_MAX]);
+
 /* Whether things may expire by raftlog_stamp_ms(): this node knows the clocks of a majority, and
  * they agree to within 60 s: R19 (wall clock). */
 bool raftlog_clock_is_trusted(const struct raftlog *log);
@@ -233,6 +283,9 @@ struct raftlog_stats {
     bool is_clock_suspect;
     int64_t free_bytes;                /* of the disk, within the last second; -1: not known */
     const struct raftlog_times *times; /* valid while the log is open */
+    uint64_t era;
+    uint64_t members; /* nodes of the era */
+    bool is_member;
 };
 void raftlog_stats(const struct raftlog *log, struct raftlog_stats *stats);
 

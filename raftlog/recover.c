@@ -3,11 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "raftlog/disk/disk_error.h"
+#include "raftlog/disk/era_file.h"
 #include "raftlog/disk/raft_dir.h"
 #include "raftlog/disk/raft_dir_repair.h"
 #include "raftlog/internal.h"
+#include "raftlog/members.h"
+#include "rpc/ensure.h"
 
 /* ---- How this node stands ---- */
 
@@ -23,7 +27,7 @@ static bool stand_without_marker(struct raftlog *log,
     }
     if (found->has_log) {
         snprintf(message, len, "%s holds a log but neither a term nor the file %s/voter: %s",
-                 log->data.raft_dir, log->data.dir, raftlog_remedy(log->options.peers_count));
+                 log->data.raft_dir, log->data.dir, raftlog_remedy(log->era.count));
         return false;
     }
     int rv = raft_files_remove_all(log->data.raft_dir); /* what a crash left of a bootstrap */
@@ -68,12 +72,49 @@ static bool stand(struct raftlog *log, const struct raft_dir *found, char *messa
             log->startup.needs_term = true;
             break;
     }
-    if (is_good && log->options.peers_count == 1 && log->startup.standing == HELLO_REJOINING) {
+    bool is_only_copy_lost = log->era.number == 0
+                                 ? log->startup.standing == HELLO_REJOINING
+                                 : log->startup.standing != HELLO_VOTER &&
+                                       era_lists(&log->era, log->options.node_id, log->disk);
+    if (is_good && log->era.count == 1 && is_only_copy_lost) {
         snprintf(message, len, "%s has lost entries (%s): %s", log->data.raft_dir, found->file,
-                 raftlog_remedy(log->options.peers_count));
+                 raftlog_remedy(log->era.count));
         return false;
     }
     return is_good;
+}
+
+/* ---- The era, and the number of this disk ---- */
+
+static bool read_era(struct raftlog *log, char *message, size_t len)
+{
+    int rv = era_file_read(&log->data, &log->disk, &log->era);
+    if (rv != 0) {
+        return disk_error_tell(message, len, rv, "cannot read %s/era", log->data.dir);
+    }
+    raftlog_members_arrange(log);
+    return log->era.number == 0 || raftlog_voters_fit(log, message, len);
+}
+
+/* From era 1 on, a disk that has lost anything gives up its vote by taking another number. */
+static bool number_disk(struct raftlog *log, char *message, size_t len)
+{
+    if (era_of_term(log->startup.term) > log->era.number) {
+        snprintf(message, len, "%s/era is damaged or missing: %s", log->data.dir,
+                 raftlog_remedy(log->era.count));
+        return false;
+    }
+    if (log->era.number > 0 && log->startup.standing != HELLO_VOTER) {
+        log->disk = 0;
+    }
+    if (log->disk != 0 || log->options.peers_count == 1) {
+        return true;
+    }
+    while (log->disk == 0) {
+        ensure(getrandom(&log->disk, sizeof log->disk, 0) == sizeof log->disk);
+    }
+    int rv = era_file_write(&log->data, log->disk, log->era.number > 0 ? &log->era : NULL);
+    return rv == 0 || disk_error_tell(message, len, rv, "cannot write %s/era", log->data.dir);
 }
 
 /* ---- What a crash has left ---- */
@@ -123,7 +164,7 @@ static bool agree_on_ballot(struct raftlog *log, struct raft_dir *found, char *m
                          "%s/metadata1 or metadata2 is damaged (term %" PRIu64
                          ", where %s/ballot says %" PRIu64 "): %s",
                          log->data.raft_dir, found->term, log->data.dir, log->ballot.term,
-                         raftlog_remedy(log->options.peers_count));
+                         raftlog_remedy(log->era.count));
                 return false;
         }
     }
@@ -159,7 +200,7 @@ static bool repair(struct raftlog *log, char *message, size_t len)
     }
     if (rv != 0) {
         snprintf(message, len, "cannot repair %s/%s: %s; if that persists, %s", log->data.raft_dir,
-                 repair.file, strerror(-rv), raftlog_remedy(log->options.peers_count));
+                 repair.file, strerror(-rv), raftlog_remedy(log->era.count));
     }
     return rv == 0;
 }
@@ -169,8 +210,9 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
     /* The order matters: a truncation is finished before anything else looks at the files, and a
      * torn file is removed when it is noted that this node may have lost entries. */
     if (!data_dir_open(&log->data, log->options.dir, log->options.cluster_id, log->options.node_id,
-                       raftlog_remedy(log->options.peers_count), message, len) ||
-        !finish_truncation(log, message, len) || !repair(log, message, len)) {
+                       raftlog_remedy(log->era.count), message, len) ||
+        !read_era(log, message, len) || !finish_truncation(log, message, len) ||
+        !repair(log, message, len)) {
         return false;
     }
     struct raft_dir found;
@@ -181,7 +223,7 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
     }
     if (found.health == RAFT_DIR_HOLED) {
         snprintf(message, len, "%s/%s is damaged: %s", log->data.raft_dir, found.file,
-                 raftlog_remedy(log->options.peers_count));
+                 raftlog_remedy(log->era.count));
         return false;
     }
     if (found.health == RAFT_DIR_LOST_END) {
@@ -191,5 +233,5 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
                    log->data.raft_dir, found.file);
     }
     return agree_on_ballot(log, &found, message, len) && stand(log, &found, message, len) &&
-           remove_torn(log, &found, message, len);
+           number_disk(log, message, len) && remove_torn(log, &found, message, len);
 }

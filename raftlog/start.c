@@ -7,6 +7,7 @@
 #include "raftlog/disk/disk_error.h"
 #include "raftlog/internal.h"
 #include "raftlog/library.h"
+#include "raftlog/members.h"
 #include "raftlog/origin.h"
 #include "raftlog/voters.h"
 
@@ -17,6 +18,13 @@ static void log_wait(struct raftlog *log)
 {
     uint64_t suppressed = 0;
     if (!report_limit_allows(&log->waiting, uv_now(log->loop), &suppressed)) {
+        return;
+    }
+    if (!raftlog_members_has_self(log)) {
+        report_log(&log->report, RAFTLOG_INFO,
+                   "raftlog_asks_to_join: the cluster was formed without this node; run: rosterctl "
+                   "cluster add %" PRIu64,
+                   log->options.node_id);
         return;
     }
     char others[REPORT_LINE_MAX / 2] = "";
@@ -44,13 +52,7 @@ static bool set_marker(struct raftlog *log, enum data_dir_marker marker, char *m
 /* Writes the first entry of a new cluster's log: the list of its voters. */
 static bool bootstrap(struct raftlog *log, char *message, size_t len)
 {
-    struct raft_configuration configuration;
-    raft_configuration_init(&configuration);
-    int rv = raftlog_voters_list(log, &configuration);
-    if (rv == 0) {
-        rv = raft_bootstrap(&log->raft, &configuration);
-    }
-    raft_configuration_close(&configuration);
+    int rv = raft_bootstrap(&log->raft, &log->founders);
     if (rv != 0) {
         snprintf(
             message, len,
@@ -87,9 +89,18 @@ static void on_votes_release(uv_timer_t *timer)
     log->guard.hold_votes = false;
 }
 
+/* From era 1 on the marker says that this disk has a term, and has lost nothing under its number.
+ */
+static bool enter_era(struct raftlog *log, char *message, size_t len)
+{
+    raftlog_succession_stand(log);
+    return log->data.marker == DATA_DIR_MARKER_VOTER ||
+           set_marker(log, DATA_DIR_MARKER_VOTER, message, len);
+}
+
 static bool start(struct raftlog *log, char *message, size_t len)
 {
-    log->guard.is_rejoining = log->startup.standing == HELLO_REJOINING;
+    log->guard.is_rejoining = log->era.number == 0 && log->startup.standing == HELLO_REJOINING;
     /* A peer may remember more of this disk than is on it (R18, lost disks). Until all have said
      * what they remember, or for one election timeout, this node gives no vote. */
     log->guard.hold_votes = log->peers.count > 0;
@@ -101,11 +112,11 @@ static bool start(struct raftlog *log, char *message, size_t len)
         if (log->fsm.failure[0] == '\0') {
             size_t at = strlen(message);
             snprintf(message + at, len - at, " (%s); %s", log->io.errmsg,
-                     raftlog_remedy(log->options.peers_count));
+                     raftlog_remedy(log->era.count));
         }
         return false;
     }
-    if (!raftlog_voters_fit(log, message, len)) {
+    if (!(log->era.number == 0 ? raftlog_voters_load : enter_era)(log, message, len)) {
         return false;
     }
     log->is_started = true;
@@ -118,6 +129,7 @@ static bool start(struct raftlog *log, char *message, size_t len)
         peer_control_set_period(&log->control, PEER_CONTROL_PERIOD_MS);
     }
     uv_timer_start(&log->votes_release, on_votes_release, log->options.election_timeout_ms, 0);
+    raftlog_members_announce(log);
     guard_poll(&log->guard);
     return true;
 }
@@ -147,10 +159,11 @@ static bool take_term(struct raftlog *log, uint64_t term, char *message, size_t 
 
 bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
 {
-    while (!log->is_started && !log->is_closing) {
+    while (!log->is_started && !log->is_closing && !log->guard.is_ending) {
         uint64_t term = 0;
         bool is_good = true;
-        enum startup_step step = startup_decide(&log->startup, &log->peers, &term);
+        enum startup_step step =
+            log->era.number > 0 ? STARTUP_START : startup_decide(&log->startup, &log->peers, &term);
         switch (step == STARTUP_BOOTSTRAP && raftlog_awaits_origin(log) ? STARTUP_WAIT : step) {
             case STARTUP_WAIT:
                 log_wait(log);
@@ -175,4 +188,12 @@ bool raftlog_start_advance(struct raftlog *log, char *message, size_t len)
         }
     }
     return true;
+}
+
+void raftlog_start_if_possible(struct raftlog *log)
+{
+    char message[REPORT_LINE_MAX / 2];
+    if (!raftlog_start_advance(log, message, sizeof message)) {
+        report_fatal(&log->report, "raftlog_start_failed: %s", message);
+    }
 }

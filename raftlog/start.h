@@ -12,4 +12,7 @@ struct raftlog;
  * this node cannot start, and [message] says why. To wait for other nodes is no failure. */
 bool raftlog_start_advance(struct raftlog *log, char *message, size_t len);
 
+/* The same for a log that is open: a failure ends the process. */
+void raftlog_start_if_possible(struct raftlog *log);
+
 #endif

@@ -13,7 +13,7 @@ static struct census take_census(const struct peers *peers)
     struct census census = {.count = peers->count};
     for (size_t i = 0; i < peers->count; i++) {
         const struct peer *peer = &peers->items[i];
-        if (peer->is_known) {
+        if (peer->is_known && !peer->leaves_us_out) {
             census.known++;
             census.by_standing[peer->standing]++;
             if (peer->term > census.term_max) {

@@ -16,6 +16,9 @@
  * If several nodes have lost their disks they wait for each other for ever, since only an operator
  * can decide that what remains is the truth. docs/OPERATING.md says how.
  *
+ * All this is about era 0. A node that knows a later era starts at once, since the era says which
+ * disks vote (era.h). A node whose peers have formed a cluster without it waits for such an era.
+ *
  * Pure: no clock, no I/O. */
 #ifndef RAFTLOG_STARTUP_H
 #define RAFTLOG_STARTUP_H

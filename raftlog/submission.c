@@ -30,7 +30,7 @@ static enum raftlog_error enqueue(struct raftlog *log,
     if (log->is_disk_low || proposal_queue_bytes(queue) + proposal_queue_cost(data) > bytes_max) {
         return RAFTLOG_FULL;
     }
-    if (log->handover.is_active) {
+    if (log->handover.is_active || log->closing.is_active) {
         return RAFTLOG_NOT_LEADER;
     }
     proposal_queue_push(queue, number, data);
@@ -66,7 +66,8 @@ static struct raft_buffer pack(struct raftlog *log)
     struct batch_header header = {.origin = log->options.node_id,
                                   .session = log->fsm.session,
                                   .term = log->raft.current_term,
-                                  .stamp_ms = raftlog_clocks_stamp(log)};
+                                  .stamp_ms = raftlog_clocks_stamp(log),
+                                  .ends_era = log->closing.is_submitted};
     struct span body =
         proposal_queue_take(&submission->queue, log->options.batch_bytes_max, &header.count);
     submission->scratch.len = 0;
@@ -99,6 +100,12 @@ static void submit(struct raftlog *log)
                      raft_strerror(rv));
     }
     guard_poll(&log->guard); /* a node that is alone may have committed already */
+}
+
+void raftlog_submission_close_era(struct raftlog *log, struct span record)
+{
+    proposal_queue_push(&log->submission.queue, UINT64_MAX, record);
+    submit(log);
 }
 
 /* The loop does not wait for events while an idle handle is active. This handle has no other

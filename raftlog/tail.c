@@ -35,6 +35,9 @@ bool raftlog_tail_visit(const struct raftlog *log,
         if (batch_open(&batch, span_of(next->buf.base, next->buf.len), &scratch) != BATCH_OK) {
             break;
         }
+        if (batch.header.ends_era) {
+            continue;
+        }
         entry.index++;
         entry.term = batch.header.term;
         entry.stamp_ms =

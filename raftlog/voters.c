@@ -4,94 +4,115 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftlog/disk/disk_error.h"
+#include "raftlog/disk/era_file.h"
 #include "raftlog/internal.h"
+#include "raftlog/members.h"
 #include "rpc/ensure.h"
 
-/* The library knows a node by an "address", for which we take the text of its id. Where the node
- * is, peer_transport.h finds out at each connect. */
-enum { ADDRESS_LEN = 24, IDS_LEN = 400 };
-
-/* Voters are listed by ascending id, so that every node bootstraps with the same entry. */
-int raftlog_voters_list(const struct raftlog *log, struct raft_configuration *to)
+static void list_configured(const struct raftlog_options *options, struct era *era)
 {
-    uint64_t after = 0;
-    for (size_t n = 0; n < log->options.peers_count; n++) {
-        uint64_t id = UINT64_MAX;
-        for (size_t i = 0; i < log->options.peers_count; i++) {
-            uint64_t candidate = log->options.peers[i].id;
-            id = candidate > after && candidate < id ? candidate : id;
-        }
-        char address[ADDRESS_LEN];
-        snprintf(address, sizeof address, "%" PRIu64, id);
-        int rv = raft_configuration_add(to, id, address, RAFT_VOTER);
-        if (rv != 0) {
-            return rv;
-        }
-        after = id;
+    *era = (struct era){.number = 0};
+    for (size_t i = 0; i < options->peers_count; i++) {
+        const struct raftlog_peer *peer = &options->peers[i];
+        era_add(era, &(struct era_node){
+                         .id = peer->id,
+                         .address = era_address_of(span_from_cstr(peer->host), peer->port)});
     }
-    return 0;
 }
 
-/* The library's form is: version u8, count u64, and for each server an id u64, an address that ends
- * with a NUL, and a role u8. */
-static size_t encoded_len(const struct raft_configuration *configuration)
+void raftlog_voters_assume(struct raftlog *log)
 {
-    size_t len = 9;
-    for (unsigned i = 0; i < configuration->n; i++) {
-        len += 8 + strlen(configuration->servers[i].address) + 2;
-    }
-    return len;
+    list_configured(&log->options, &log->era);
+    raftlog_members_arrange(log);
 }
 
 void raftlog_voters_encode(struct raftlog *log)
 {
-    struct raft_configuration configuration;
-    raft_configuration_init(&configuration);
-    ensure(raftlog_voters_list(log, &configuration) == 0);
-    ensure(raft_configuration_encode(&configuration, &log->configuration) == 0);
-    log->configuration.len = encoded_len(&configuration);
-    raft_configuration_close(&configuration);
+    uint64_t ids[ERA_NODES_MAX];
+    struct raft_buffer encoded;
+    size_t len = 9; /* without the padding that the library adds */
+    raft_configuration_close(&log->founders);
+    raft_configuration_init(&log->founders);
+    for (size_t i = 0; i < log->era.founders_count; i++) {
+        ids[i] = log->era.founders[i].id;
+        guard_era_add_server(&log->founders, ids[i], RAFT_VOTER);
+        len += 8 + strlen(log->founders.servers[i].address) + 2;
+    }
+    ensure(len <= VOTERS_BYTES_MAX && raft_configuration_encode(&log->founders, &encoded) == 0);
+    memcpy(log->configuration, encoded.base, len);
+    raft_free(encoded.base);
+    log->transport.configuration = span_of(log->configuration, len);
+    hello_config_hash(log->options.cluster_id, ids, log->era.founders_count, log->config_hash);
 }
 
-/* Both lists are sorted. */
-static bool is_same(const struct raft_configuration *a, const struct raft_configuration *b)
+bool raftlog_voters_load(struct raftlog *log, char *message, size_t len)
 {
-    bool is_same = a->n == b->n;
-    for (unsigned i = 0; is_same && i < a->n; i++) {
-        is_same = a->servers[i].id == b->servers[i].id;
+    const struct raft_configuration *list = &log->raft.configuration;
+    struct era logged = {.number = 0};
+    if (list->n == 0) {
+        return true;
     }
-    return is_same;
+    for (unsigned i = 0; i < list->n; i++) {
+        const struct era_node *known = era_find(&log->era, list->servers[i].id);
+        era_add(&logged, known != NULL ? known : &(struct era_node){.id = list->servers[i].id});
+    }
+    if (era_has_same_founders(&logged, &log->era)) {
+        return raftlog_voters_fit(log, message, len);
+    }
+    log->era = logged;
+    if (!raftlog_voters_fit(log, message, len)) {
+        return false;
+    }
+    raftlog_members_arrange(log);
+    /* A start that finds the log damaged must know whether other nodes have a copy. */
+    int rv = era_file_write(&log->data, log->disk, &log->era);
+    return rv == 0 || disk_error_tell(message, len, rv, "cannot write %s/era", log->data.dir);
 }
 
-static void write_ids(const struct raft_configuration *configuration, char text[IDS_LEN])
+/* Returns what the operator must do, or NULL if the node may start. */
+static const char *find_remedy(const struct raftlog *log, const struct era *configured)
 {
-    size_t at = 0;
-    for (unsigned i = 0; i < configuration->n && at < IDS_LEN; i++) {
-        int n = snprintf(text + at, IDS_LEN - at, "%s%llu", i == 0 ? "" : ",",
-                         configuration->servers[i].id);
-        at += n > 0 ? (size_t)n : 0;
+    const struct era *era = &log->era;
+    bool is_strict =
+        !log->options.may_name_newcomers && era_find(era, log->options.node_id) != NULL;
+    for (size_t i = 0; i < era->count; i++) {
+        /* A node that names only itself would form a new cluster if it lost its disk. */
+        if (era_find(configured, era->nodes[i].id) == NULL &&
+            (era->number == 0 || configured->count == 1)) {
+            return "name the former ones again (rosterctl cluster remove takes a node out)";
+        }
     }
+    for (size_t i = 0; is_strict && i < configured->count; i++) {
+        if (!era_knows(era, configured->nodes[i].id)) {
+            return "name the former ones again, or set cluster.nodes.strict=false and add the "
+                   "others with rosterctl cluster add";
+        }
+    }
+    return NULL;
 }
 
 bool raftlog_voters_fit(const struct raftlog *log, char *message, size_t len)
 {
-    const struct raft_configuration *logged = &log->raft.configuration;
-    struct raft_configuration configured;
-    raft_configuration_init(&configured);
-    ensure(raftlog_voters_list(log, &configured) == 0);
-    bool fits = logged->n == 0 || is_same(logged, &configured);
-    if (!fits) {
-        char then[IDS_LEN];
-        char now[IDS_LEN];
-        write_ids(logged, then);
-        write_ids(&configured, now);
-        snprintf(
-            message, len,
-            "the log in %s belongs to a cluster whose nodes are %s, but the configuration "
-            "names the nodes %s; a cluster keeps its nodes for ever: name the former ones "
-            "again, and do not remove this directory, which may hold the only copy of the data",
-            log->data.raft_dir, then, now);
+    struct era configured;
+    char logged[ERA_IDS_TEXT_BYTES];
+    char named[ERA_IDS_TEXT_BYTES];
+    list_configured(&log->options, &configured);
+    era_write_ids(&log->era, logged);
+    era_write_ids(&configured, named);
+    const char *remedy = find_remedy(log, &configured);
+    if (remedy != NULL) {
+        snprintf(message, len,
+                 "the log in %s belongs to a cluster whose nodes are %s, but the configuration "
+                 "names the nodes %s; %s, and do not remove this directory, which may hold the "
+                 "only copy of the data",
+                 log->data.raft_dir, logged, named, remedy);
+    } else if (strcmp(logged, named) != 0) {
+        report_log(&log->report, RAFTLOG_WARN,
+                   "raftlog_nodes_differ era=%" PRIu64
+                   " nodes=%s configured=%s: only the nodes of the era count; correct "
+                   "cluster.nodes, or change the nodes with rosterctl cluster",
+                   log->era.number, logged, named);
     }
-    raft_configuration_close(&configured);
-    return fits;
+    return remedy == NULL;
 }

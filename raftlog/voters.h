@@ -1,25 +1,31 @@
-/* The cluster's voters: those of the configuration, and those that the log names. They must be the
- * same for ever, since no node is ever added or removed. */
+/* The nodes that the configuration names, and those that the log names. The configuration forms a
+ * cluster. After that the log decides who belongs. */
 #ifndef RAFTLOG_VOTERS_H
 #define RAFTLOG_VOTERS_H
 
-#include <raft.h>
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "raftlog/era.h"
+
+/* The library's form of a list: version u8, count u64, and for each server an id u64, an address
+ * that ends with a NUL, and a role u8. */
+enum { VOTERS_BYTES_MAX = 9 + ERA_NODES_MAX * 20 };
+
 struct raftlog;
 
-/* All nodes of the configuration. Fills in [to], which is initialised. 0, or an error of the
- * library. */
-int raftlog_voters_list(const struct raftlog *log, struct raft_configuration *to);
+/* Makes log->era the era 0 of all nodes of the configuration. */
+void raftlog_voters_assume(struct raftlog *log);
 
-/* The same as the library encodes it, without the padding that follows; in log->configuration. */
+/* Sets log->founders, log->configuration and log->config_hash to the founders of log->era. */
 void raftlog_voters_encode(struct raftlog *log);
 
-/* Whether the log that the library has loaded names the same voters as the configuration, or none
- * yet. If not, this node must not run, and [message] says what to do. A node that is added only to
- * the configuration would run but get no entries, so only the old nodes would store what the
- * cluster acknowledges. */
+/* In era 0: takes the nodes from the log that the library has loaded, if it names any. Returns what
+ * raftlog_voters_fit() does. */
+bool raftlog_voters_load(struct raftlog *log, char *message, size_t len);
+
+/* Whether the configuration fits log->era. If not, this node must not run, and [message] says what
+ * to do. Whoever adds a node only to the configuration believes in copies that do not exist. */
 bool raftlog_voters_fit(const struct raftlog *log, char *message, size_t len);
 
 #endif

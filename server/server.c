@@ -91,6 +91,7 @@ static bool open_log(struct server *server, char *message, size_t message_len)
         .node_id = (uint64_t)config->node_id,
         .peers = peers,
         .peers_count = config->peers_count,
+        .may_name_newcomers = config->may_name_newcomers,
         .bind_host = bind_host == NULL && is_alone ? "127.0.0.1" : bind_host,
         .secret = span_of(config->secret, config->secret_len),
         .card = buf_span(&server->card),

@@ -73,7 +73,9 @@ void stop_begin(struct server *server)
     listener_close_all(&server->listeners);
     driver_stopping(&server->driver);
     enter(server, STOP_TRANSFERRING, share_of(server));
-    if (driver_is_leading(&server->driver) && server->config->peers_count > 1) {
+    struct raftlog_stats stats;
+    raftlog_stats(server->driver.log, &stats);
+    if (driver_is_leading(&server->driver) && stats.members > 1) {
         raftlog_transfer(server->driver.log, (unsigned)transfer_of(server), on_transferred, server);
     } else {
         enter(server, STOP_ANSWERING, share_of(server));

@@ -23,19 +23,18 @@ static bool join(char *path, const char *dir, const char *name)
     return n > 0 && n < DATA_DIR_PATH_MAX;
 }
 
-static int write_all(int fd, const char *text)
+static int write_all(int fd, struct span bytes)
 {
-    size_t len = strlen(text);
-    ssize_t n = write(fd, text, len);
-    if (n != (ssize_t)len) {
+    ssize_t n = write(fd, bytes.data, bytes.len);
+    if (n != (ssize_t)bytes.len) {
         return n < 0 ? -errno : -ENOSPC;
     }
     return fsync(fd) == 0 ? 0 : -errno;
 }
 
-/* Atomically replaces a small file. */
-static int write_file(const char *dir, const char *name, const char *text)
+int data_dir_write(const struct data_dir *data, const char *name, struct span bytes)
 {
+    const char *dir = data->dir;
     char path[DATA_DIR_PATH_MAX];
     char temporary[DATA_DIR_PATH_MAX];
     char temporary_name[64];
@@ -47,7 +46,7 @@ static int write_file(const char *dir, const char *name, const char *text)
     if (fd < 0) {
         return -errno;
     }
-    int rv = write_all(fd, text);
+    int rv = write_all(fd, bytes);
     close(fd);
     if (rv != 0) {
         unlink(temporary);
@@ -79,27 +78,35 @@ static int read_file(const char *dir, const char *name, char line[LINE_MAX_LEN])
 }
 
 /* What the file "identity" must say. */
-static void identity_line(char *line, size_t len, const char *cluster_id, uint64_t node_id)
+static void identity_line(const struct data_dir *data, const char *end, char line[LINE_MAX_LEN])
 {
-    snprintf(line, len, "roster raftlog format=%d node=%" PRIu64 " cluster=%s", DATA_DIR_FORMAT,
-             node_id, cluster_id);
+    snprintf(line, LINE_MAX_LEN, "roster raftlog format=%d node=%" PRIu64 " cluster=%s%s",
+             data->format, data->node_id, data->cluster_id, end);
 }
 
-static bool check_identity(const struct data_dir *data,
-                           const char *cluster_id,
-                           uint64_t node_id,
+static int write_identity(struct data_dir *data, int format)
+{
+    char line[LINE_MAX_LEN];
+    data->format = format;
+    identity_line(data, "\n", line);
+    return data_dir_write(data, "identity", span_from_cstr(line));
+}
+
+int data_dir_raise_format(struct data_dir *data)
+{
+    return data->format == DATA_DIR_FORMAT ? 0 : write_identity(data, DATA_DIR_FORMAT);
+}
+
+static bool check_identity(struct data_dir *data,
                            const char *remedy,
                            char *message,
                            size_t message_len)
 {
     char ours[LINE_MAX_LEN];
     char found[LINE_MAX_LEN];
-    identity_line(ours, sizeof ours, cluster_id, node_id);
     int rv = read_file(data->dir, "identity", found);
     if (rv == -ENOENT) {
-        char text[LINE_MAX_LEN + 1];
-        snprintf(text, sizeof text, "%s\n", ours);
-        rv = write_file(data->dir, "identity", text);
+        rv = write_identity(data, DATA_DIR_FORMAT_FIRST);
         return rv == 0 ||
                disk_error_tell(message, message_len, rv, "cannot write %s/identity", data->dir);
     }
@@ -114,6 +121,8 @@ static bool check_identity(const struct data_dir *data,
             data->dir, format, DATA_DIR_FORMAT);
         return false;
     }
+    data->format = format < DATA_DIR_FORMAT_FIRST ? DATA_DIR_FORMAT_FIRST : format;
+    identity_line(data, "", ours);
     if (strcmp(ours, found) != 0) {
         snprintf(message, message_len,
                  "%s belongs to another node: it says '%s', the configuration '%s'; correct the "
@@ -154,7 +163,7 @@ bool data_dir_open(struct data_dir *data,
                    char *message,
                    size_t message_len)
 {
-    *data = (struct data_dir){.marker = DATA_DIR_MARKER_NONE};
+    *data = (struct data_dir){.cluster_id = cluster_id, .node_id = node_id};
     int n = snprintf(data->dir, sizeof data->dir, "%s", dir);
     if (n <= 0 || n >= DATA_DIR_PATH_MAX || !join(data->raft_dir, dir, "raft")) {
         snprintf(message, message_len, "the data directory's path is empty or too long");
@@ -172,7 +181,7 @@ bool data_dir_open(struct data_dir *data,
     if (rv != 0) {
         return disk_error_tell(message, message_len, rv, "cannot use %s", data->dir);
     }
-    return check_identity(data, cluster_id, node_id, remedy, message, message_len) &&
+    return check_identity(data, remedy, message, message_len) &&
            read_marker(data, remedy, message, message_len);
 }
 
@@ -181,7 +190,7 @@ int data_dir_set_marker(struct data_dir *data, enum data_dir_marker marker)
     ensure(marker != DATA_DIR_MARKER_NONE);
     char text[32];
     snprintf(text, sizeof text, "%s\n", marker_texts[marker]);
-    int rv = write_file(data->dir, "voter", text);
+    int rv = data_dir_write(data, "voter", span_from_cstr(text));
     if (rv == 0) {
         data->marker = marker;
     }

@@ -2,6 +2,7 @@
  *
  *   identity    format version, cluster and node; the directory of another node is refused
  *   voter       whether this disk may vote (below)
+ *   era         the number of this disk, and the nodes of the cluster (era_file.h)
  *   ballot      term and vote (ballot.h)
  *   truncation  where the log is being truncated (truncation.h)
  *   raft/       the raft library's own files, and only those (raft_files.h)
@@ -14,7 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { DATA_DIR_PATH_MAX = 1024, DATA_DIR_FORMAT = 1 };
+#include "rpc/span.h"
+
+/* A directory has the first format until its cluster changes its nodes. A release that knows no
+ * eras must refuse it from then on, because it would take the founders for the voters. */
+enum { DATA_DIR_PATH_MAX = 1024, DATA_DIR_FORMAT_FIRST = 1, DATA_DIR_FORMAT = 2 };
 
 /* What the file "voter" says. A node that has lost its log, or a part of it, must not vote before
  * it has caught up: R18 (lost disks). */
@@ -29,6 +34,9 @@ struct data_dir {
     char dir[DATA_DIR_PATH_MAX];
     char raft_dir[DATA_DIR_PATH_MAX];
     enum data_dir_marker marker;
+    int format;
+    const char *cluster_id; /* borrowed */
+    uint64_t node_id;
 };
 
 /* Creates what is missing and reads the rest. False: [message] says what is wrong, where, and what
@@ -40,6 +48,12 @@ bool data_dir_open(struct data_dir *data,
                    const char *remedy,
                    char *message,
                    size_t message_len);
+
+/* Atomically replaces a small file. 0, or a negative errno. */
+int data_dir_write(const struct data_dir *data, const char *name, struct span bytes);
+
+/* Makes the format DATA_DIR_FORMAT. 0, or a negative errno. */
+int data_dir_raise_format(struct data_dir *data);
 
 /* 0, or a negative errno. */
 int data_dir_set_marker(struct data_dir *data, enum data_dir_marker marker);

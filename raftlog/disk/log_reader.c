@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftlog/batch.h"
 #include "raftlog/disk/raft_dir.h"
 #include "raftlog/disk/raft_dir_repair.h"
 #include "rpc/ensure.h"
@@ -181,8 +182,10 @@ struct log_reader_entry log_reader_entry(const struct log_reader *reader, size_t
     enum log_reader_kind kind = entry->type == RAFT_COMMAND   ? LOG_READER_COMMAND
                                 : entry->type == RAFT_BARRIER ? LOG_READER_BARRIER
                                                               : LOG_READER_CONFIGURATION;
-    return (struct log_reader_entry){.kind = kind,
-                                     .index = reader->first + at,
-                                     .term = entry->term,
-                                     .bytes = span_of(entry->buf.base, entry->buf.len)};
+    struct span bytes = span_of(entry->buf.base, entry->buf.len);
+    return (struct log_reader_entry){
+        .kind = batch_ends_era(bytes) ? LOG_READER_CONFIGURATION : kind,
+        .index = reader->first + at,
+        .term = entry->term,
+        .bytes = bytes};
 }

@@ -15,7 +15,7 @@
 enum log_reader_kind {
     LOG_READER_COMMAND, /* a batch (batch.h) */
     LOG_READER_BARRIER,
-    LOG_READER_CONFIGURATION
+    LOG_READER_CONFIGURATION /* the first entry, or the closing entry of an era */
 };
 
 struct log_reader_entry {

@@ -3,8 +3,8 @@
  *
  * - Terms never decrease.
  * - Each leader appends a barrier first, and then batches with rising numbers of proposals.
- * - There are no other entries, since the nodes of a cluster never change.
- * - A node that is alone leads in term 1 after each start, and each time begins with a barrier and
+ * - The closing entry of an era is a batch with the highest number.
+ * - In era 0 a lone node leads in term 1 after each start, and each time begins with a barrier and
  *   with number 1 again. The session tells these leaderships apart. */
 #ifndef RAFTLOG_PLACE_H
 #define RAFTLOG_PLACE_H

@@ -46,7 +46,8 @@ AT(struct raft_io, async_work, 400);
 static void on_tick(struct raft_io *io)
 {
     struct guard *guard = guard_of(io);
-    if (!guard->is_rejoining) { /* all that a follower's tick does is to start elections */
+    /* All that a follower's tick does is to start elections. */
+    if (!guard->is_rejoining && guard_era_tick(guard)) {
         guard->tick(io);
     }
     guard_disk_tick(guard);
@@ -59,7 +60,8 @@ static int start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_
     struct guard *guard = guard_of(io);
     guard->tick = tick;
     guard->recv = recv;
-    return guard->original.start(io, msecs, on_tick, guard_network_receive);
+    int rv = guard_era_start(guard);
+    return rv != 0 ? rv : guard->original.start(io, msecs, on_tick, guard_network_receive);
 }
 
 void guard_attach(struct guard *guard,

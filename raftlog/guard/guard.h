@@ -14,6 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftlog/era.h"
+
 enum guard_rule {
     GUARD_BARRIER = 0x001,    /* G1 (barrier) */
     GUARD_OWN_TERM = 0x002,   /* G2 (own term first) */
@@ -151,6 +153,13 @@ struct guard {
     raft_index truncating;       /* where the log is being truncated; 0: it is not */
     struct guard_write *waiting; /* writes that wait for that, in order */
 
+    /* G12 (one era). The owner sets the last three. */
+    const struct era *era; /* NULL: era 0, whose voters the library finds in its log */
+    uint64_t disk;
+    const struct raft_configuration *founders;
+    bool is_ending;           /* a later era is known, so this node takes no more part in its own */
+    raft_index closed_behind; /* the closing entry behind this one is applied; 0: none is */
+
     /* Writes in progress. */
     unsigned appends;           /* of entries */
     unsigned puts;              /* of snapshots, ... */
@@ -202,5 +211,31 @@ raft_term guard_verified_term_at(const struct raft_log *log, raft_index index);
 
 /* Whether this node leads, and the barrier of its term has committed (G1, barrier). */
 bool guard_is_serving(const struct guard *guard);
+
+/* ---- G12 (one era). None of these may be called from within the library, but the questions. ----
+ */
+
+/* Whether no entries are being written or removed. */
+bool guard_era_is_quiet(const struct guard *guard);
+
+/* Makes the library a follower in [era], which the owner has saved and which must outlive the
+ * guard. The library must be quiet, or not started. [disk] is this node's. */
+void guard_era_begin(struct guard *guard, const struct era *era, uint64_t disk);
+
+/* Whether this disk has the base of [era]. */
+bool guard_era_is_whole(const struct guard *guard, const struct era *era);
+
+/* Stands for election now, if this node may. */
+void guard_era_stand(struct guard *guard);
+
+/* A leader that serves sends its log to guests, too, and does not count their answers. */
+void guard_era_add_guest(struct guard *guard, raft_id id);
+void guard_era_drop_guest(struct guard *guard, raft_id id);
+
+/* As the leader: the last entry that a voter or guest has acknowledged; 0: none. */
+raft_index guard_era_match(const struct guard *guard, raft_id id);
+
+/* Adds a node with a new id to a list of the library. */
+void guard_era_add_server(struct raft_configuration *to, raft_id id, int role);
 
 #endif

@@ -26,7 +26,7 @@ static void barrier_done(struct raft_barrier *request, int status)
     struct guard *guard = barrier->guard;
     /* A barrier fails when leadership is lost. The library is between two states then, so nothing
      * may be done here. */
-    if (status == 0 && barrier->term == guard->leading_term) {
+    if (status == 0 && barrier->term == guard->leading_term && !guard->is_ending) {
         guard->serving_term = barrier->term;
         guard->events->serving(guard->ctx, barrier->term);
     }
@@ -105,7 +105,7 @@ void guard_poll(struct guard *guard)
 
 bool guard_is_serving(const struct guard *guard)
 {
-    if (guard->raft->state != RAFT_LEADER) {
+    if (guard->raft->state != RAFT_LEADER || guard->is_ending) {
         return false;
     }
     return !guard_has(guard, GUARD_BARRIER) || guard->serving_term == guard->raft->current_term;

@@ -39,7 +39,7 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
     bool is_append = message->type == RAFT_IO_APPEND_ENTRIES;
     /* This comes before admit(), since G9 (compacted entries) shortens the message, too. */
     guard->is_handling_cut = is_append && guard_chunk_may_be_cut(guard, &message->append_entries);
-    if (!admit(guard, message)) {
+    if (!guard_era_admit(guard, message) || !admit(guard, message)) {
         drop(message);
         return;
     }
@@ -84,6 +84,8 @@ static int send_message(struct raft_io *io,
         guard_votes_tell_term(guard, &copy.request_vote_result);
     } else if (copy.type == RAFT_IO_APPEND_ENTRIES && guard_has(guard, GUARD_CHUNK)) {
         guard_chunk_cut(guard, &copy.append_entries);
+    } else if (copy.type == RAFT_IO_INSTALL_SNAPSHOT && guard->era != NULL) {
+        copy.install_snapshot.conf = *guard->founders;
     }
     return guard->original.send(io, request, &copy, cb);
 }

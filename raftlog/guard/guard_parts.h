@@ -21,6 +21,16 @@ static inline bool guard_has(const struct guard *guard, unsigned rule)
  * rule is off, or if the library is shutting down. */
 void guard_stop(struct guard *guard, const char *what);
 
+/* ---- guard_era.c: G12 (one era) ---- */
+
+/* Gives the era's voters and term to the library, which has just loaded its files. */
+int guard_era_start(struct guard *guard);
+/* Puts the era's voters back, if the library has taken others from an entry or a snapshot. */
+void guard_era_impose(struct guard *guard);
+/* False: the library must not see this message, or this tick. */
+bool guard_era_admit(const struct guard *guard, const struct raft_message *message);
+bool guard_era_tick(struct guard *guard);
+
 /* ---- guard_haste.c ---- */
 
 /* Call this before the library sees a follower's answer to an AppendEntries. */

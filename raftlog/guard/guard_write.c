@@ -37,6 +37,7 @@ static void append_done(struct raft_io_append *request, int status)
     }
     append->cb(append->inner, status);
     free(append);
+    guard_era_impose(guard);
     guard_acks_release(guard);
     guard_poll(guard);
 }
@@ -106,6 +107,7 @@ static void put_done(struct raft_io_snapshot_put *request, int status)
     }
     put->cb(put->inner, status);
     free(put);
+    guard_era_impose(guard);
     guard_poll(guard);
 }
 

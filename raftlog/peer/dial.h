@@ -16,7 +16,7 @@ struct dial_target {
     const char *bind_host; /* NULL, or the address to connect from */
 };
 
-/* [done] is called once, and never from within this call. [target] is copied, but its strings must
+/* [done] is called once, and never from within this call. [target] is copied, but bind_host must
  * outlive the attempt. */
 struct dial *dial_start(uv_loop_t *loop,
                         const struct dial_target *target,

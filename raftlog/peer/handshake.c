@@ -225,6 +225,7 @@ struct handshake *handshake_start(uv_tcp_t *tcp,
                                     .ctx = ctx,
                                     .ours = {.version = HELLO_VERSION, .purpose = purpose}};
     ensure(getrandom(handshake->ours.nonce, HELLO_NONCE_LEN, 0) == HELLO_NONCE_LEN);
+    hello_mark_opening(&handshake->ours);
     ensure(uv_timer_init(tcp->loop, &handshake->timer) == 0);
     handshake->timer.data = handshake;
     tcp->data = handshake;

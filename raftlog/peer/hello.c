@@ -11,6 +11,8 @@
 
 static const uint32_t magic = 0x524c5031; /* "RLP1" */
 
+static const uint8_t mark[8] = {'R', 'L', 'P', ' ', 'e', 'r', 'a', 's'};
+
 static const struct {
     const char *text;
     const char *cause;
@@ -26,6 +28,9 @@ static const struct {
                           "the node at the address that was called has another node.id than "
                           "cluster.nodes says; correct one of the two"},
     [HELLO_ID_TAKEN] = {"id-taken", "two nodes that run have the same node.id; give each its own"},
+    [HELLO_OTHER_HISTORY] = {"other-history",
+                             "the nodes belong to two clusters that were formed apart; a node that "
+                             "is to join must start with an empty data directory"},
 };
 
 const char *hello_verdict_text(enum hello_verdict verdict)
@@ -36,6 +41,18 @@ const char *hello_verdict_text(enum hello_verdict verdict)
 const char *hello_verdict_cause(enum hello_verdict verdict)
 {
     return verdicts[verdict].cause;
+}
+
+void hello_mark_opening(struct hello_opening *opening)
+{
+    memcpy(opening->nonce + HELLO_NONCE_LEN - sizeof mark, mark, sizeof mark);
+}
+
+static bool has_eras(const struct hello_transcript *transcript)
+{
+    size_t at = HELLO_OPENING_LEN - sizeof mark;
+    return memcmp(transcript->dialer + at, mark, sizeof mark) == 0 &&
+           memcmp(transcript->acceptor + at, mark, sizeof mark) == 0;
 }
 
 void hello_encode_opening(const struct hello_opening *opening, uint8_t out[HELLO_OPENING_LEN])
@@ -93,7 +110,13 @@ static void prove(enum hello_role role,
     buf_close(&text);
 }
 
-static void put_fields(const struct hello *hello, struct buf *out)
+static void put_span(struct buf *out, struct span span)
+{
+    buf_put_be16(out, (uint16_t)span.len);
+    buf_append(out, span.data, span.len);
+}
+
+static void put_fields(const struct hello *hello, bool with_eras, struct buf *out)
 {
     buf_put_be64(out, hello->node_id);
     buf_put_be64(out, hello->peer_id);
@@ -104,13 +127,17 @@ static void put_fields(const struct hello *hello, struct buf *out)
     buf_put_be64(out, (uint64_t)hello->wall_ms);
     buf_put_u8(out, (uint8_t)hello->standing);
     buf_append(out, hello->config_hash, HELLO_HASH_LEN);
-    buf_put_be16(out, (uint16_t)hello->cluster_id.len);
-    buf_append(out, hello->cluster_id.data, hello->cluster_id.len);
-    buf_put_be16(out, (uint16_t)hello->card.len);
-    buf_append(out, hello->card.data, hello->card.len);
+    put_span(out, hello->cluster_id);
+    put_span(out, hello->card);
+    if (with_eras) {
+        buf_put_be64(out, hello->disk);
+        buf_put_be16(out, hello->port);
+        put_span(out, hello->host);
+        put_span(out, hello->era);
+    }
 }
 
-enum { FIXED_LEN = 7 * 8 + 1 + HELLO_HASH_LEN };
+enum { FIXED_LEN = 7 * 8 + 1 + HELLO_HASH_LEN, ERAS_FIXED_LEN = 10 };
 
 static bool take_span(struct span *rest, size_t max, struct span *out)
 {
@@ -126,7 +153,19 @@ static bool take_span(struct span *rest, size_t max, struct span *out)
     return true;
 }
 
-static bool take_fields(struct span in, struct hello *hello)
+static bool take_eras(struct span *rest, struct hello *hello)
+{
+    if (rest->len < ERAS_FIXED_LEN) {
+        return false;
+    }
+    hello->disk = bytes_be64(rest->data);
+    hello->port = bytes_be16(rest->data + 8);
+    *rest = span_of(rest->data + ERAS_FIXED_LEN, rest->len - ERAS_FIXED_LEN);
+    return hello->disk != 0 && take_span(rest, ERA_HOST_BYTES_MAX, &hello->host) &&
+           take_span(rest, ERA_BYTES_MAX, &hello->era);
+}
+
+static bool take_fields(struct span in, bool with_eras, struct hello *hello)
 {
     if (in.len < FIXED_LEN || in.data[56] >= HELLO_STANDINGS) {
         return false;
@@ -143,7 +182,8 @@ static bool take_fields(struct span in, struct hello *hello)
     memcpy(hello->config_hash, at + 57, HELLO_HASH_LEN);
     struct span rest = span_of(at + FIXED_LEN, in.len - FIXED_LEN);
     return take_span(&rest, HELLO_CLUSTER_ID_MAX, &hello->cluster_id) &&
-           take_span(&rest, HELLO_CARD_MAX, &hello->card) && rest.len == 0;
+           take_span(&rest, HELLO_CARD_MAX, &hello->card) &&
+           (!with_eras || take_eras(&rest, hello)) && rest.len == 0;
 }
 
 void hello_encode(enum hello_role role,
@@ -158,7 +198,7 @@ void hello_encode(enum hello_role role,
     buf_put_u8(out, (uint8_t)verdict);
     if (verdict == HELLO_OK) {
         ensure(hello->card.len <= HELLO_CARD_MAX && hello->cluster_id.len <= HELLO_CLUSTER_ID_MAX);
-        put_fields(hello, out);
+        put_fields(hello, has_eras(transcript), out);
     }
     uint8_t proof[HELLO_PROOF_LEN];
     prove(role, secret, transcript, span_of(out->data + start + 4, out->len - start - 4), proof);
@@ -191,7 +231,9 @@ enum hello_verdict hello_decode(enum hello_role sender,
     if (*said != HELLO_OK) {
         return len == 1 ? HELLO_OK : HELLO_MALFORMED;
     }
-    return take_fields(span_of(message.data + 1, len - 1), hello) ? HELLO_OK : HELLO_MALFORMED;
+    return take_fields(span_of(message.data + 1, len - 1), has_eras(transcript), hello)
+               ? HELLO_OK
+               : HELLO_MALFORMED;
 }
 
 static int by_value(const void *a, const void *b)

@@ -10,6 +10,9 @@
  * proof = HMAC-SHA256(secret, label of the direction, both openings, the dialer's message if this
  * is the acceptor's, what is in front of the proof). All numbers are big-endian.
  *
+ * A release that knows eras ends its nonce with a mark. Only if both nonces have it, the fields
+ * about eras follow the others. (Earlier releases close the connection at another version.)
+ *
  * Pure but for the digest (OpenSSL's libcrypto): time and nonces come in. */
 #ifndef RAFTLOG_HELLO_H
 #define RAFTLOG_HELLO_H
@@ -17,6 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftlog/era.h"
 #include "rpc/buf.h"
 #include "rpc/span.h"
 
@@ -28,7 +32,7 @@ enum {
     HELLO_OPENING_LEN = 40,
     HELLO_CLUSTER_ID_MAX = 255,
     HELLO_CARD_MAX = 16384,
-    HELLO_MESSAGE_MAX = HELLO_CARD_MAX + 1024, /* behind its length */
+    HELLO_MESSAGE_MAX = HELLO_CARD_MAX + ERA_BYTES_MAX + 1024, /* behind its length */
 };
 
 enum hello_purpose {
@@ -48,6 +52,7 @@ enum hello_verdict {
     HELLO_UNKNOWN_NODE,  /* there is no node with its id */
     HELLO_WRONG_NODE,    /* the dialer wanted another node */
     HELLO_ID_TAKEN,      /* another node that runs has its id */
+    HELLO_OTHER_HISTORY, /* its log is that of another cluster with this name */
     HELLO_VERDICTS
 };
 const char *hello_verdict_text(enum hello_verdict verdict);
@@ -60,7 +65,7 @@ enum hello_standing {
     HELLO_PRISTINE = 0,  /* its disk is empty */
     HELLO_FRESH = 1,     /* it has written the first entry, and never started its library */
     HELLO_VOTER = 2,     /* it may vote */
-    HELLO_REJOINING = 3, /* its disk has lost entries, and it has not caught up yet */
+    HELLO_REJOINING = 3, /* it has lost entries and has not caught up yet, or is a guest */
     HELLO_STANDINGS
 };
 
@@ -79,6 +84,11 @@ struct hello {
     uint8_t config_hash[HELLO_HASH_LEN];
     struct span cluster_id;
     struct span card;
+    /* About eras; all zero from a release that knows none. */
+    uint64_t disk;
+    uint16_t port; /* where the sender accepts peers */
+    struct span host;
+    struct span era; /* its record */
 };
 
 struct hello_opening {
@@ -87,6 +97,8 @@ struct hello_opening {
     uint8_t nonce[HELLO_NONCE_LEN];
 };
 
+/* Puts the mark into the nonce. */
+void hello_mark_opening(struct hello_opening *opening);
 void hello_encode_opening(const struct hello_opening *opening, uint8_t out[HELLO_OPENING_LEN]);
 enum hello_verdict hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
                                         struct hello_opening *opening);

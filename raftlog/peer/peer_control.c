@@ -7,6 +7,7 @@
 #include "rpc/ensure.h"
 
 struct peer_control_out {
+    struct peer_control_out *next;
     struct peer_control *control;
     uint64_t node_id;
     uv_timer_t timer;
@@ -28,8 +29,11 @@ static void came_back(struct peer_control *control)
 {
     ensure(control->open_count > 0);
     if (--control->open_count == 0 && control->is_closing) {
-        free(control->outs);
-        control->outs = NULL;
+        while (control->outs != NULL) {
+            struct peer_control_out *out = control->outs;
+            control->outs = out->next;
+            free(out);
+        }
         control->closed(control->ctx);
     }
 }
@@ -144,12 +148,26 @@ static void on_timer(uv_timer_t *timer)
 
 static struct peer_control_out *find_out(const struct peer_control *control, uint64_t node_id)
 {
-    for (size_t i = 0; i < control->outs_count; i++) {
-        if (control->outs[i].node_id == node_id) {
-            return &control->outs[i];
-        }
+    struct peer_control_out *out = control->outs;
+    while (out != NULL && out->node_id != node_id) {
+        out = out->next;
     }
-    return NULL;
+    return out;
+}
+
+void peer_control_add(struct peer_control *control, uint64_t node_id)
+{
+    if (find_out(control, node_id) != NULL) {
+        return;
+    }
+    struct peer_control_out *out = malloc(sizeof *out);
+    ensure(out != NULL);
+    *out = (struct peer_control_out){.next = control->outs, .control = control, .node_id = node_id};
+    control->outs = out;
+    ensure(uv_timer_init(control->loop, &out->timer) == 0);
+    control->open_count++;
+    out->timer.data = out;
+    uv_timer_start(&out->timer, on_timer, 0, control->period_ms);
 }
 
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id)
@@ -200,6 +218,7 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
     link->next = control->inbound;
     control->inbound = link;
     control->open_count++;
+    peer_control_add(control, link->node_id);
     struct peer_control_out *out = find_out(control, link->node_id);
     if (out->link == NULL && out->dial == NULL) {
         uv_timer_start(&out->timer, on_timer, 0, control->period_ms);
@@ -208,31 +227,20 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
 
 /* ---- All of them ---- */
 
-void peer_control_start(struct peer_control *control, const uint64_t *node_ids, size_t count)
+void peer_control_start(struct peer_control *control)
 {
-    control->outs = calloc(count + 1, sizeof *control->outs);
-    ensure(control->outs != NULL);
-    control->outs_count = count;
+    control->outs = NULL;
     control->inbound = NULL;
     control->is_closing = false;
     control->open_count = 1; /* the control itself, until it is closed */
     control->period_ms = PEER_CONTROL_FAST_PERIOD_MS;
-    for (size_t i = 0; i < count; i++) {
-        struct peer_control_out *out = &control->outs[i];
-        out->control = control;
-        out->node_id = node_ids[i];
-        ensure(uv_timer_init(control->loop, &out->timer) == 0);
-        control->open_count++;
-        out->timer.data = out;
-        uv_timer_start(&out->timer, on_timer, 0, control->period_ms);
-    }
 }
 
 void peer_control_set_period(struct peer_control *control, uint64_t period_ms)
 {
     control->period_ms = period_ms;
-    for (size_t i = 0; i < control->outs_count; i++) {
-        uv_timer_start(&control->outs[i].timer, on_timer, 0, period_ms);
+    for (struct peer_control_out *out = control->outs; out != NULL; out = out->next) {
+        uv_timer_start(&out->timer, on_timer, 0, period_ms);
     }
 }
 
@@ -246,8 +254,7 @@ void peer_control_close(struct peer_control *control, void (*closed)(void *ctx))
 {
     control->is_closing = true;
     control->closed = closed;
-    for (size_t i = 0; i < control->outs_count; i++) {
-        struct peer_control_out *out = &control->outs[i];
+    for (struct peer_control_out *out = control->outs; out != NULL; out = out->next) {
         uv_close((uv_handle_t *)&out->timer, on_timer_closed);
         if (out->dial != NULL) {
             dial_cancel(out->dial);

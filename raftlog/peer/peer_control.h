@@ -21,7 +21,7 @@ enum {
 struct peer_link;
 
 struct peer_control_events {
-    /* Fills in where a node is. False: no node has this id. */
+    /* Fills in where a node is. False: it is not to be dialed now. */
     bool (*find)(void *ctx, uint64_t node_id, struct dial_target *target);
     /* Fills in what this node says to another one: all but kind and number. */
     void (*describe)(void *ctx, uint64_t node_id, struct peer_status *status);
@@ -43,8 +43,7 @@ struct peer_control {
     const struct handshake_self *self;
     const struct peer_control_events *events;
     void *ctx;
-    struct peer_control_out *outs;
-    size_t outs_count;
+    struct peer_control_out *outs; /* a list */
     struct peer_link *inbound;
     size_t open_count; /* links, dials and timers that have not come back from libuv */
     uint64_t period_ms;
@@ -52,8 +51,11 @@ struct peer_control {
     void (*closed)(void *ctx);
 };
 
-/* Dials all nodes. loop, self, events and ctx must be set. */
-void peer_control_start(struct peer_control *control, const uint64_t *node_ids, size_t count);
+/* loop, self, events and ctx must be set. */
+void peer_control_start(struct peer_control *control);
+
+/* Dials this node from now on, whenever find() knows it. */
+void peer_control_add(struct peer_control *control, uint64_t node_id);
 
 /* Asks all connected nodes now, and then once in [period_ms]. */
 void peer_control_set_period(struct peer_control *control, uint64_t period_ms);

@@ -3,7 +3,7 @@
 #include "raftlog/bytes.h"
 #include "rpc/ensure.h"
 
-enum { CHECKPOINT_LEN = 16, STANDING_AT = 49, LOW_AT = 50, COUNT_AT = 51 };
+enum { CHECKPOINT_LEN = 16, STANDING_AT = 49, LOW_AT = 50, COUNT_AT = 51, ERA_HEAD_LEN = 10 };
 
 void peer_status_encode(const struct peer_status *status, struct buf *out)
 {
@@ -24,6 +24,11 @@ void peer_status_encode(const struct peer_status *status, struct buf *out)
         buf_put_be64(out, status->checkpoints[i].index);
         buf_put_be64(out, status->checkpoints[i].hash);
     }
+    if (status->era.len > 0) {
+        buf_put_be64(out, status->disk);
+        buf_put_be16(out, (uint16_t)status->era.len);
+        buf_append(out, status->era.data, status->era.len);
+    }
     buf_set_be32(out, start, (uint32_t)(out->len - start - 4));
 }
 
@@ -34,7 +39,7 @@ bool peer_status_decode(struct span message, struct peer_status *status)
         (at[0] != PEER_STATUS_QUESTION && at[0] != PEER_STATUS_ANSWER) ||
         at[STANDING_AT] >= HELLO_STANDINGS || at[LOW_AT] > 1 ||
         at[COUNT_AT] > PEER_STATUS_CHECKPOINTS_MAX ||
-        message.len != PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN) {
+        message.len < PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN) {
         return false;
     }
     *status = (struct peer_status){.kind = (enum peer_status_kind)at[0],
@@ -52,5 +57,11 @@ bool peer_status_decode(struct span message, struct peer_status *status)
         status->checkpoints[i].index = bytes_be64(from);
         status->checkpoints[i].hash = bytes_be64(from + 8);
     }
-    return true;
+    size_t end = PEER_STATUS_FIXED_LEN + (size_t)at[COUNT_AT] * CHECKPOINT_LEN;
+    if (message.len > end + ERA_HEAD_LEN) {
+        status->disk = bytes_be64(at + end);
+        status->era = span_of(at + end + ERA_HEAD_LEN, message.len - end - ERA_HEAD_LEN);
+        return bytes_be16(at + end + 8) == status->era.len;
+    }
+    return message.len == end;
 }

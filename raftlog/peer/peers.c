@@ -1,25 +1,16 @@
 #include "raftlog/peer/peers.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "raftlog/peer/peer_control.h"
 #include "rpc/ensure.h"
-
-void peers_init(struct peers *peers, const struct raftlog_options *options)
-{
-    peers->count = 0;
-    peers->items = calloc(options->peers_count, sizeof *peers->items);
-    ensure(peers->items != NULL);
-    for (size_t i = 0; i < options->peers_count; i++) {
-        const struct raftlog_peer *from = &options->peers[i];
-        if (from->id != options->node_id) {
-            peers->items[peers->count++] =
-                (struct peer){.id = from->id, .host = from->host, .port = from->port};
-        }
-    }
-}
 
 void peers_close(struct peers *peers)
 {
+    for (size_t i = 0; i < peers->count; i++) {
+        buf_close(&peers->items[i].card);
+    }
     free(peers->items);
     *peers = (struct peers){.items = NULL};
 }
@@ -32,4 +23,50 @@ struct peer *peers_find(const struct peers *peers, uint64_t id)
         }
     }
     return NULL;
+}
+
+struct peer *peers_add(struct peers *peers, const struct peer *peer)
+{
+    if (peers->items == NULL) {
+        peers->items = calloc(ERA_NODES_MAX, sizeof *peers->items);
+    }
+    ensure(peers->items != NULL && peers->count < ERA_NODES_MAX);
+    peers->items[peers->count] = *peer;
+    return &peers->items[peers->count++];
+}
+
+struct peer peers_take(struct peers *peers, uint64_t id)
+{
+    struct peer *found = peers_find(peers, id);
+    struct peer peer = {.id = id};
+    if (found != NULL) {
+        peer = *found;
+        *found = peers->items[--peers->count];
+    }
+    return peer;
+}
+
+bool peers_is_heard(const struct peer *peer, uint64_t now_ms)
+{
+    return peer->is_known && now_ms - peer->heard_at_ms <= PEER_CONTROL_SILENCE_MS;
+}
+
+void peers_learn_address(struct peer *peer, const struct era_address *address)
+{
+    if (peer->address.port == 0) {
+        peer->address = *address;
+    } else if (address->port != peer->address.port ||
+               strcmp(address->host, peer->address.host) != 0) {
+        peer->other = *address;
+    }
+}
+
+void peers_miss(struct peer *peer)
+{
+    struct era_address failed = peer->address;
+    peer->is_down = true;
+    if (peer->other.port != 0) {
+        peer->address = peer->other;
+        peer->other = failed;
+    }
 }

@@ -8,17 +8,23 @@
 
 struct peer {
     uint64_t id;
-    const char *host;
-    uint16_t port;
+    struct era_address address; /* where it is dialed */
+    struct era_address other;   /* where it is dialed if that fails; port 0: nowhere */
+    bool is_down;               /* the last attempt has failed, and it has not called since */
     /* Of its latest hello or status; nothing if !is_known. */
     bool is_known;
     enum hello_standing standing;
     uint64_t boot_id;
+    uint64_t disk;      /* 0: its release knows no eras */
+    uint64_t era;       /* the latest one that this process of it has begun */
+    bool leaves_us_out; /* its era does not name this node */
+    struct buf card;
     uint64_t term;
     uint64_t last_index;
     uint64_t applied_index; /* ours; 0 until its first status comes */
     bool is_disk_low;
     uint64_t heard_at_ms; /* monotonic */
+    uint64_t alive_at_ms; /* when the last question was asked that it has answered */
     /* What its wall clock showed, and when that was (monotonic; 0: never). The difference to our
      * own clock is not kept, since it would be wrong as soon as somebody sets ours. */
     int64_t clock_ms;
@@ -27,6 +33,8 @@ struct peer {
      * committed. It never truncates them. So if its log is shorter, its disk has lost some: R18
      * (lost disks). */
     uint64_t remembered;
+    uint64_t listed_disk;    /* the disk of which that is remembered */
+    uint64_t served_boot_id; /* of a guest: the process whose progress the library has */
     /* The library's connection to the peer leads to this process; 0: there is none. */
     uint64_t connected_boot_id;
     unsigned redials;                /* how often that process was found to have ended */
@@ -36,15 +44,26 @@ struct peer {
 };
 
 struct peers {
-    struct peer *items; /* the other nodes, in the order of the configuration */
+    struct peer *items; /* at most ERA_NODES_MAX */
     size_t count;
 };
 
-/* All of [options] but this node. */
-void peers_init(struct peers *peers, const struct raftlog_options *options);
 void peers_close(struct peers *peers);
 
 /* NULL: no other node has this id. */
 struct peer *peers_find(const struct peers *peers, uint64_t id);
+
+/* Takes over the card. Pointers to the other peers stay valid. */
+struct peer *peers_add(struct peers *peers, const struct peer *peer);
+/* Takes a peer out of the list, and returns it. If there is none, returns a new one. */
+struct peer peers_take(struct peers *peers, uint64_t id);
+
+/* Whether it has said anything within PEER_CONTROL_SILENCE_MS. */
+bool peers_is_heard(const struct peer *peer, uint64_t now_ms);
+
+/* The peer may be at this address. It is tried when the present one has failed. */
+void peers_learn_address(struct peer *peer, const struct era_address *address);
+/* An attempt to dial the peer has failed. */
+void peers_miss(struct peer *peer);
 
 #endif

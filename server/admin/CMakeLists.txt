@@ -10,6 +10,7 @@ add_library(admin STATIC
     backup.c
     body.c
     cluster.c
+    cluster_change.c
     exchange.c
     feature_level.c
     group.c

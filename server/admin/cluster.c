@@ -1,7 +1,9 @@
 /* GET /v1/cluster: the nodes, the leader, and totals. GET /node shows the same as the asked
  * node sees it, which needs no majority and may be out of date. */
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "rpc/build.h"
 #include "server/admin/answer.h"
 #include "server/admin/exchange.h"
 #include "server/admin/shape.h"
@@ -9,6 +11,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
 #include "server/server.h"
+#include "server/system/clock.h"
 
 static json_t *endpoint(struct span host, int32_t port)
 {
@@ -49,6 +52,35 @@ static json_t *show_node(const struct driver *driver, const struct node *node)
     return json;
 }
 
+/* A node's own card is newer than the registry, and is known without a majority, too. */
+static json_t *show_nodes(const struct driver *driver, bool are_members)
+{
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    json_t *list = shape_array();
+    for (size_t i = 0, count = raftlog_nodes(driver->log, nodes); i < count; i++) {
+        if (nodes[i].is_member == are_members) {
+            const struct node unknown = {.id = nodes[i].id};
+            struct node *met = nodes[i].card.len > 0 ? node_new(unknown.id, nodes[i].card) : NULL;
+            const struct node *node =
+                met != NULL ? met : state_node(driver_state(driver), unknown.id);
+            shape_add(list, show_node(driver, node != NULL ? node : &unknown));
+            free(met);
+        }
+    }
+    return list;
+}
+
+/* What only the node that answers can tell of itself. */
+static json_t *show_own(const struct raftlog_stats *stats)
+{
+    json_t *json = shape_object();
+    shape_set(json, "version", json_string(ROSTER_VERSION));
+    shape_set(json, "clock_ms", json_integer(clock_wall_ms()));
+    shape_set(json, "disk_free_bytes",
+              stats->free_bytes >= 0 ? json_integer(stats->free_bytes) : json_null());
+    return json;
+}
+
 static json_t *show_totals(const struct state_totals *totals, const struct config *config)
 {
     json_t *json = shape_object();
@@ -68,24 +100,23 @@ void cluster_show(struct exchange *exchange, const void *response)
     const struct state *state = exchange_state(exchange);
     const struct state_totals *totals = state_totals(state);
     json_t *json = shape_object();
-    json_t *nodes = shape_array();
+    struct raftlog_stats stats;
     char hash[20];
     uint64_t leader = server->driver.leader_id;
     (void)response;
-    for (size_t i = 0; i < server->config->peers_count; i++) {
-        const struct node unregistered = {.id = server->config->peers[i].id};
-        const struct node *node = state_node(state, unregistered.id);
-        shape_add(nodes, show_node(&server->driver, node != NULL ? node : &unregistered));
-    }
+    raftlog_stats(server->driver.log, &stats);
     snprintf(hash, sizeof hash, "%016llx", (unsigned long long)totals->hash);
     shape_set(json, "cluster_id", json_string(server->config->cluster_id));
     shape_set(json, "node", shape_number(server->driver.node_id));
     shape_set(json, "leader", leader == 0 ? json_null() : shape_number(leader));
-    shape_set(json, "term", shape_number(totals->term));
+    shape_set(json, "era", shape_number(stats.era));
+    shape_set(json, "term", shape_number(totals->term & UINT32_MAX)); /* without its era */
     shape_set(json, "index", shape_number(totals->index));
     shape_set(json, "state_hash", json_string(hash));
     shape_set(json, "feature_level", json_integer(totals->feature_level));
-    shape_set(json, "nodes", nodes);
+    shape_set(json, "nodes", show_nodes(&server->driver, true));
+    shape_set(json, "guests", show_nodes(&server->driver, false));
+    shape_set(json, "own", show_own(&stats));
     shape_set(json, "totals", show_totals(totals, server->config));
     answer_json(exchange, 200, json);
 }

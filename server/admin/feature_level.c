@@ -20,10 +20,12 @@ void feature_level_begin(struct exchange *exchange)
         return;
     }
     request->level = (int32_t)level;
-    request->nodes_count = server->config->peers_count;
-    request->nodes = arena_alloc(&exchange->arena, request->nodes_count * sizeof *request->nodes);
-    for (size_t i = 0; i < request->nodes_count; i++) {
-        uint64_t id = server->config->peers[i].id;
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    size_t count = raftlog_nodes(server->driver.log, nodes);
+    request->nodes = arena_alloc(&exchange->arena, count * sizeof *request->nodes);
+    for (size_t i = 0; i < count && nodes[i].is_member; i++) {
+        uint64_t id = nodes[i].id;
+        request->nodes_count++;
         request->nodes[i].id = id;
         request->nodes[i].is_up = id == server->driver.node_id || driver_hears(&server->driver, id);
     }

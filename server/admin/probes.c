@@ -27,8 +27,9 @@ static void describe_lonely(const struct server *server, char text[PROBES_TEXT_B
 {
     const char *before = "this node knows of no leader, and does not hear these nodes:";
     size_t at = 0;
-    for (size_t i = 0; i < server->config->peers_count; i++) {
-        uint64_t id = server->config->peers[i].id;
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    for (size_t i = 0, count = raftlog_nodes(server->driver.log, nodes); i < count; i++) {
+        uint64_t id = nodes[i].id;
         if (id != server->driver.node_id && !driver_hears(&server->driver, id)) {
             at += (size_t)snprintf(text + at, PROBES_TEXT_BYTES - at, "%s %llu", before,
                                    (unsigned long long)id);
@@ -48,6 +49,8 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     const char *why_not = NULL;
     if (server->stop_phase != STOP_RUNNING) {
         why_not = "this node is about to stop";
+    } else if (!stats.is_member) {
+        why_not = "this node does not belong to the cluster; rosterctl cluster add takes it in";
     } else if (stats.rejoining) {
         why_not = "this node has lost its data and is catching up";
     } else if (driver->leader_id == 0) {

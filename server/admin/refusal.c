@@ -36,8 +36,10 @@ static void refuse_to_loop(struct exchange *exchange, const struct node *leader)
 {
     const struct config *config = exchange->server->config;
     const char *machine = "";
-    for (size_t i = 0; i < config->peers_count; i++) {
-        machine = config->peers[i].id == leader->id ? config->peers[i].at.host : machine;
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    const struct raftlog *log = exchange->server->driver.log; /* NULL: the node is about to end */
+    for (size_t i = 0, count = log != NULL ? raftlog_nodes(log, nodes) : 0; i < count; i++) {
+        machine = nodes[i].id == leader->id ? nodes[i].host : machine;
     }
     answer_error(
         exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,

@@ -19,6 +19,8 @@ view backup_restore_show;
 view backup_show;
 view cluster_show;
 view feature_level_show;
+view cluster_change_nodes_show;
+view cluster_change_leader_show;
 view groups_show;
 view group_show;
 view group_offsets_show;
@@ -39,6 +41,8 @@ typedef void begin(struct exchange *exchange);
 
 begin backup_restore_begin;
 begin feature_level_begin;
+begin cluster_change_nodes_begin;
+begin cluster_change_leader_begin;
 begin group_delete_begin;
 begin group_seek_begin;
 begin group_start_begin;

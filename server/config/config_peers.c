@@ -161,6 +161,11 @@ static void check_secret(struct config *config, struct buf *errors)
 
 void config_peers_check(struct config *config, struct buf *errors)
 {
+    config->may_name_newcomers = strcmp(config->cluster_nodes_strict, "false") == 0;
+    if (!config->may_name_newcomers && strcmp(config->cluster_nodes_strict, "true") != 0) {
+        config_error(errors, "cluster.nodes.strict: must be true or false, not \"%.100s\"",
+                     config->cluster_nodes_strict);
+    }
     check_peers(config, errors);
     check_listen(config, errors);
     check_secret(config, errors);

@@ -28,7 +28,7 @@ struct roster {
 static bool is_in_registry(const struct coordinator *c, const struct announced *node)
 {
     const struct node *known = state_node(c->state, node->id);
-    return known != NULL && span_equal(known->card, buf_span(&node->card));
+    return known == NULL ? node->card.len == 0 : span_equal(known->card, buf_span(&node->card));
 }
 
 static void node_done(struct coordinator *c,
@@ -39,7 +39,8 @@ static void node_done(struct coordinator *c,
     struct announced *node = proposal->data;
     ensure(count >= 1);
     if (is_in_registry(c, node)) {
-        effects_log(&c->effects, EFFECT_INFO, "node_registered node=%llu",
+        effects_log(&c->effects, EFFECT_INFO, "%s node=%llu",
+                    node->card.len > 0 ? "node_registered" : "node_unregistered",
                     (unsigned long long)node->id);
     } else if (verdicts[0].error != 0) {
         node->is_refused = true;
@@ -86,7 +87,8 @@ void nodes_propose(struct coordinator *c)
         if (is_in_flight(c, node)) {
             continue;
         }
-        struct record_node record = {.node = node->id, .card = buf_span(&node->card)};
+        struct record_node record = {
+            .node = node->id, .card = node->card.len > 0 ? buf_span(&node->card) : SPAN_EMPTY};
         struct buf records = BUF_EMPTY;
         record_append(&records, RECORD_NODE, &record);
         append_first_level(c, &records);
@@ -129,9 +131,27 @@ static struct announced *add(struct coordinator *c, uint64_t node_id)
     return node;
 }
 
+/* Forgets one node that has left, if the registry has forgotten it, too. */
+static void make_room(struct coordinator *c)
+{
+    for (struct announced **link = &c->announced->first; *link != NULL; link = &(*link)->next) {
+        struct announced *node = *link;
+        if (node->card.len == 0 && is_in_registry(c, node) && !is_in_flight(c, node)) {
+            *link = node->next;
+            c->announced->count--;
+            buf_close(&node->card);
+            free(node);
+            return;
+        }
+    }
+}
+
 void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card)
 {
     struct announced *node = find(c, node_id);
+    if (node == NULL && c->announced->count >= LIMIT_NODES) {
+        make_room(c);
+    }
     if (card.len > NODE_CARD_BYTES_MAX || (node == NULL && c->announced->count >= LIMIT_NODES)) {
         effects_log(&c->effects, EFFECT_WARN, "node_ignored node=%llu card_bytes=%zu nodes=%d",
                     (unsigned long long)node_id, card.len, c->announced->count);

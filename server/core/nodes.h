@@ -11,7 +11,8 @@ struct coordinator;
 
 void nodes_init(struct coordinator *c);
 void nodes_close(struct coordinator *c);
-/* Remembers the card that a node has announced. Followers do so, too. */
+/* Remembers the card that a node has announced. Followers do so, too. An empty card says that the
+ * node has left the cluster. */
 void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card);
 /* Proposes the cards that differ from the registry, if this node leads. */
 void nodes_propose(struct coordinator *c);

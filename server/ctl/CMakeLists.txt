@@ -6,6 +6,7 @@ add_executable(rosterctl
     backup.c
     client.c
     cluster.c
+    cluster_change.c
     group_delete.c
     group_describe.c
     group_export.c

@@ -18,6 +18,8 @@ enum {
     CONNECT_TIMEOUT_MS = 2000,
     ATTEMPT_MS = 2000, /* how long a node may take to answer a question, in the first round */
     ROUND_PAUSE_MS = 200,
+    PURSUE_PAUSE_MS = 20, /* the first one; each is a half longer, up to PURSUE_PAUSE_MS_MAX */
+    PURSUE_PAUSE_MS_MAX = 1000,
     ANSWER_BYTES_MAX = 256 << 20, /* no JSON is nearly as long as this */
     COMPLAINT_BYTES = 1024,
 };
@@ -393,12 +395,64 @@ const char *client_node(const struct client *client, size_t node)
     return node < client->nodes_count ? client->nodes[node] + strlen("http://") : NULL;
 }
 
+static json_t *peek(const struct client *client, enum outcome outcome)
+{
+    return outcome != DONE
+               ? NULL
+               : json_loadb((const char *)client->answer.data, client->answer.len, 0, NULL);
+}
+
+enum ctl_status client_pursue(struct client *client,
+                              const char *path,
+                              const json_t *body,
+                              json_t **answer)
+{
+    char *text = json_dumps(body, JSON_COMPACT);
+    const struct request request = {.method = "POST", .path = path, .body = text};
+    int64_t began_ms = clock_monotonic_ms();
+    char pending[COMPLAINT_BYTES] = "";
+    enum outcome outcome;
+    for (long ms = PURSUE_PAUSE_MS;; ms += ms < PURSUE_PAUSE_MS_MAX ? ms / 2 : 0) {
+        outcome = insist(client, &request, SIZE_MAX);
+        json_t *step = peek(client, outcome);
+        bool goes_on = outcome == LOST || json_is_false(json_object_get(step, "is_done"));
+        if (goes_on) {
+            snprintf(pending, sizeof pending, "%s",
+                     step != NULL ? ctl_text(step, "message") : "The leader was lost.");
+        }
+        json_decref(step);
+        if (!goes_on) {
+            break;
+        }
+        pause_ms(ms);
+        client->glanced_ms = clock_monotonic_ms() - began_ms;
+    }
+    free(text);
+    client->glanced_ms = 0;
+    *answer = NULL;
+    if (outcome == TRY_NEXT && pending[0] != '\0') {
+        ctl_complain("not complete after %lld s: %s\nRun the command again to go on.",
+                     (long long)(client->timeout_ms / 1000), pending);
+        return CTL_UNKNOWN;
+    }
+    return outcome == DONE ? read_answer(client, true, answer) : report(client, outcome);
+}
+
+json_t *client_visit(struct client *client, const char *host, int port, const char *path)
+{
+    char *node;
+    ensure(asprintf(&node, strchr(host, ':') != NULL ? "http://[%s]:%d" : "http://%s:%d", host,
+                    port) > 0);
+    enum outcome outcome =
+        attempt(client, &(struct request){.method = "GET", .path = path}, node, ATTEMPT_MS);
+    free(node);
+    return peek(client, outcome);
+}
+
 json_t *client_glance_at(struct client *client, size_t node, const char *path)
 {
     const struct request request = {.method = "GET", .path = path};
-    bool is_answered = attempt(client, &request, client->nodes[node], client->timeout_ms) == DONE;
-    return is_answered ? json_loadb((const char *)client->answer.data, client->answer.len, 0, NULL)
-                       : NULL;
+    return peek(client, attempt(client, &request, client->nodes[node], client->timeout_ms));
 }
 
 json_t *client_glance(struct client *client, const char *path)
@@ -406,9 +460,7 @@ json_t *client_glance(struct client *client, const char *path)
     int64_t began_ms = clock_monotonic_ms();
     enum outcome outcome = insist(client, &(struct request){.method = "GET", .path = path}, 1);
     client->glanced_ms += clock_monotonic_ms() - began_ms;
-    return outcome != DONE
-               ? NULL
-               : json_loadb((const char *)client->answer.data, client->answer.len, 0, NULL);
+    return peek(client, outcome);
 }
 
 enum ctl_status client_pages(struct client *client,

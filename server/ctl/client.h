@@ -29,6 +29,16 @@ enum ctl_status client_ask(struct client *client,
                            const json_t *body,
                            json_t **answer);
 
+/* POSTs a change that may be repeated, again and again, until the answer says "is_done". Otherwise
+ * like client_ask(). CTL_UNKNOWN: the time is up, and the change is not complete. */
+enum ctl_status client_pursue(struct client *client,
+                              const char *path,
+                              const json_t *body,
+                              json_t **answer);
+
+/* Asks the one node at [host] and [port], once, and prints nothing. Returns its answer, or NULL. */
+json_t *client_visit(struct client *client, const char *host, int port, const char *path);
+
 /* Asks each node only once, and prints nothing. Returns the first answer, or NULL. The time counts
  * towards the --timeout of the next client_ask(). */
 json_t *client_glance(struct client *client, const char *path);

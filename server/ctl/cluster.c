@@ -1,13 +1,47 @@
-/* rosterctl cluster */
+/* rosterctl cluster: one node's view of all, and what each node says of itself. */
 #include <stdio.h>
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/table.h"
+#include "server/system/clock.h"
+
+static const char *const lists[] = {"nodes", "guests"};
 
 static void endpoint(const json_t *of, char *text, size_t len)
 {
     snprintf(text, len, "%s:%s", ctl_text(of, "host"), ctl_text(of, "port"));
+}
+
+static void print_own(struct table *table, const json_t *own)
+{
+    const json_t *free_bytes = json_object_get(own, "disk_free_bytes");
+    char text[40];
+    table_cell(table, ctl_text(own, "era"));
+    snprintf(text, sizeof text, "%.1fGiB", json_number_value(free_bytes) / (1 << 30));
+    table_cell(table, json_is_integer(free_bytes) ? text : "-");
+    snprintf(text, sizeof text, "%+lldms",
+             json_integer_value(json_object_get(own, "clock_ahead_ms")));
+    table_cell(table, json_is_object(own) ? text : "-");
+    table_cell(table, ctl_text(own, "version"));
+}
+
+static void print_node(struct table *table, const json_t *node, const char *role)
+{
+    const json_t *listener = json_array_get(json_object_get(node, "listeners"), 0);
+    const json_t *admin = json_object_get(node, "admin");
+    char text[320];
+    table_cell(table, ctl_text(node, "id"));
+    table_cell(table, json_is_true(json_object_get(node, "is_leader")) ? "leader" : role);
+    table_cell(table, ctl_text(node, "is_up"));
+    table_cell(table, ctl_text(node, "may_vote"));
+    table_cell(table, ctl_text(node, "index"));
+    endpoint(listener, text, sizeof text);
+    table_cell(table, listener == NULL ? "-" : text);
+    endpoint(admin, text, sizeof text);
+    table_cell(table, json_is_null(admin) ? "-" : text);
+    table_cell(table, ctl_text(node, "rack"));
+    print_own(table, json_object_get(node, "own"));
 }
 
 static void print(const json_t *cluster)
@@ -15,8 +49,6 @@ static void print(const json_t *cluster)
     const json_t *totals = json_object_get(cluster, "totals");
     const char *others = json_is_null(json_object_get(cluster, "leader")) ? "-" : "follower";
     struct table table;
-    size_t i;
-    const json_t *node;
     printf("CLUSTER %s  LEADER %s  TERM %s  INDEX %s  FEATURE-LEVEL %s\n",
            ctl_text(cluster, "cluster_id"), ctl_text(cluster, "leader"), ctl_text(cluster, "term"),
            ctl_text(cluster, "index"), ctl_text(cluster, "feature_level"));
@@ -24,25 +56,54 @@ static void print(const json_t *cluster)
            ctl_text(totals, "groups"), ctl_text(totals, "members"), ctl_text(totals, "offsets"),
            ctl_text(totals, "topics"), ctl_text(totals, "partitions"),
            ctl_text(totals, "state_bytes"), ctl_text(totals, "state_bytes_max"));
-    table_open(&table, "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK");
-    json_array_foreach(json_object_get(cluster, "nodes"), i, node)
-    {
-        const json_t *listener = json_array_get(json_object_get(node, "listeners"), 0);
-        const json_t *admin = json_object_get(node, "admin");
-        char text[320];
-        table_cell(&table, ctl_text(node, "id"));
-        table_cell(&table, json_is_true(json_object_get(node, "is_leader")) ? "leader" : others);
-        table_cell(&table, ctl_text(node, "is_up"));
-        table_cell(&table, ctl_text(node, "may_vote"));
-        table_cell(&table, ctl_text(node, "index"));
-        endpoint(listener, text, sizeof text);
-        table_cell(&table, listener == NULL ? "-" : text);
-        endpoint(admin, text, sizeof text);
-        table_cell(&table, json_is_null(admin) ? "-" : text);
-        table_cell(&table, ctl_text(node, "rack"));
+    table_open(&table, "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK ERA DISK-FREE CLOCK VERSION");
+    for (int list = 0; list < 2; list++) {
+        const json_t *nodes = json_object_get(cluster, lists[list]);
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+            print_node(&table, json_array_get(nodes, i), list == 0 ? others : "guest");
+        }
     }
     table_print(&table);
     table_close(&table);
+}
+
+/* Calls [fn] with each member and guest of a view. */
+static void each_node(const json_t *view, void (*fn)(void *ctx, json_t *node), void *ctx)
+{
+    for (int list = 0; list < 2; list++) {
+        const json_t *nodes = json_object_get(view, lists[list]);
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+            fn(ctx, json_array_get(nodes, i));
+        }
+    }
+}
+
+static void take_progress(void *node, json_t *said)
+{
+    if (json_equal(json_object_get(said, "id"), json_object_get(node, "id"))) {
+        json_object_set(node, "may_vote", json_object_get(said, "may_vote"));
+        json_object_set(node, "index", json_object_get(said, "index"));
+    }
+}
+
+/* Asks the node itself, and adds its "own": null if it does not answer at its admin address. */
+static void visit(void *client, json_t *node)
+{
+    const json_t *admin = json_object_get(node, "admin");
+    int port = (int)json_integer_value(json_object_get(admin, "port"));
+    json_t *view = port == 0 ? NULL : client_visit(client, ctl_text(admin, "host"), port, "/node");
+    json_t *own = json_object_get(view, "own");
+    if (own != NULL && json_equal(json_object_get(view, "node"), json_object_get(node, "id"))) {
+        json_int_t ahead_ms =
+            json_integer_value(json_object_get(own, "clock_ms")) - clock_wall_ms();
+        json_object_set_new(own, "clock_ahead_ms", json_integer(ahead_ms));
+        json_object_set(own, "era", json_object_get(view, "era"));
+        each_node(view, take_progress, node);
+    } else {
+        own = json_null();
+    }
+    json_object_set(node, "own", own);
+    json_decref(view);
 }
 
 static bool lacks_majority(const json_t *view)
@@ -91,6 +152,7 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         ctl_complain("no leader has answered; this is what node %s sees, and may be out of date",
                      ctl_text(cluster, "node"));
     }
+    each_node(cluster, visit, ctl->client);
     if (ctl->is_json) {
         ctl_print_json(cluster);
     } else {

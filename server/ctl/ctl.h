@@ -35,6 +35,10 @@ struct ctl {
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);
 ctl_command cluster_run;
+ctl_command cluster_change_add;
+ctl_command cluster_change_remove;
+ctl_command cluster_change_replace;
+ctl_command cluster_change_transfer;
 ctl_command groups_run;
 ctl_command group_describe_run;
 ctl_command group_delete_run;
@@ -59,6 +63,9 @@ ctl_command restore_run;
 ctl_command recover_run;
 ctl_command upgrade_status_run;
 ctl_command upgrade_finish_run;
+
+/* False: [text] is not a number from 1 to [most]. */
+bool ctl_parse_number(const char *text, int64_t most, int64_t *out);
 
 /* Prints a line "rosterctl: …" to stderr. */
 void ctl_complain(const char *format, ...) __attribute__((format(printf, 1, 2)));

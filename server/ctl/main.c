@@ -83,7 +83,8 @@ static void print_help(void)
         "      --topic TOPIC              lists only groups that use this topic\n"
         "      --partitions N             partitions of a new topic (1)\n"
         "      --execute                  makes seek and import change what they show\n"
-        "      --force                    deletes a topic with the offsets of its groups\n"
+        "      --force                    deletes a topic with the offsets of its groups;\n"
+        "                                 allows a cluster of two nodes\n"
         "      --help, --version\n"
         "\n"
         "Exit status: 0 success; 1 the cluster refused the command; 2 wrong command line; 3 no\n"
@@ -94,7 +95,7 @@ static void print_help(void)
         CLIENT_PORT, CLIENT_TIMEOUT_S);
 }
 
-static bool parse_number(const char *text, int64_t most, int64_t *out)
+bool ctl_parse_number(const char *text, int64_t most, int64_t *out)
 {
     char *end;
     errno = 0;
@@ -130,7 +131,7 @@ static bool take_option(struct line *line, int option, int index)
             }
             return true;
         case OPTION_TIMEOUT:
-            if (!parse_number(optarg, TIMEOUT_S_MAX, &line->timeout_s)) {
+            if (!ctl_parse_number(optarg, TIMEOUT_S_MAX, &line->timeout_s)) {
                 ctl_complain("--timeout must be from 1 to %d seconds, not %s", TIMEOUT_S_MAX,
                              optarg);
                 return false;
@@ -156,7 +157,7 @@ static bool take_option(struct line *line, int option, int index)
             line->ctl.is_forced = true;
             return true;
         case OPTION_PARTITIONS:
-            if (!parse_number(optarg, INT32_MAX, &line->ctl.partitions)) {
+            if (!ctl_parse_number(optarg, INT32_MAX, &line->ctl.partitions)) {
                 ctl_complain("--partitions must be a number above 0, not %s", optarg);
                 return false;
             }

@@ -133,6 +133,7 @@ class Conformance(ask.AdminTest):
                          group="none", topic="none")
             if "307" in operation["responses"]:
                 self.ask(cluster, follower, method, path, self.body_for(method, path))
+        leader = self.changes(cluster, leader, follower)
         for i in cluster.ids:
             if i != leader:
                 cluster.kill(i, signal.SIGSTOP)
@@ -151,6 +152,18 @@ class Conformance(ask.AdminTest):
     # (method, path, status) that a test cannot cause with this cluster; see test_backup.py.
     NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503),
                          *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
+
+    def changes(self, cluster, leader, follower):
+        """Returns the new leader."""
+        for body, status in (({"add": [1]}, 200), ({"add": [4, 5, 6, 7, 8, 9]}, 202),
+                             ({"remove": [9] * 63}, 200), ({"remove": [9] * 64}, 400),
+                             ({"add": [0]}, 400), ({"add": [2 ** 31]}, 400), ({"add": 4}, 400),
+                             ({"add": ["4"]}, 400), ({"force": 1}, 400), ({"drop": []}, 400)):
+            found = self.ask(cluster, leader, "POST", "/v1/cluster/nodes", body)
+            self.assertEqual(found.status, status, body)
+        self.wait(lambda: self.ask(cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader",
+                                   {"node": follower}).status == 200, 15, "it does not lead")
+        return follower
 
     def lose_writes(self, cluster, leader):
         """Sends all requests at once, while the node still believes to lead. Their outcome is
@@ -184,6 +197,8 @@ class Conformance(ask.AdminTest):
             return {"partitions": 9}
         if method != "POST":
             return None
+        if path.startswith("/v1/cluster/"):
+            return {"remove": [1, 2, 3]} if path.endswith("/nodes") else {"node": 9}
         if path.endswith("/offsets"):
             return {"offsets": [{"topic": topic, "partition": 0, "offset": 5}]}
         if path.endswith("/topics"):

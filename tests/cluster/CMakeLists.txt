@@ -3,7 +3,7 @@
 # longest tests come first, so that two at a time end together.
 set(CLUSTER_PYTHON /usr/bin/python3)
 
-foreach(name work consumer_groups mixed_groups failover disk durability discovery rejoin replicas rebalance state_full hostile portions tables)
+foreach(name work consumer_groups mixed_groups failover disk durability discovery eras rejoin replicas rebalance state_full hostile portions tables)
     add_test(NAME cluster.${name} COMMAND ${CLUSTER_PYTHON} -W ignore -m unittest -v test_${name}
              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
     set_tests_properties(cluster.${name} PROPERTIES LABELS long

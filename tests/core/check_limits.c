@@ -204,6 +204,11 @@ static void check_nodes(void)
     rig_card(&rig, 1, buf_span(&card));
     rig_commit(&rig);
     ensure(ignored == 1 && state_node(state, 1)->listeners[0].port == listener.port);
+    rig_card(&rig, 2, SPAN_EMPTY); /* a node that leaves makes room */
+    rig_commit(&rig);
+    rig_card(&rig, LIMIT_NODES + 1, buf_span(&card));
+    rig_commit(&rig);
+    ensure(state_node(state, 2) == NULL && state_node(state, LIMIT_NODES + 1) != NULL);
     buf_close(&card);
     end(&rig);
 }

@@ -47,7 +47,7 @@ FOLDERS = {
         ("*",),
         ("peer/", "guard/"),
         ("disk/",),
-        ("batch.h", "bytes.h", "crc32c.h", "report.h"),
+        ("batch.h", "bytes.h", "crc32c.h", "era.h", "report.h"),
         ("raftlog.h",),
     ),
     "server/": (

@@ -43,6 +43,10 @@ BUGS = {
     24: Bug("a heartbeat of the epoch before takes the member on (R13)", OWNERS, ("lives",)),
     25: Bug("a member is refused by facts that may be old", ("coordinators", "subscribers"),
             ("lives",)),
+    31: Bug("a later leader goes on behind a closing entry", ("eras",)),
+    32: Bug("an emptied disk passes for the listed one", ("eras",)),
+    33: Bug("a node does not save its era", ("eras",)),
+    34: Bug("the voters of the old era stay in the new one", ("eras",)),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 
@@ -104,6 +108,10 @@ SUITES = {
     "lives": Suite(
         "whole nodes over a simulated machine each", "tests/sim", "sim",
         lambda seed: ["--seed", str(seed)], r"^FAILED seed=\d+[^:]*: (.+)$"),
+    "eras": Suite(
+        "the same with few clients, and changes of the nodes in every life", "tests/sim", "sim",
+        lambda seed: ["--seed", str(seed), "changes_ms=1000", "workers=3", "off=subscribers,large"],
+        r"^FAILED seed=\d+[^:]*: (.+)$"),
     "coordinators": Suite(
         "coordinators alone over a log in memory", "tests/core/random", "sim_random",
         lambda seed: ["--seed", str(seed)], r"^seed \d+ at \d+ ms: (.+)$"),

@@ -119,6 +119,14 @@ RULES = {
                "scenario_shards_ten"),
     2221: part("R22", "the node whose state is odd goes on", "raftlog.unit",
                "raftlog.nodes NodesTest.test_diverged_node_stops"),
+    2231: part("R23", "an era ends before a majority of the next one has the log", "raftlog.unit"),
+    2232: part("R23", "a log without the base gets votes", "raftlog.unit"),
+    2233: part("R23", "messages of other eras are heard", "raftlog.unit"),
+    2234: part("R23", "the closing entry counts as committed in the next era", "raftlog.unit"),
+    2235: part("R23", "a snapshot may hold the closing entry", "raftlog.unit"),
+    2236: part("R23", "a lone voter leads twice in one term", "raftlog.unit"),
+    2237: part("R23", "a disk that has lost entries stays listed", "raftlog.unit"),
+    2238: part("R23", "nodes of two clusters with one name mix their logs", "raftlog.unit"),
 }
 
 # One of each layer.

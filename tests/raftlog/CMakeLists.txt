@@ -7,6 +7,7 @@ add_executable(test_raftlog
     test_batch.c
     test_caught_up.c
     test_data_dir.c
+    test_era.c
     test_fsm.c
     test_handover.c
     test_haste.c

@@ -29,7 +29,7 @@ Test(data_dir, newer_format_is_refused)
 {
     struct data_dir data;
     directory_new();
-    const char *line = "roster raftlog format=2 node=1 cluster=c and more\n";
+    const char *line = "roster raftlog format=3 node=1 cluster=c and more\n";
     directory_write("identity", line, strlen(line));
     cr_assert_not(data_dir_open(&data, directory, "c", 1, "REMEDY", message, sizeof message));
     cr_assert_not_null(strstr(message, "newer release"));

@@ -30,9 +30,13 @@ static unsigned count_trailing(uint64_t applied)
     static const struct report report = {.events = &events};
     static struct raft library;
     static struct fsm fsm;
+    static struct guard guard;
     library.last_applied = applied;
-    fsm = (struct fsm){
-        .library = &library, .report = &report, .dir = directory, .trail = {.count = 3}};
+    fsm = (struct fsm){.library = &library,
+                       .report = &report,
+                       .guard = &guard,
+                       .dir = directory,
+                       .trail = {.count = 3}};
     fsm_init(&fsm);
     struct raft_buffer *bufs;
     unsigned n_bufs;
@@ -221,8 +225,11 @@ Test(fsm, goes_on_if_the_state_is_too_large)
                                                  .log = on_log};
     static const struct report report = {.events = &events};
     static struct raft library;
-    machine = (struct fsm){.library = &library, .report = &report, .dir = ""};
+    static struct guard guard = {.is_ending = true};
+    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report, .dir = ""};
     fsm_init(&machine);
+    cr_assert_eq(take_snapshot(), RAFT_BUSY, "it could hold the closing entry of an era");
+    guard.is_ending = false;
     is_freezable = false;
     cr_assert_eq(take_snapshot(), RAFT_BUSY, "any other error ends a follower");
     is_freezable = true;

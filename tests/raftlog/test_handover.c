@@ -179,3 +179,50 @@ Test(handover, what_a_timer_proposes_is_submitted_at_once)
     proposal_queue_close(&log_.submission.queue);
     buf_close(&log_.submission.scratch);
 }
+
+/* ---- The end of an era: R23 (eras) ---- */
+
+static void on_log(void *ctx, enum raftlog_level level, const char *line)
+{
+    (void)ctx;
+    (void)level;
+    (void)line;
+}
+
+static int close_era(uint64_t match_index, uint64_t alive_at_ms)
+{
+    log_.raft.leader_state.progress[1].match_index = match_index;
+    peer.alive_at_ms = alive_at_ms;
+    raftlog_closing_turn(&log_);
+    return submitted;
+}
+
+Test(handover, of_the_whole_cluster_waits_for_a_running_node_with_the_whole_log)
+{
+    static const struct raftlog_events events = {.log = on_log};
+    static const struct raftlog_change change = {.remove = &log_.options.node_id,
+                                                 .remove_count = 1};
+    static const struct raftlog_peer self = {1, "a", 1};
+    static struct raft_server servers[] = {{.id = 1}, {.id = 2}};
+    static struct raft_progress progress[2];
+    uint64_t now_ms = uv_now(log_.loop);
+    char message[200];
+    log_.report.events = &events;
+    log_.options.node_id = log_.raft.id = log_.guard.leader_id = log_.options.peers_count = 1;
+    log_.options.peers = &self;
+    log_.guard.leading_term = log_.guard.barrier_term = 3;
+    log_.raft.configuration = (struct raft_configuration){.servers = servers, .n = 2};
+    log_.raft.leader_state.progress = progress;
+    log_.raft.commit_index = 9;
+    era_add(&log_.era, &(struct era_node){.id = 1});
+    era_add(&log_.era, &(struct era_node){.id = 2});
+    cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_REFUSED,
+                 "its release knows no eras");
+    peer.disk = 5;
+    cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_PENDING);
+    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
+    cr_assert_eq(close_era(8, now_ms), 0);
+    cr_assert_eq(close_era(9, now_ms - 1), 0);
+    cr_assert_eq(close_era(9, now_ms), 1);
+    cr_assert(log_.closing.next.base_index == 9 && era_lists(&log_.closing.next, 2, 5));
+}

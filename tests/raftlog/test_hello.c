@@ -56,6 +56,30 @@ static enum hello_verdict decode(enum hello_role sender,
                         &hello, &said);
 }
 
+Test(hello, tells_of_eras_only_if_both_nodes_know_them)
+{
+    static const uint8_t record[ERA_BYTES_MAX];
+    struct hello_opening marked = {.version = HELLO_VERSION, .purpose = HELLO_RAFT};
+    struct hello hello = sample();
+    hello_mark_opening(&marked);
+    hello.disk = 8;
+    hello.era = span_of(record, sizeof record);
+    for (int marks = 1; marks <= 3; marks++) {
+        struct hello_transcript passed = transcript();
+        struct buf out = BUF_EMPTY;
+        struct hello back;
+        enum hello_verdict said;
+        hello_encode_opening(&marked, marks == 1 ? passed.dialer : passed.acceptor);
+        hello_encode_opening(&marked, marks == 2 ? passed.acceptor : passed.dialer);
+        hello_encode(HELLO_DIALER, SECRET, &passed, HELLO_OK, &hello, &out);
+        cr_assert_eq(hello_decode(HELLO_DIALER, SECRET, &passed, span_of(out.data + 4, out.len - 4),
+                                  &back, &said),
+                     HELLO_OK);
+        cr_assert_eq(back.era.len, marks == 3 ? sizeof record : 0);
+        buf_close(&out);
+    }
+}
+
 Test(hello, opening_round_trip)
 {
     struct hello_opening opening = {.version = HELLO_VERSION, .purpose = HELLO_CONTROL};
@@ -195,7 +219,7 @@ Test(status, round_trip_and_limits)
     status.checkpoints[PEER_STATUS_CHECKPOINTS_MAX - 1].hash = 77;
     struct buf out = BUF_EMPTY;
     peer_status_encode(&status, &out);
-    cr_assert_eq(out.len - 4, PEER_STATUS_LEN_MAX);
+    cr_assert_eq(out.len - 4, 308, "as releases without eras expect it");
     struct peer_status back;
     cr_assert(peer_status_decode(span_of(out.data + 4, out.len - 4), &back));
     cr_assert_eq(back.applied_index, 5);
@@ -208,5 +232,22 @@ Test(status, round_trip_and_limits)
     out.data[4 + 51]++; /* one checkpoint more than the limit */
     buf_append(&out, "0123456789abcdef", 16);
     cr_assert_not(peer_status_decode(span_of(out.data + 4, out.len - 4), &back));
+    buf_close(&out);
+}
+
+Test(status, with_the_largest_era)
+{
+    static const uint8_t record[ERA_BYTES_MAX];
+    struct peer_status status = {.kind = PEER_STATUS_ANSWER,
+                                 .checkpoints_count = PEER_STATUS_CHECKPOINTS_MAX,
+                                 .disk = 8,
+                                 .era = span_of(record, sizeof record)};
+    struct peer_status back;
+    struct buf out = BUF_EMPTY;
+    peer_status_encode(&status, &out);
+    cr_assert_eq(out.len - 4, PEER_STATUS_LEN_MAX);
+    cr_assert(peer_status_decode(span_of(out.data + 4, out.len - 4), &back));
+    cr_assert(back.disk == 8 && back.era.len == sizeof record);
+    cr_assert_not(peer_status_decode(span_of(out.data + 4, out.len - 5), &back));
     buf_close(&out);
 }

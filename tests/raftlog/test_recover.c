@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "directory.h"
+#include "raftlog/disk/era_file.h"
 #include "raftlog/internal.h"
 #include "raftlog/recover.h"
 #include "segment_bytes.h"
@@ -49,8 +50,10 @@ static void set_up(void)
     directory_write_buf("metadata1", &metadata);
     write_torn();
     log_.report.events = &events;
-    log_.options =
-        (struct raftlog_options){.dir = data, .cluster_id = "c", .node_id = 1, .peers_count = 3};
+    static const struct raftlog_peer all[] = {{1, "a", 1}, {2, "b", 1}, {3, "c", 1}};
+    log_.options = (struct raftlog_options){
+        .dir = data, .cluster_id = "c", .node_id = 1, .peers = all, .peers_count = 3};
+    raftlog_voters_assume(&log_);
 }
 
 static void tear_down(void)
@@ -85,6 +88,27 @@ Test(recover, a_voter_that_has_lost_entries_rejoins)
     cr_assert_not(has_torn_file());
     cr_assert(recover(), "once more, without the file");
     cr_assert_eq(log_.startup.standing, HELLO_REJOINING);
+}
+
+Test(recover, a_listed_disk_that_has_lost_entries_is_listed_no_more)
+{
+    cr_assert(data_dir_open(&log_.data, data, "c", 1, "", message, sizeof message));
+    log_.era.number = 1;
+    log_.era.nodes[0].disk = 5;
+    cr_assert_eq(era_file_write(&log_.data, 5, &log_.era), 0);
+    cr_assert(recover(), "%s", message);
+    cr_assert_eq(era_file_read(&log_.data, &log_.disk, &log_.era), 0);
+    cr_assert(log_.disk != 0 && log_.disk != 5);
+    cr_assert_eq(log_.data.format, DATA_DIR_FORMAT);
+}
+
+Test(recover, a_node_that_has_forgotten_its_era_does_not_start)
+{
+    struct buf metadata = BUF_EMPTY;
+    put_numbers(&metadata, (const uint64_t[]){1, 2, era_first_term(1), 0}, 4);
+    directory_write_buf("metadata2", &metadata);
+    cr_assert_not(recover());
+    cr_assert_not_null(strstr(message, "/era is damaged or missing"));
 }
 
 /* Without the file nothing tells any more that entries are missing. */

@@ -34,6 +34,7 @@ add_library(sim_lives OBJECT EXCLUDE_FROM_ALL
     clients/message_frame.c
     clients/tube.c
     clients/vandal.c
+    life/changes.c
     life/nemesis.c
     life/options.c
     life/play_life.c

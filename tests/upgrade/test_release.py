@@ -88,6 +88,7 @@ class Release(OperatedTest):
         self.wait(lambda: "does not hear node 3" in self.finish().stderr, 10, "no refusal")
         self.assertEqual(self.levels()["feature_level"], RELEASED_LEVEL)
         self.run_as(base.ROSTERD, 3)
+        self.assertIn("upgrade finish", self.ctl("cluster", "remove", 2, 3, status=1))
         self.wait(lambda: self.finish().returncode == 0, 10, "the level cannot be raised")
         self.assertEqual(self.levels()["feature_level"], PRESENT_LEVEL)
         self.work()

@@ -27,9 +27,10 @@ void family_node_role(struct exposition *out, const struct server *server)
 
 void family_node_peers(struct exposition *out, const struct server *server)
 {
-    for (size_t i = 0; i < server->config->peers_count; i++) {
-        unsigned long long id = server->config->peers[i].id;
-        if (id != server->driver.node_id) {
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    for (size_t i = 0, count = raftlog_nodes(server->driver.log, nodes); i < count; i++) {
+        unsigned long long id = nodes[i].id;
+        if (nodes[i].is_member && id != server->driver.node_id) {
             exposition_whole(out, exposition_print(out->arena, "peer=\"%llu\"", id),
                              driver_hears(&server->driver, id));
         }

@@ -327,6 +327,14 @@ void state_update_topic(struct state *state, struct topic *topic)
     state->rows_hash += topic->hash;
 }
 
+void state_remove_node(struct state *state, uint64_t id)
+{
+    struct node *node = roll_find(&state->nodes, id);
+    state->rows_hash -= node->hash;
+    roll_remove(&state->nodes, id);
+    editions_drop(&state->editions, node, node->made);
+}
+
 void state_set_node(struct state *state, struct node *node)
 {
     struct node *old = roll_find(&state->nodes, node->id);

@@ -251,6 +251,7 @@ void state_grow_topic(struct state *state, struct topic *topic, int32_t partitio
 /* Updates version and hash of a topic with other partitions, or other sealed ones. */
 void state_update_topic(struct state *state, struct topic *topic);
 void state_set_node(struct state *state, struct node *node);
+void state_remove_node(struct state *state, uint64_t id); /* It must be there. */
 /* Drops all rows and the tables that find them. */
 void state_clear(struct state *state, struct editions *editions);
 /* Notes that there are other partitions to assign now. */

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/life/changes.h"
 #include "tests/sim/life/life.h"
 #include "tests/sim/world/play.h"
 
@@ -65,6 +66,7 @@ struct cluster {
     int64_t stopped_at_ms[MACHINES_MAX]; /* since when it is stopped, frozen or both; -1: it runs */
     int64_t pauses_before_end_ms[MACHINES_MAX]; /* its pauses_ms when it began to end */
     int64_t changed_ms;                         /* when its last process began or ended */
+    struct changes changes;
     uint64_t quits, restarts, reseeds;
 };
 
@@ -102,6 +104,8 @@ void supervisor_look(struct life *life);
 /* ---- nemesis.c ---- */
 
 void nemesis_start(struct life *life);
+/* An era is about to end. A fault often comes within the next milliseconds. */
+void nemesis_aim(struct life *life);
 /* Ends all faults. All nodes run, except those that stay dead. */
 void nemesis_heal(struct life *life);
 

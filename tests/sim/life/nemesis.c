@@ -390,6 +390,23 @@ static void strike_event(struct life *life, void *who, uint64_t what)
                strike_event, NULL, 0);
 }
 
+static void strike_once(struct life *life, void *who, uint64_t what)
+{
+    (void)who;
+    (void)what;
+    if (life->stage == STAGE_CHAOS) {
+        (life->faults->is_on[FAULT_steps] && chance_in(&life->chance, 500) ? end_in_some_step
+                                                                           : strike)(life);
+    }
+}
+
+void nemesis_aim(struct life *life)
+{
+    while (chance_in(&life->chance, 400)) {
+        events_add(life, life->now_ms + chance_below(&life->chance, 20), strike_once, NULL, 0);
+    }
+}
+
 void nemesis_start(struct life *life)
 {
     events_add(life, chance_between(&life->chance, 1000, 10000), strike_event, NULL, 0);
@@ -399,7 +416,7 @@ void nemesis_start(struct life *life)
 static void choose_dead(struct life *life)
 {
     struct cluster *cluster = life->cluster;
-    int left = life->faults->dead;
+    int left = changes_are_over(life) ? life->faults->dead : 0;
     for (int i = 0; i < life->machines_count; i++) {
         if (cluster->is_damaged[i]) {
             left = 0; /* the node needs all others to come back */

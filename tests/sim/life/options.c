@@ -99,7 +99,7 @@ static void configure(struct life *life, struct chance *chance)
         "raft.heartbeat.interval.ms=%d\nraft.snapshot.threshold.bytes=%" PRId64
         "\nraft.snapshot.trailing.bytes=%" PRId64 "\nraft.batch.max.bytes=%" PRId64
         "\ndisk.free.min.bytes=%d\nshutdown.timeout.ms=%" PRId64 "\nshutdown.linger.ms=%" PRId64
-        "\ncoordinator.max.percent.per.ip=%d\n",
+        "\ncoordinator.max.percent.per.ip=%d\ncluster.nodes.strict=false\n",
         limits->initial_rebalance_delay_ms, limits->session_timeout_min_ms,
         limits->session_timeout_max_ms, limits->group_size_max, limits->offset_metadata_bytes_max,
         limits->offsets_retention_ms / 60000, limits->offsets_check_interval_ms, limits->groups_max,
@@ -132,6 +132,7 @@ static void switch_off(struct life *life, const char *list)
     for (int i = 0; i < FAULT_KINDS; i++) {
         life->faults->is_on[i] &= !is_in_list(list, fault_names[i]) && !is_in_list(list, "all");
     }
+    life->cluster->changes.is_on &= !is_in_list(list, "changes") && !is_in_list(list, "all");
     options->churns &= !is_in_list(list, "churn");
     options->has_mixed_protocols &= !is_in_list(list, "protocols");
     options->has_large_metadata &= !is_in_list(list, "large");
@@ -147,6 +148,9 @@ static void obey(struct life *life, const char *word)
     int64_t number = strchr(word, '=') == NULL ? 0 : strtoll(strchr(word, '=') + 1, NULL, 10);
     if (strncmp(word, "off=", 4) == 0) {
         switch_off(life, word + 4);
+    } else if (strncmp(word, "changes_ms=", 11) == 0) {
+        life->cluster->changes.is_on = true;
+        life->cluster->changes.pace_ms = number;
     } else if (strncmp(word, "workers=", 8) == 0) {
         life->options.workers = (int)(number < WORKERS_MAX ? number : WORKERS_MAX);
     } else if (strncmp(word, "pace_ms=", 8) == 0) {
@@ -157,7 +161,8 @@ static void obey(struct life *life, const char *word)
         life->options.groups = (int)(number < GROUPS_MAX ? number : GROUPS_MAX);
     } else {
         life_fail(life,
-                  "\"%s\" is no option: off=NAME,NAME workers=N groups=N pace_ms=N length_ms=N",
+                  "\"%s\" is no option: off=NAME,NAME workers=N groups=N pace_ms=N length_ms=N "
+                  "changes_ms=N",
                   word);
     }
 }
@@ -231,6 +236,7 @@ void options_draw(struct life *life, const struct play_setting *setting)
     draw_faults(life->faults, chance, world_nodes());
     draw_clients(options, chance);
     draw_subscribers(life, setting->seed);
+    changes_draw(life);
     options->chaos_ms = chance_between(chance, 60, 300) * 1000;
     if (setting->seconds > 0) {
         options->chaos_ms = setting->seconds * 1000;
@@ -259,6 +265,9 @@ void options_print(const struct life *life, FILE *out)
         if (faults->is_on[i]) {
             fprintf(out, " %s=%" PRIu64, fault_names[i], faults->struck[i]);
         }
+    }
+    if (life->cluster->changes.is_on) {
+        fprintf(out, " changes=%" PRIu64, life->cluster->changes.era);
     }
     fprintf(out, "\n%s", life->cluster->config);
 }

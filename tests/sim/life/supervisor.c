@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "raftlog/internal.h"
+#include "raftlog/members.h"
 #include "server/server.h"
 #include "tests/sim/life/cluster.h"
 #include "tests/sim/life/time.h"
+#include "tests/sim/oracle/copies.h"
 #include "tests/sim/oracle/machine.h"
 #include "tests/sim/oracle/tap.h"
 #include "tests/sim/world/disk.h"
@@ -19,11 +21,14 @@ enum {
     FROZEN_MS = 100 /* time between two looks at a machine that cannot start anything */
 };
 
-static bool is_voter(int machine)
+/* Whether the node runs, and votes if it is a member. */
+static bool is_sound(int machine)
 {
     const struct server *server = node_server(machine + 1);
-    return server != NULL && server->driver.log != NULL && server->driver.log->is_started &&
-           server->driver.log->startup.standing == HELLO_VOTER;
+    const struct raftlog *log = server != NULL ? server->driver.log : NULL;
+    return log != NULL && (log->is_started || log->era.number == 0) &&
+           (!raftlog_members_has_self(log) ||
+            (log->is_started && log->startup.standing == HELLO_VOTER));
 }
 
 /* ---- Starting ---- */
@@ -49,6 +54,7 @@ static void start(struct life *life, void *who, uint64_t what)
     }
     cluster->restarts++;
     node_configure(at + 1, cluster->config);
+    node_name_peers(at + 1, changes_named(life, at));
     node_boot(at + 1);
 }
 
@@ -173,6 +179,9 @@ static void logged(void *ctx, int node, const char *line)
         life->cluster->pauses_before_end_ms[node - 1] = life->machines[node - 1].pauses_ms;
     } else if (strstr(line, " stopped_at_once ") != NULL) { /* told twice */
         life->cluster->is_hurried[node - 1] = true;
+    } else if (strstr(line, " raftlog_era_closing ") != NULL) {
+        time_enter(life);
+        nemesis_aim(life);
     }
     check_standing(life, node, line);
 }
@@ -219,11 +228,12 @@ bool supervisor_may_power_off(const struct life *life, int machine)
 bool supervisor_may_damage(const struct life *life, int machine)
 {
     for (int i = 0; i < life->machines_count; i++) {
-        if (i != machine && !is_voter(i)) {
+        if (i != machine && !is_sound(i)) {
             return false;
         }
     }
-    return supervisor_may_power_off(life, machine) && life->position > 0;
+    return supervisor_may_power_off(life, machine) && life->position > 0 &&
+           changes_bear_a_loss(life);
 }
 
 void supervisor_damage(struct life *life, int machine)
@@ -246,7 +256,8 @@ void supervisor_look(struct life *life)
     for (int i = 0; i < life->machines_count; i++) {
         const struct machine *machine = &life->machines[i];
         check_started(life, i);
-        if (cluster->is_damaged[i] && machine->core != NULL && is_voter(i) &&
+        if (cluster->is_damaged[i] && machine->core != NULL && is_sound(i) &&
+            copies_log_of(i) != NULL && copies_log_of(i)->era.number >= cluster->changes.era &&
             machine->position + LAG >= life->position) {
             life_trace(life, "n%d has caught up", i + 1);
             cluster->is_damaged[i] = false;
@@ -276,4 +287,5 @@ void supervisor_close(struct life *life)
 {
     static const struct node_events nobody = {NULL, NULL, NULL};
     node_listen(&nobody, life);
+    node_watch_turns(NULL, NULL);
 }

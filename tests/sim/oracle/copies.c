@@ -8,7 +8,7 @@
 #include "tests/sim/oracle/machine.h"
 #include "tests/sim/world/node.h"
 
-static const struct raftlog *log_of(int machine)
+const struct raftlog *copies_log_of(int machine)
 {
     const struct server *server = node_server(machine + 1);
     const struct raftlog *log = server == NULL ? NULL : server->driver.log;
@@ -33,7 +33,7 @@ static uint64_t term_at(const struct raft *raft, uint64_t index)
 
 static bool may_have(const struct life *life, int machine, uint64_t index, uint64_t term)
 {
-    const struct raftlog *log = log_of(machine);
+    const struct raftlog *log = copies_log_of(machine);
     if (log == NULL || life->cluster->is_damaged[machine]) {
         return true;
     }
@@ -43,17 +43,17 @@ static bool may_have(const struct life *life, int machine, uint64_t index, uint6
 
 void copies_check(struct life *life, int machine)
 {
-    const struct raftlog *log = log_of(machine);
+    const struct raftlog *log = copies_log_of(machine);
     if (log == NULL) {
         return;
     }
     uint64_t index = log->raft.last_applied + 1;
     uint64_t term = term_at(&log->raft, index);
     int copies = 0;
-    for (int i = 0; i < life->machines_count; i++) {
-        copies += may_have(life, i, index, term);
+    for (size_t i = 0; i < log->era.count; i++) {
+        copies += may_have(life, (int)log->era.nodes[i].id - 1, index, term);
     }
-    if (term != UINT64_MAX && copies <= life->machines_count / 2) {
+    if (term != UINT64_MAX && copies <= (int)log->era.count / 2) {
         life_fail(life,
                   "n%d applies entry %" PRIu64 " of term %" PRIu64
                   ", which only %d nodes can have on their disks",

@@ -8,4 +8,7 @@
 /* The machine is about to apply an entry that nobody has applied before, so a majority must have it
  * on disk. A node that is off, is starting or has lost its disk counts as having it. */
 void copies_check(struct life *life, int machine);
+/* The log of a node that has started its library; otherwise NULL. */
+const struct raftlog *copies_log_of(int machine);
+
 #endif

@@ -33,6 +33,13 @@ static inline int64_t machine_group_ms(const struct machine *machine)
     return machine->input_ms - machine->frozen_ms;
 }
 
+/* Tells the machine's leaderships apart. Its term alone does not, because a lone founder leads in
+ * term 1 after each start. Neither number ever falls. */
+static inline uint64_t machine_reign(const struct machine *machine)
+{
+    return machine->term + machine->incarnation;
+}
+
 /* Call this after each input, and once more before the effects of the input are looked at. */
 void machine_note_role(struct machine *machine);
 /* It leads from now on. */

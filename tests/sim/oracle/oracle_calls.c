@@ -438,7 +438,7 @@ static void note_size(struct life *life,
     if (member != NULL) {
         char key[4 * TEXT];
         snprintf(key, sizeof key, "reason/%d/%" PRIu64 "/%" PRIu64 "/%" PRIu64, machine->at,
-                 machine->term, group->id, member->id);
+                 machine_reign(machine), group->id, member->id);
         book_set(life->oracle->book, key, "size");
     }
 }

@@ -149,8 +149,8 @@ static void member_key(char key[KEY],
                        uint64_t group,
                        uint64_t member)
 {
-    snprintf(key, KEY, "%s/%d/%" PRIu64 "/%" PRIu64 "/%" PRIu64, what, machine->at, machine->term,
-             group, member);
+    snprintf(key, KEY, "%s/%d/%" PRIu64 "/%" PRIu64 "/%" PRIu64, what, machine->at,
+             machine_reign(machine), group, member);
 }
 
 void oracle_heard(struct life *life,

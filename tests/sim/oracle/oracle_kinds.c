@@ -20,8 +20,8 @@ static void expected_key(char key[KEY],
                          const struct group *group,
                          const struct member *member)
 {
-    snprintf(key, KEY, "expected/%d/%" PRIu64 "/%" PRIu64 "/%" PRIu64, machine->at, machine->term,
-             group->id, member->id);
+    snprintf(key, KEY, "expected/%d/%" PRIu64 "/%" PRIu64 "/%" PRIu64, machine->at,
+             machine_reign(machine), group->id, member->id);
 }
 
 /* [is_anew]: the member has joined, and has the whole time again. */

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftlog/internal.h"
 #include "raftlog/wall_clock.h"
 #include "rpc/ensure.h"
 #include "server/net/request.h"
+#include "server/server.h"
 #include "tests/sim/clients/loner.h"
 #include "tests/sim/clients/tube.h"
 #include "tests/sim/clients/vandal.h"
@@ -70,6 +72,11 @@ void tap_note_clocks(const struct life *life)
     }
     for (int i = 0; i < life->machines_count; i++) {
         int64_t wall_ms = latest_ms(life, i);
+        const struct server *server = node_server(i + 1);
+        if (server != NULL && server->driver.log != NULL && server->driver.log->peers.count == 0 &&
+            wall_ms > tap.median_ms_max) {
+            tap.median_ms_max = wall_ms; /* a lone node is its own majority */
+        }
         if (wall_ms > first_ms) {
             second_ms = first_ms;
             first_ms = wall_ms;
@@ -232,7 +239,8 @@ static void won(struct life *life, struct machine *machine, uint64_t term)
     char key[TEXT];
     snprintf(key, sizeof key, "winner/%" PRIu64, term);
     int64_t other = book_number(life->oracle->book, key, 0);
-    if (other != 0) {
+    bool is_lone_founder = term == 1 && other == machine->at + 1; /* it needs no election */
+    if (other != 0 && !is_lone_founder) {
         life_fail(life, "n%d and n%" PRId64 " both won term %" PRIu64, machine->at + 1, other,
                   term);
     }
@@ -441,6 +449,7 @@ static void effect(void *ctx,
             replied(life, machine, effect);
             break;
         case EFFECT_PROPOSE:
+            tap_note_clocks(life);
             oracle_proposed(life, machine, effect->records);
             break;
         case EFFECT_MAKE:

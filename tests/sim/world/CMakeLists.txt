@@ -49,7 +49,7 @@ set(SIM_WRAPPED
         coordinator_request coordinator_gone coordinator_apply coordinator_tick coordinator_winning
         coordinator_elected coordinator_suspended coordinator_deposed coordinator_refused
         coordinator_leader coordinator_node coordinator_computed coordinator_stopping
-        coordinator_restore effects_next)
+        coordinator_restore effects_next stop_turn)
 foreach(name ${SIM_WRAPPED})
     target_link_options(sim PRIVATE -Wl,--wrap=${name})
 endforeach()

@@ -36,11 +36,14 @@ struct machine {
     enum node_end ended;
     int status;
     char words[WORDS_BYTES];
+    int unnamed; /* so many of the last nodes are missing in its cluster.nodes */
     char *lines; /* of its configuration */
 };
 
 static struct {
     struct machine machines[WORLD_NODES_MAX + 1];
+    void (*watch)(void *ctx, struct server *server);
+    void *watch_ctx;
     struct node_events events;
     void *ctx;
 } nodes;
@@ -189,7 +192,7 @@ static void append_line(struct buf *text, const char *format, ...)
 static void write_config(int node, struct buf *text)
 {
     append_line(text, "node.id=%d\ncluster.id=sim\ncluster.nodes=", node);
-    for (int id = 1; id <= world_nodes(); id++) {
+    for (int id = 1; id <= world_nodes() - machine_of(node)->unnamed; id++) {
         append_line(text, "%s%d@n%d:%d", id == 1 ? "" : ",", id, id, NODE_PEER_PORT);
     }
     append_line(text,
@@ -209,6 +212,27 @@ static void on_broken_invariant(const char *condition, const char *file, int lin
     }
     log_event(LOG_LEVEL_ERROR, "broken_invariant condition=\"%s\" at=%s:%d function=%s", condition,
               file, line, func);
+}
+
+void node_name_peers(int node, int count)
+{
+    machine_of(node)->unnamed = world_nodes() - count;
+}
+
+void node_watch_turns(void (*watch)(void *ctx, struct server *server), void *ctx)
+{
+    nodes.watch = watch;
+    nodes.watch_ctx = ctx;
+}
+
+void __real_stop_turn(struct server *server);
+void __wrap_stop_turn(struct server *server);
+void __wrap_stop_turn(struct server *server)
+{
+    if (nodes.watch != NULL) {
+        nodes.watch(nodes.watch_ctx, server);
+    }
+    __real_stop_turn(server);
 }
 
 /* As main.c does it. */

@@ -42,6 +42,9 @@ enum {
  * listeners and advertised.listeners. The text is copied. */
 void node_configure(int node, const char *lines);
 
+/* From the next boot on, its cluster.nodes names only the first [count] nodes. */
+void node_name_peers(int node, int count);
+
 /* Starts the process, and the machine if it is off. */
 bool node_boot(int node);
 /* Kills the process (SIGKILL). The machine goes on: it closes the connections (by FIN, or by RST if
@@ -111,5 +114,8 @@ struct node_events {
     void (*logged)(void *ctx, int node, const char *line);
 };
 void node_listen(const struct node_events *events, void *ctx);
+
+/* Calls [watch] within each node, at the end of each turn of its loop. NULL: nobody is called. */
+void node_watch_turns(void (*watch)(void *ctx, struct server *server), void *ctx);
 
 #endif

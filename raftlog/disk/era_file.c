@@ -1,0 +1,43 @@
+#include "raftlog/disk/era_file.h"
+
+#include <errno.h>
+
+#include "raftlog/bytes.h"
+#include "raftlog/crc32c.h"
+#include "raftlog/disk/raft_files.h"
+
+enum { DISK_AT = 4, RECORD_AT = 12 };
+
+static uint32_t sum_of(const struct buf *bytes)
+{
+    return crc32c(0, bytes->data + DISK_AT, bytes->len - DISK_AT);
+}
+
+int era_file_read(const struct data_dir *data, uint64_t *disk, struct era *era)
+{
+    struct buf bytes = BUF_EMPTY;
+    int rv = raft_files_read(data->dir, "era", &bytes);
+    *disk = 0;
+    if (rv == 0 && bytes.len >= RECORD_AT && bytes_be32(bytes.data) == sum_of(&bytes)) {
+        struct span record = span_of(bytes.data + RECORD_AT, bytes.len - RECORD_AT);
+        *disk = bytes_be64(bytes.data + DISK_AT);
+        rv = record.len == 0 || era_decode(record, era) ? 0 : -EBADMSG;
+    }
+    buf_close(&bytes);
+    return rv == -ENOENT ? 0 : rv;
+}
+
+int era_file_write(struct data_dir *data, uint64_t disk, const struct era *era)
+{
+    struct buf bytes = BUF_EMPTY;
+    buf_put_be32(&bytes, 0);
+    buf_put_be64(&bytes, disk);
+    if (era != NULL) {
+        era_encode(era, &bytes);
+    }
+    buf_set_be32(&bytes, 0, sum_of(&bytes));
+    int rv = era != NULL && era->number > 0 ? data_dir_raise_format(data) : 0;
+    rv = rv == 0 ? data_dir_write(data, "era", buf_span(&bytes)) : rv;
+    buf_close(&bytes);
+    return rv;
+}

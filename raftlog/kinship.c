@@ -1,0 +1,39 @@
+#include "raftlog/kinship.h"
+
+static bool asks_to_join(const struct kinship_node *node, const struct kinship_node *member)
+{
+    return node->standing == HELLO_PRISTINE && member->standing == HELLO_VOTER &&
+           era_find(member->era, node->id) == NULL;
+}
+
+/* [early] is in era 0, and [late] is not. All founders must be empty to form a cluster anew. So
+ * that has not happened if one of the two still has the disk of a founder. */
+static bool is_ancestor(const struct kinship_node *early, const struct kinship_node *late)
+{
+    const struct era_founder *own = era_find_founder(late->era, early->id);
+    const struct era_founder *other = era_find_founder(late->era, late->id);
+    if (early->standing == HELLO_PRISTINE || own == NULL) {
+        return early->standing == HELLO_PRISTINE;
+    }
+    bool has_old_disk = own->disk == early->disk || (other != NULL && other->disk == late->disk);
+    /* A node that is rejoining may not have loaded the list of founders from its log. */
+    return (has_old_disk || own->disk == 0) &&
+           (early->standing == HELLO_REJOINING || era_has_same_founders(early->era, late->era));
+}
+
+enum hello_verdict kinship_judge(const struct kinship_node *us, const struct kinship_node *them)
+{
+    bool is_kin = era_has_same_founders(us->era, them->era);
+    if (us->era->number == 0 && them->era->number == 0) {
+        if (is_kin || asks_to_join(us, them) || asks_to_join(them, us)) {
+            return HELLO_OK;
+        }
+        return era_find(us->era, them->id) == NULL ? HELLO_UNKNOWN_NODE : HELLO_WRONG_CONFIG;
+    }
+    if (us->era->number == 0) {
+        is_kin = is_ancestor(us, them);
+    } else if (them->era->number == 0) {
+        is_kin = is_ancestor(them, us);
+    }
+    return is_kin ? HELLO_OK : HELLO_OTHER_HISTORY;
+}

@@ -1,0 +1,76 @@
+/* rosterctl cluster add, remove, replace and transfer */
+#include <stdio.h>
+
+#include "server/ctl/client.h"
+#include "server/ctl/ctl.h"
+
+static bool read_id(const char *text, int64_t *id)
+{
+    bool is_good = ctl_parse_number(text, INT32_MAX, id);
+    if (!is_good) {
+        ctl_complain("a node's id is a number from 1 to %d, not %s", INT32_MAX, text);
+    }
+    return is_good;
+}
+
+/* Takes over [body]. */
+static enum ctl_status pursue(struct ctl *ctl, const char *path, json_t *body)
+{
+    json_t *answer;
+    enum ctl_status status = client_pursue(ctl->client, path, body, &answer);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(answer);
+    } else if (status == CTL_OK) {
+        puts(ctl_text(answer, "message"));
+        if (json_object_get(body, "add") != NULL) {
+            printf(
+                "Any other node may be switched off. Put this into each node's configuration, for "
+                "its next start:\n"
+                "cluster.nodes=%s\n",
+                ctl_text(answer, "cluster_nodes"));
+        }
+    }
+    json_decref(answer);
+    json_decref(body);
+    return status;
+}
+
+/* The first [removed] operands are removed, and the others added. */
+static enum ctl_status change(struct ctl *ctl, int argc, char **argv, int removed)
+{
+    json_t *body = json_pack("{s:[],s:[],s:b}", "add", "remove", "force", ctl->is_forced);
+    for (int i = 0; i < argc; i++) {
+        int64_t id;
+        if (!read_id(argv[i], &id)) {
+            json_decref(body);
+            return CTL_USAGE;
+        }
+        json_array_append_new(json_object_get(body, i < removed ? "remove" : "add"),
+                              json_integer(id));
+    }
+    return pursue(ctl, "/v1/cluster/nodes", body);
+}
+
+enum ctl_status cluster_change_add(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, 0);
+}
+
+enum ctl_status cluster_change_remove(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, argc);
+}
+
+enum ctl_status cluster_change_replace(struct ctl *ctl, int argc, char **argv)
+{
+    return change(ctl, argc, argv, 1);
+}
+
+enum ctl_status cluster_change_transfer(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t id;
+    (void)argc;
+    return read_id(argv[0], &id)
+               ? pursue(ctl, "/v1/cluster/leader", json_pack("{s:I}", "node", (json_int_t)id))
+               : CTL_USAGE;
+}

@@ -1,0 +1,78 @@
+"""A cluster whose nodes change, and its operator.
+
+    cluster = Changing(1, binary, base_port=21100, rosterctl=path)
+    cluster.start()
+    cluster.prepare(2, named=[1, 2, 3])     # writes its configuration
+    cluster.spawn(2)
+    cluster.ctl("add", 2, 3)
+
+Each node has a cluster.nodes of its own. A node's ports are those of its place, 1 to 9, which is
+its id unless prepare() is given another one.
+"""
+
+import json
+import subprocess
+import urllib.request
+
+import timing
+from cluster import Cluster, ClusterError
+
+ADMIN_ABOVE = 30
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Changing(Cluster):
+    def __init__(self, n, binary, base_port, rosterctl, **more):
+        super().__init__(n, binary, base_port, admin_base=base_port + ADMIN_ABOVE, **more)
+        self.base_port, self.rosterctl = base_port, str(rosterctl)
+
+    def prepare(self, i, named, place=None, strict=True):
+        """Writes the configuration of a new or old node. Its cluster.nodes has the ids `named`."""
+        for j in {i, *named}:
+            if j not in self.ports or (j == i and place):
+                port = self.base_port + (place if j == i and place else j)
+                self.ports[j], self.peer_ports[j] = port, port + 50
+                self.admin_ports[j] = port + ADMIN_ABOVE
+        self.ids = sorted({*self.ids, i})
+        self.settings["cluster.nodes"] = ",".join(
+            f"{j}@127.0.0.1:{self.peer_ports[j]}" for j in named)
+        self.settings["cluster.nodes.strict"] = str(strict).lower()
+        self._configure(i)
+
+    def begin(self, *words, timeout_s=20 * timing.PATIENCE):
+        """Starts `rosterctl cluster WORDS`, and returns the process."""
+        nodes = ",".join(f"127.0.0.1:{self.admin_ports[i]}" for i in self.alive())
+        return subprocess.Popen(
+            [self.rosterctl, "-b", nodes, "--timeout", str(int(timeout_s)), "cluster",
+             *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+    def ctl(self, *words, status=0, **more):
+        """Runs it. Returns its output and its complaints."""
+        process = self.begin(*words, **more)
+        out, complaints = process.communicate()
+        if process.returncode != status:
+            raise ClusterError(f"{words}: {process.returncode} {complaints}\n{self.tails()}")
+        return out, complaints
+
+    def view(self, i):
+        """What node i says at /node, or None."""
+        try:
+            with OPENER.open(f"http://127.0.0.1:{self.admin_ports[i]}/node", timeout=5) as answer:
+                return json.load(answer)
+        except OSError:
+            return None
+
+    def wait_heard(self, ids, timeout_s=20.0):
+        """Waits until these nodes answer, and know a leader."""
+        self._wait(lambda: all((self.view(i) or {}).get("leader") for i in ids), timeout_s,
+                   "a node knows no leader")
+
+    def wait_voters(self, ids, timeout_s=20.0):
+        """Waits until each of these nodes knows a leader, and sees exactly them vote."""
+        def agrees(view):
+            return view and view["leader"] and [
+                (node["id"], node["is_up"], node["may_vote"]) for node in view["nodes"]
+            ] == [(i, True, True) for i in sorted(ids)]
+
+        self._wait(lambda: all(agrees(self.view(i)) for i in ids), timeout_s,
+                   f"the nodes {ids} do not all vote")
