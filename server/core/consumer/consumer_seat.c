@@ -106,32 +106,42 @@ void consumer_seat_log_left(struct coordinator *c, const struct seat *seat, bool
                 effect_text(&c->effects, seat_member(seat)->client_id), comes_back ? "yes" : "no");
 }
 
+/* Writes a record for each cause that the seats before [end] have. */
+static void append_removed(struct coordinator *c, struct live_group *live, const struct seat *end)
+{
+    struct record_consumer_removed record = {.group = live->slot->facts->id,
+                                             .epoch = batch_next_epoch(live)};
+    record.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof *record.members);
+    for (record.cause = 0; record.cause < CAUSES; record.cause++) {
+        record.members_count = 0;
+        for (const struct seat *seat = live->removals; seat != end; seat = seat->next_removal) {
+            if ((int8_t)seat->removal == record.cause && !dismissal_is_needed(seat)) {
+                record.members[record.members_count++] = seat->member;
+            }
+        }
+        if (record.members_count > 0) {
+            record_append(&live->consumer->batch.records, RECORD_CONSUMER_REMOVED, &record);
+        }
+    }
+}
+
 void consumer_seat_remove(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    struct record_consumer_removed record = {
-        .group = live->slot->facts->id,
-        .epoch = batch_next_epoch(live),
-        .cause = (int8_t)live->removals->removal, /* the first one's stands for all */
-    };
-    record.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof *record.members);
-    struct record_consumer_dismissed dismissed = {.group = record.group, .epoch = record.epoch};
+    struct record_consumer_dismissed dismissed = {.group = live->slot->facts->id,
+                                                  .epoch = batch_next_epoch(live)};
     dismissed.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof(uint64_t));
     const struct seat *seat = live->removals;
     for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++, seat = seat->next_removal) {
         if (dismissal_is_needed(seat)) {
             dismissed.members[dismissed.members_count++] = seat->member;
-        } else {
-            record.members[record.members_count++] = seat->member;
         }
     }
     own->batch.cause = live->removals->removal;
     if (dismissed.members_count > 0) {
         record_append(&own->batch.records, RECORD_CONSUMER_DISMISSED, &dismissed);
     }
-    if (record.members_count > 0) {
-        record_append(&own->batch.records, RECORD_CONSUMER_REMOVED, &record);
-    }
+    append_removed(c, live, seat);
     if (seat == NULL) { /* else LeaveGroups wait for the rest, too */
         leavers_propose(live);
     }
