@@ -8,6 +8,7 @@
 #include "rpc/build.h"
 #include "rpc/ensure.h"
 #include "server/core/snapshot/snapshot.h"
+#include "server/driver/driver_log.h"
 #include "server/system/backup_file.h"
 #include "server/system/clock.h"
 
@@ -87,7 +88,7 @@ static void on_encoded(uv_work_t *work, int status)
     struct copy *copy = work->data;
     ensure(status == 0);
     copy->done(copy->ctx, copy->file);
-    driver_release(&copy->server->driver, copy->frozen);
+    driver_log_release(&copy->server->driver, copy->frozen);
     free(copy);
 }
 
@@ -96,7 +97,7 @@ void copy_start(struct server *server, bool with_tail, copy_done *done, void *ct
     struct copy *copy = memory_new(sizeof *copy);
     *copy = (struct copy){.work.data = copy,
                           .server = server,
-                          .frozen = driver_freeze(&server->driver),
+                          .frozen = driver_log_freeze(&server->driver),
                           .made_s = clock_wall_ms() / 1000,
                           .done = done,
                           .ctx = ctx};

@@ -124,12 +124,7 @@ static void on_computed(void *ctx, struct job *job)
     int64_t now_ms = driver_begin_input(driver);
     coordinator_computed(driver->coordinator, job, now_ms);
     driver_end_input(driver, now_ms);
-    driver_end_if_idle(driver);
-}
-
-void driver_end_if_idle(struct driver *driver)
-{
-    if (driver->is_log_closed && driver->compute.running == 0 && driver->frozen == 0) {
+    if (driver->is_log_closed && driver->compute.running == 0) {
         driver->closed(driver->closed_ctx);
     }
 }
@@ -196,20 +191,6 @@ void driver_stopping(struct driver *driver)
     int64_t now_ms = driver_begin_input(driver);
     coordinator_stopping(driver->coordinator, now_ms);
     driver_end_input(driver, now_ms);
-}
-
-void *driver_freeze(struct driver *driver)
-{
-    ensure(!driver->is_log_closed);
-    driver->frozen++;
-    return coordinator_freeze(driver->coordinator);
-}
-
-void driver_release(struct driver *driver, void *frozen)
-{
-    coordinator_release(driver->coordinator, frozen);
-    driver->frozen--;
-    driver_end_if_idle(driver);
 }
 
 /* ---- Questions ---- */

@@ -49,7 +49,7 @@ struct driver {
 
     struct log_rate refusals; /* limits the lines about refused proposals */
 
-    unsigned frozen;           /* versions that driver_freeze() has given out */
+    unsigned frozen;           /* versions that driver_log_freeze() has given out */
     bool is_log_closed;        /* jobs may still run then */
     void (*closed)(void *ctx); /* the argument of driver_log_close() */
     void *closed_ctx;
@@ -76,11 +76,6 @@ void driver_gone(struct driver *driver, struct call *call);
 /* This node is about to end. */
 void driver_stopping(struct driver *driver);
 
-/* Freezes the facts for state_encode(). The driver does not close before they are released, so it
- * may close within driver_release(). */
-void *driver_freeze(struct driver *driver);
-void driver_release(struct driver *driver, void *frozen);
-
 /* Call this twice in each turn of the loop: before the loop waits for events, and after all events
  * have been handled. */
 void driver_turn(struct driver *driver);
@@ -92,8 +87,6 @@ void driver_turn(struct driver *driver);
  * driver_end_input() carries out the effects of the input. */
 int64_t driver_begin_input(struct driver *driver);
 void driver_end_input(struct driver *driver, int64_t now_ms);
-/* Calls closed() if the log is closed, and no other thread needs the coordinator. */
-void driver_end_if_idle(struct driver *driver);
 
 /* ---- Questions ---- */
 

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "rpc/ensure.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
@@ -179,7 +180,16 @@ static void on_log_closed(void *ctx)
         driver_end_input(driver, now_ms);
     }
     driver->is_log_closed = true;
-    driver_end_if_idle(driver);
+    if (driver->compute.running == 0) {
+        driver->closed(driver->closed_ctx);
+    }
+}
+
+static void close_if_due(struct driver *driver)
+{
+    if (driver->closed != NULL && driver->frozen == 0) {
+        raftlog_close(driver->log, on_log_closed);
+    }
 }
 
 void driver_log_close(struct driver *driver, void (*closed)(void *ctx), void *ctx)
@@ -187,5 +197,19 @@ void driver_log_close(struct driver *driver, void (*closed)(void *ctx), void *ct
     compute_stop(&driver->compute);
     driver->closed = closed;
     driver->closed_ctx = ctx;
-    raftlog_close(driver->log, on_log_closed);
+    close_if_due(driver);
+}
+
+void *driver_log_freeze(struct driver *driver)
+{
+    ensure(driver->closed == NULL);
+    driver->frozen++;
+    return coordinator_freeze(driver->coordinator);
+}
+
+void driver_log_release(struct driver *driver, void *frozen)
+{
+    coordinator_release(driver->coordinator, frozen);
+    driver->frozen--;
+    close_if_due(driver);
 }

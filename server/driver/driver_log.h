@@ -14,4 +14,8 @@ bool driver_log_open(struct driver *driver,
 /* Closes the log and answers the calls that are still parked. Then calls [closed] once. */
 void driver_log_close(struct driver *driver, void (*closed)(void *ctx), void *ctx);
 
+/* Freezes the facts for state_encode(). The log does not close before they are released. */
+void *driver_log_freeze(struct driver *driver);
+void driver_log_release(struct driver *driver, void *frozen);
+
 #endif

@@ -6,6 +6,7 @@ import consumers
 import groups
 from test_ctl import OK, UNKNOWN, rosterctl
 
+REQUEST_TIMED_OUT = 7
 LONG_MS = 1_800_000
 PATIENT = {"group.consumer.session.timeout.ms": LONG_MS, "shutdown.linger.ms": 0,
            "group.consumer.max.session.timeout.ms": LONG_MS,
@@ -33,7 +34,7 @@ class OperatedTest(ask.AdminTest):
 
     def call(self, function):
         with groups.Coordinator(self.cluster, kind=consumers.Client) as coordinator:
-            return coordinator.ask(function)
+            return coordinator.ask(function, again={*groups.RETRIABLE, REQUEST_TIMED_OUT})
 
     def commit(self, group, offsets, *member):
         """Returns the set of errors."""
@@ -51,7 +52,8 @@ class OperatedTest(ask.AdminTest):
 
         options = {"session_ms": LONG_MS, "rebalance_ms": 60_000,
                    "protocols": [("range", groups.subscription(["jobs"]))]}
-        member = self.call(lambda client: client.join(group, "", **options)).member
+        first = {**options, "session_ms": 30_000}  # the group waits for an id whose reply was lost
+        member = self.call(lambda client: client.join(group, "", **first)).member
         return self.wait(enter, 10, f"{group} does not form")
 
     def assigned(self, group, partitions):

@@ -53,13 +53,17 @@ class BackupTest(OperatedTest):
         return ask.send(self.cluster.admin_ports[i], "PUT", "/node/backup", body, timeout_s=100)
 
     def open_request(self, head):
-        """Sends the head of a request to node 1. Returns the socket and the first status."""
+        """Sends the head of a request to node 1. Returns the socket and the first status,
+        or 0 if the node closes the connection."""
         client = socket.socket()
         self.addCleanup(client.close)
         client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         client.connect(("127.0.0.1", self.cluster.admin_ports[1]))
-        client.sendall(f"{head}\r\nHost: a\r\n\r\n".encode())
-        return client, int(client.recv(12, socket.MSG_WAITALL)[9:] or 0)
+        try:
+            client.sendall(f"{head}\r\nHost: a\r\n\r\n".encode())
+            return client, int(client.recv(12, socket.MSG_WAITALL)[9:] or 0)
+        except ConnectionError:
+            return client, 0
 
     def assert_equal_nodes(self):
         for i in self.cluster.ids:
@@ -69,11 +73,16 @@ class BackupTest(OperatedTest):
 
 class Backup(BackupTest):
     def test_it_is_exact_and_any_damage_is_found(self):
+        def at_one_index():  # a node that stands still writes an entry
+            path.unlink(missing_ok=True)
+            about = self.about(self.backup())
+            index, state_hash = base.settled(self.cluster)[1]
+            return about["index"] == index and (about["state_hash"], state_hash)
+
         self.begin(1)
         self.commit("g", {JOB: 5})
-        path = self.backup()
-        about = self.about(path)
-        self.assertEqual((about["index"], about["state_hash"]), base.settled(self.cluster)[1])
+        path = self.cluster.directory / "backup"
+        self.assertEqual(*self.wait(at_one_index, 10, "the backup has another index"))
         self.assertIn("is not overwritten", self.ctl("backup", path, status=USAGE))
         whole = path.read_bytes()
         newer = whole[:-32].replace(b"backup 1", b"backup 2", 1)

@@ -3,6 +3,7 @@
 import contextlib
 import subprocess
 import sys
+import time
 
 from generator import Generator, pairs
 
@@ -20,11 +21,15 @@ def members_at_work(programs, cluster, members, commits):
     with Generator(programs, "failover", cluster.bootstrap(), groups=groups, members=members,
                    churning=groups // 20, commits=commits, forming=groups) as generator:
         generator.wait_for("ready")
+        began = time.monotonic()
         yield generator
+        seconds = time.monotonic() - began
         generator.tell("finish")
         counts = {}
         for line in generator.lines():
             print(line, flush=True)
+            if line.startswith("totals"):  # a busy machine makes fewer than were asked for
+                print(f"{pairs(line)['commits_acked'] / seconds:.0f} commits a second")
             counts.update(pairs(line) if line.startswith("must_be_zero") else {})
         if generator.end() != 0 or not counts or any(counts.values()):
             sys.exit("FAIL\n" + cluster.tails())

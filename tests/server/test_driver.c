@@ -62,7 +62,10 @@ Test(driver, proposes_nothing_to_a_closed_log)
     driver_turn(&driver);
     cr_assert_eq(proposals, 1, "while the log is open");
 
+    void *frozen = driver_log_freeze(&driver);
     driver_log_close(&driver, on_closed, NULL);
+    cr_assert(log_closed == NULL, "a backup is being made");
+    driver_log_release(&driver, frozen);
     stand_still();
     log_closed(&driver);
     cr_assert(is_closed);
