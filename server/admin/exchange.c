@@ -99,6 +99,34 @@ void exchange_show_in_slices(struct exchange *exchange,
     slicer_add(&exchange->server->dispatch.slicer, &showing, exchange);
 }
 
+static void wait_in_line(void *data, struct pace *pace)
+{
+    (void)data;
+    (void)pace;
+}
+
+static void waited(void *data, bool is_whole)
+{
+    struct exchange *exchange = data;
+    if (is_whole && exchange->server->stop_phase != STOP_CLOSING) {
+        exchange->is_suspended = false; /* so that nobody else resumes the connection meanwhile */
+        exchange->deferred(exchange);
+        if (exchange->is_suspended) {
+            return;
+        }
+        exchange->is_suspended = true;
+    }
+    shown(exchange, is_whole);
+}
+
+void exchange_defer(struct exchange *exchange, void (*go_on)(struct exchange *exchange))
+{
+    static const struct chore_kind waiting = {wait_in_line, charge_nothing, waited};
+    exchange->deferred = go_on;
+    exchange->is_suspended = true;
+    slicer_add(&exchange->server->dispatch.slicer, &waiting, exchange);
+}
+
 static void on_answered(struct call *call, const void *response)
 {
     struct exchange *exchange =

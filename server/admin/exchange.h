@@ -52,6 +52,7 @@ struct exchange {
 
     /* The chore. */
     void (*view)(struct exchange *exchange, const void *response);
+    void (*deferred)(struct exchange *exchange);
     const void *response;
     struct pace *pace;
     struct buf scratch; /* for a copy of facts that is needed only for a while */
@@ -83,6 +84,9 @@ void exchange_call(struct exchange *exchange, int16_t key, int16_t version, cons
  * not continued. So while it pauses, it may hold no memory but that of the exchange. */
 void exchange_show_in_slices(struct exchange *exchange,
                              void (*view)(struct exchange *exchange, const void *response));
+/* Calls [go_on] when a turn has time for a chore, but on the loop's own stack and without pauses.
+ * It answers the exchange or makes its call. */
+void exchange_defer(struct exchange *exchange, void (*go_on)(struct exchange *exchange));
 /* The exchange has been answered: lets its connection go on, if that was suspended. */
 void exchange_resume(struct exchange *exchange);
 

@@ -45,6 +45,8 @@ static bool read_offset(struct exchange *exchange,
                      "Metadata may have %d bytes (offset.metadata.max.bytes).", bytes_max);
         return false;
     }
+    topic->name = arena_copy(&exchange->arena, topic->name);
+    to->committed_metadata = arena_copy(&exchange->arena, to->committed_metadata);
     to->partition_index = (int32_t)partition;
     topic->partitions = to;
     topic->partitions_count = 1;
@@ -110,6 +112,8 @@ void group_seek_begin(struct exchange *exchange)
     if (!read_request(exchange, request)) {
         return;
     }
+    json_object_del(exchange->json,
+                    "offsets"); /* now, because many exchanges may end in one turn */
     if (is_dry_run(exchange) || find_unknown(exchange, request) != NULL) {
         exchange_call(exchange, CALL_READ, 0, request);
     } else {

@@ -144,7 +144,7 @@ static void read_json(struct exchange *exchange)
     }
 }
 
-void incoming_run(struct exchange *exchange)
+static void run(struct exchange *exchange)
 {
     const struct route *route = exchange->route;
     if (exchange->is_body_too_long) {
@@ -167,4 +167,13 @@ void incoming_run(struct exchange *exchange)
         }
     }
     ensure(exchange->is_answered || exchange->is_suspended);
+}
+
+void incoming_run(struct exchange *exchange)
+{
+    if (exchange->route->kind == ROUTE_WRITE && exchange->body.len >= DISPATCH_LARGE_BYTES) {
+        exchange_defer(exchange, run); /* to parse many such bodies would make one turn long */
+    } else {
+        run(exchange);
+    }
 }

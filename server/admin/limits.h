@@ -13,7 +13,7 @@ enum {
      * page ends with the item that makes the copy larger than this. */
     ADMIN_PAGE_BYTES = 512 << 10,
     /* A longer answer leaves in pieces of this size. */
-    ADMIN_PIECE_BYTES = 64 << 10,
+    ADMIN_PIECE_BYTES = 32 << 10,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
     /* While admin.max.connections are in use, a connection whose request has not arrived is closed

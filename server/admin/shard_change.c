@@ -49,6 +49,7 @@ static void begin_change(struct exchange *exchange, int16_t key)
             return;
         }
     }
+    json_object_clear(exchange->json); /* now, because many exchanges may end in one turn */
     exchange_call(exchange, key, 0, request);
 }
 
