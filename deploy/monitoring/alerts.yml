@@ -67,6 +67,13 @@ groups:
         annotations:
           summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
 
+      - alert: RosterBackupOld
+        expr: time() - roster_backup_last_timestamp_seconds > 2 * roster_backup_interval_seconds
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has missed its scheduled backups."
+
       - alert: RosterLimitNear
         expr: max by (job, namespace, limit) (roster_limit_used / roster_limit_max) > 0.8
         for: 10m

@@ -130,7 +130,7 @@ struct span group_member_metadata(const struct group *group, const struct member
  * - Classic, other types: never.
  * - Server-assigned: as consumer_subscribes(). */
 bool group_subscribes(const struct group *group, const struct topic *topic);
-/* The same for one member of a group of the type "consumer". */
+/* The same for one member. */
 bool group_member_subscribes(const struct group *group,
                              const struct member *member,
                              const struct topic *topic);

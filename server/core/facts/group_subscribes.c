@@ -52,6 +52,9 @@ bool group_member_subscribes(const struct group *group,
                              const struct member *member,
                              const struct topic *topic)
 {
+    if (!has_consumers(group)) {
+        return false;
+    }
     return group->consumer != NULL
                ? consumer_subscribes(group, member, topic)
                : may_subscribe(group_member_metadata(group, member), topic->name);

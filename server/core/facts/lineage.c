@@ -84,13 +84,6 @@ bool lineage_can_retire(const struct topic *topic, int32_t partition)
     return shard->state == SHARD_SEALED && all_retired(topic, shard);
 }
 
-bool lineage_is_held_by(const struct group *group, const struct topic *topic, int32_t partition)
-{
-    enum lineage_hold hold = lineage_hold_of(group, topic, partition);
-    return hold == LINEAGE_HELD ||
-           (hold == LINEAGE_HELD_IF_SUBSCRIBED && group_subscribes(group, topic));
-}
-
 /* ---- Server-assigned groups ---- */
 
 static bool was_handed_out(const struct group *group, const struct topic *topic, int32_t child)

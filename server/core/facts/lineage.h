@@ -62,7 +62,6 @@ enum lineage_hold { LINEAGE_PAST, LINEAGE_HELD, LINEAGE_HELD_IF_SUBSCRIBED };
 enum lineage_hold lineage_hold_of(const struct group *group,
                                   const struct topic *topic,
                                   int32_t partition);
-bool lineage_is_held_by(const struct group *group, const struct topic *topic, int32_t partition);
 
 /* Whether a shard is sealed and all its parents are retired. Then it may be retired as soon as no
  * group holds it. */

@@ -64,6 +64,38 @@ void *shard_describe_error(struct call *call, int16_t error)
 
 /* ---- Which groups hold a shard back ---- */
 
+/* Returns the group if it holds the shard back. This pauses between members, whose subscriptions
+ * may be long. It goes from the last to the first, because members only move to the front. */
+static const struct group *find_holder(struct coordinator *c,
+                                       struct call *call,
+                                       const struct group *group,
+                                       const struct topic *topic)
+{
+    const struct shard_holders_request *request = call->request;
+    enum lineage_hold hold = lineage_hold_of(group, topic, request->partition);
+    if (hold != LINEAGE_HELD_IF_SUBSCRIBED) {
+        return hold == LINEAGE_HELD ? group : NULL;
+    }
+    uint64_t group_id = group->id;
+    uint64_t topic_id = topic->id;
+    for (int32_t left = group->members_count; left > 0;) {
+        const struct member *member = group->members[--left];
+        if (group_member_subscribes(group, member, topic)) {
+            return group;
+        }
+        if (pace_step(call->pace, member->bytes)) {
+            const struct group_slot *slot = state_group_by_id(c->state, group_id);
+            topic = state_topic_by_id(c->state, topic_id);
+            if (slot == NULL || topic == NULL) {
+                return NULL;
+            }
+            group = slot->facts;
+            left = left < group->members_count ? left : group->members_count;
+        }
+    }
+    return NULL;
+}
+
 static void fill_holders(struct coordinator *c,
                          struct call *call,
                          uint64_t topic_id,
@@ -77,19 +109,20 @@ static void fill_holders(struct coordinator *c,
     const struct topic *topic;
     for (const struct group_slot *slot; (topic = state_topic_by_id(c->state, topic_id)) != NULL &&
                                         (slot = state_next_group(c->state, &at)) != NULL;
-         pace_steps(call->pace, 1 + slot->facts->members_count)) {
-        const struct group *group = slot->facts;
-        if (!lineage_is_held_by(group, topic, request->partition)) {
+         pace_steps(call->pace, 1)) {
+        const struct group *group = find_holder(c, call, slot->facts, topic);
+        if (group == NULL) {
             continue;
         }
         if (response->groups_count < most) {
             const struct offset_row *row =
-                offsets_find(&group->offsets, topic->id, request->partition);
+                offsets_find(&group->offsets, topic_id, request->partition);
             struct shard_holders_response_group *out = &response->groups[response->groups_count++];
             out->group_id = arena_copy(call->arena, group->name);
             out->committed_offset = row == NULL ? -1 : row->offset;
         }
         response->groups_total++;
+        pace_step(call->pace, group->bytes); /* for the subscription that has the topic */
     }
 }
 
