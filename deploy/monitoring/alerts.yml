@@ -20,18 +20,20 @@ groups:
           summary: "{{ $labels.instance }} does not answer scrapes."
 
       - alert: RosterPeerUnreachable
-        expr: min by (job, namespace, peer) (roster_peer_up) == 0
+        expr: |-
+          min by (job, namespace, peer)
+          (roster_peer_up and ignoring (peer) roster_node_belongs == 1) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Other nodes do not hear node {{ $labels.peer }}."
 
       - alert: RosterNodeNotCaughtUp
-        expr: roster_caught_up == 0 or roster_rejoining == 1
+        expr: roster_caught_up == 0 or roster_rejoining == 1 or roster_node_belongs == 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but does not have the cluster's state."
+          summary: "{{ $labels.instance }} runs, but lacks the cluster's state or a vote."
 
       - alert: RosterLeaderChangesOften
         expr: max by (job, namespace) (increase(roster_leader_changes_total[15m])) > 6
@@ -68,7 +70,9 @@ groups:
           summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
 
       - alert: RosterBackupOld
-        expr: time() - roster_backup_last_timestamp_seconds > 2 * roster_backup_interval_seconds
+        expr: |-
+          time() - roster_backup_last_timestamp_seconds > 2 * roster_backup_interval_seconds
+          and roster_node_belongs == 1
         for: 10m
         labels: {severity: warning}
         annotations:
