@@ -1,0 +1,126 @@
+{{- $name := include "roster.name" . }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  {{- include "roster.metadata" . | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-nodes
+  # The number of a pod is its node.id.
+  ordinals:
+    start: 1
+  # No node is ready without the others. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  selector:
+    matchLabels:
+      {{- include "roster.nodes" . | nindent 6 }}
+  # Nothing in here depends on `replicas`, so scaling restarts no node.
+  template:
+    metadata:
+      labels: {{ merge (include "roster.nodes" . | fromYaml) .Values.podLabels | toJson }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "roster.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ div (get .Values.config "shutdown.timeout.ms" | default 10000) 1000 | add 20 }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range $key, $rule := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $rule }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels:
+              {{- include "roster.nodes" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: rosterd
+          {{- include "roster.container" . | nindent 10 }}
+          args:
+            {{- range include "roster.settings" . | splitList "\n" }}
+            - {{ print "--" . | quote }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ROSTER_NODE_ID
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            - name: ROSTER_ADVERTISED_LISTENERS
+              value: PLAINTEXT://$(POD_NAME).{{ include "roster.domain" . }}:9092
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: peer, containerPort: 9093}
+            - {name: admin, containerPort: 9094}
+          # The node has read its disk, for which it gets a quarter of an hour.
+          startupProbe:
+            httpGet: {path: /startedz, port: admin}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 900
+          # Its event loop runs. Neither this probe nor the one above needs another node.
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 4
+          # It knows the leader and has caught up. An election is over before this probe fails.
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          # The service drops the pod in this time. Then SIGTERM makes the node hand leadership over.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 2}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/roster}
+            - {name: config, mountPath: /etc/roster/config, readOnly: true}
+            - {name: peer, mountPath: /etc/roster/peer, readOnly: true}
+            {{- if .Values.backup.existingClaim }}
+            - {name: backups, mountPath: /var/backups/roster}
+            {{- end }}
+            {{- range $i, $secret := .Values.extraSecrets }}
+            - {name: secret-{{ $i }}, mountPath: /etc/roster/secrets/{{ $secret }}, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        - name: peer
+          secret:
+            secretName: {{ .Values.peerSecret.existingSecret | default (print $name "-peer") | quote }}
+            items: [{key: {{ .Values.peerSecret.key | quote }}, path: secret}]
+            defaultMode: 0440
+        {{- with .Values.backup.existingClaim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- range $i, $secret := .Values.extraSecrets }}
+        - name: secret-{{ $i }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}

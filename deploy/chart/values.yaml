@@ -1,0 +1,94 @@
+# docs/KUBERNETES.md of Roster explains how to run this chart.
+
+# The number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, never with `kubectl scale`.
+replicas: 3
+
+image:
+  # Where you have pushed the image that deploy/package makes.
+  repository: localhost/roster
+  # Empty: the chart's appVersion. You can append @sha256:... to a tag.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Empty: the name of the StatefulSet. Only a restore changes it.
+clusterId: ""
+# The DNS domain of this Kubernetes.
+clusterDomain: cluster.local
+
+# The nodes prove to each other with this secret that they belong together. If you name none, the
+# chart makes one and keeps it over upgrades. With `helm template` it cannot keep it, so name one.
+peerSecret:
+  existingSecret: ""
+  key: peer.secret
+
+# Names of other existing secrets. Each is mounted at /etc/roster/secrets/NAME.
+extraSecrets: []
+
+# Keys of rosterd, such as `log.level: debug`. A change restarts the nodes one by one.
+config: {}
+# Flags of rosterd, which win over all else. $(POD_NAME) and $(ROSTER_NODE_ID) are replaced.
+extraArgs: []
+
+# Kubernetes does not let an upgrade change these.
+storage:
+  size: 10Gi
+  # Empty: the default class. Each commit waits for this disk.
+  className: ""
+
+# Scheduled backups. Set backup.interval.ms and backup.keep under `config`.
+backup:
+  enabled: false
+  # A claim that all nodes can write to. Empty: each node uses its own volume, which helps against a
+  # mistake, but not against the loss of all volumes.
+  existingClaim: ""
+
+# A node needs four times its state_bytes of memory. Set no limit for the processor: a node that is
+# throttled loses its leadership.
+resources:
+  requests:
+    cpu: 250m
+    memory: 512Mi
+
+# What the scheduler does if it cannot spread the nodes evenly: DoNotSchedule or ScheduleAnyway.
+# DoNotSchedule for zones needs machines with the label topology.kubernetes.io/zone.
+spread:
+  machines: DoNotSchedule
+  zones: ScheduleAnyway
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+
+# How long a restarted node is ready before the next one stops. Clients need this time to learn its
+# new address, so it should not be shorter than the time for which they cache names.
+minReadySeconds: 30
+
+# Set the three ids to null where the platform assigns them.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# No port asks for a password. With this policy only the pods of this release reach the nodes, and
+# those that the two lists select. Their items are those of a NetworkPolicy's `from`.
+networkPolicy:
+  enabled: false
+  clients: []
+  # Operators, and Prometheus.
+  admins: []
+
+monitoring:
+  # These two need the Prometheus operator.
+  podMonitor: false
+  rules: false
+  # A ConfigMap with the label grafana_dashboard.
+  dashboard: false
+  # The labels by which your Prometheus selects monitors and rules.
+  labels: {}
