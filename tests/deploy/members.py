@@ -1,0 +1,85 @@
+"""Members at work while their cluster is restarted, upgraded and changed: a classic group of
+librdkafka's consumers, and a server-assigned group of `rosterctl work`. Sessions have the default
+length."""
+
+import json
+import threading
+
+from common import attempt, run, say, spawn, wait
+
+MEMBERS, PARTITIONS = 3, 6
+GROUPS = ("classic", "assigned")
+COUNT = "n=$ROSTER_OFFSET; while sleep 1; do n=$((n + 1)); echo offset $n; done"
+
+
+class Members:
+    def __init__(self, hosts):
+        self.ctl = f"rosterctl --bootstrap {','.join(hosts)} --timeout 120 -o json"
+        self.acknowledged = {}  # of the classic group: {partition: offset}
+        self.lost = []
+        self.stopping = threading.Event()
+        run(f"{self.ctl} topic create jobs --partitions {PARTITIONS}")
+        bootstrap = ",".join(f"{host}:9092" for host in hosts)
+        self.workers = [spawn(f"rosterctl work -b {bootstrap} --group assigned --topic jobs -- "
+                              f"sh -c '{COUNT}'", "workers.log") for _ in range(MEMBERS)]
+        self.threads = [threading.Thread(target=self.consume, args=[bootstrap], daemon=True)
+                        for _ in range(MEMBERS)]
+        for thread in self.threads:
+            thread.start()
+        wait("the groups are stable", lambda: all(map(self.is_stable, GROUPS)))
+        self.first = self.lineup()
+
+    def consume(self, bootstrap):
+        """Reads each offset before it commits the next, which would hide a loss."""
+        from confluent_kafka import Consumer, KafkaException  # main() has installed it by now
+        consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "classic",
+                             "enable.auto.commit": False, "log_level": 0})
+        consumer.subscribe(["jobs"])
+        while not self.stopping.wait(0.2):
+            consumer.poll(0)
+            known = dict(self.acknowledged)
+            try:
+                for shard in consumer.committed(consumer.assignment(), 10):
+                    if shard.error is not None:
+                        continue
+                    if max(shard.offset, 0) < known.get(shard.partition, 0):
+                        self.lost.append((shard, known))
+                    shard.offset = max(shard.offset, 0) + 1
+                    if consumer.commit(offsets=[shard], asynchronous=False)[0].error is None:
+                        self.acknowledged[shard.partition] = shard.offset
+            except KafkaException:
+                continue  # check() notices a member that does not go on
+        consumer.close()
+
+    def describe(self, group):
+        return json.loads(run(f"{self.ctl} group describe {group}"))
+
+    def is_stable(self, group):
+        found = json.loads(attempt(f"{self.ctl} group describe {group}").stdout or "{}")
+        return found.get("state") == "Stable" and len(found["members"]) == MEMBERS
+
+    def lineup(self):
+        return [(group["epoch"], sorted(member["member_id"] for member in group["members"]))
+                for group in map(self.describe, GROUPS)]
+
+    def offsets(self):
+        rows = [(group, *line.split(",")) for group in GROUPS
+                for line in run(f"{self.ctl} -o table group export {group}").split()]
+        return {(group, partition): int(offset) for group, _, partition, offset in rows}
+
+    def check(self, what):
+        """Every partition gets on, members and generations are the first, and no commit is lost."""
+        before = self.offsets()
+        wait("all members commit", lambda: len(GROUPS) * PARTITIONS == sum(
+            offset > before.get(key, 0) for key, offset in self.offsets().items()))
+        assert self.lineup() == self.first, (what, self.first, self.lineup())
+        assert not self.lost, (what, self.lost)
+        say(f"{what}; same members and generations, {sum(self.acknowledged.values())} commits kept")
+
+    def stop(self):
+        self.stopping.set()
+        for worker in self.workers:
+            worker.terminate()
+        for thread in self.threads:
+            thread.join()
+        assert [worker.wait() for worker in self.workers] == [0] * MEMBERS
