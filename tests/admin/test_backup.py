@@ -288,6 +288,28 @@ class Restore(BackupTest):
         self.assert_equal_nodes()
         self.assertEqual((self.stored("early"), self.stored("late")), ({JOB: 1}, {JOB: 9}))
 
+    def test_nodes_change_before_and_after_a_recovery(self):
+        self.begin(3)
+        self.ctl("cluster", "remove", 3, "--force")
+        self.assertEqual(self.commit("g", {JOB: 5}), {0})
+        for i in self.cluster.ids:
+            self.cluster.kill(i)
+        self.run_with({}, 1)
+        path = self.cluster.directory / "saved"
+        with open(path, "wb") as file:
+            self.assertEqual(rosterctl("-b", self.bootstrap(), "recover", "-",
+                                       stdout=file).returncode, OK)
+        self.run_with({"cluster.id": self.about(path)["restore_as"]}, 1, 2, 3)
+        self.ctl("restore", path)
+        self.assert_equal_nodes()
+        self.ctl("cluster", "remove", 3, "--force")
+        self.cluster.kill(3)
+        self.cluster.wipe(3)
+        self.run_with({}, 3)
+        self.ctl("cluster", "add", 3)
+        self.assert_equal_nodes()
+        self.assertEqual(self.stored("g"), {JOB: 5})
+
 
 if __name__ == "__main__":
     unittest.main()
