@@ -163,7 +163,7 @@ class Conformance(ask.AdminTest):
             self.assertEqual(found.status, status, body)
         self.wait(lambda: self.ask(cluster, cluster.wait_leader(), "POST", "/v1/cluster/leader",
                                    {"node": follower}).status == 200, 15, "it does not lead")
-        return follower
+        return cluster.wait_agreed()
 
     def lose_writes(self, cluster, leader):
         """Sends all requests at once, while the node still believes to lead. Their outcome is

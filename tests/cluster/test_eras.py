@@ -10,10 +10,12 @@ import urllib.error
 import base
 import changing
 import groups
+import timing
 
 ROSTERCTL = os.environ.get("ROSTERCTL", str(base.ROOT / ".build/dev/server/rosterctl"))
 SETTINGS = {**base.QUICK, "raft.snapshot.threshold.bytes": 65536,
-            "raft.snapshot.trailing.bytes": 4096, "shutdown.linger.ms": 0}
+            "raft.snapshot.trailing.bytes": 4096, "shutdown.linger.ms": 0,
+            "raft.election.timeout.ms": timing.ELECTION_MS}
 PARTITIONS = [("jobs", p) for p in range(100)]
 
 
