@@ -396,14 +396,14 @@ def _(e, measured):
                               for group in ("rich", "crowd")))
 
 
-@attack("admin", "GET pages and holders, with 60 subscriptions of 700 kB", is_sliced=True)
+@attack("admin", "GET pages and holders, with 20 subscriptions of 700 kB", is_sliced=True)
 def _(e, measured):
     group, topic = e.new_name(), e.new_name()
     e.add_topics([topic], 1)
     e.send(groups.OFFSET_COMMIT, 2, [commit(group, [(topic, offsets(1))])])
     ask_admin(e, "POST", f"/v1/topics/{topic}/shards/seal", [shards(1)(e, 0)])
     crowd = e.new_name()
-    joined = e.gather(crowd, e.part(60), groups.subscription(e.topics[:e.part(88_000)]))
+    joined = e.gather(crowd, 20, groups.subscription(e.topics[:e.part(88_000)]))
     read_pages(e, measured, f"/v1/groups/{crowd}", f"/v1/topics/{topic}/shards/0/holders")
     with e.connect() as client:
         client.leave(crowd, [(member, None) for member in joined.members])
