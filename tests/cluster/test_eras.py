@@ -4,6 +4,7 @@ tests/load/changes.
 
 import json
 import os
+import subprocess
 import unittest
 import urllib.error
 
@@ -129,7 +130,7 @@ class Eras(base.ClusterTest):
         self.assert_all_is_there()
         self.assert_nodes([4])
 
-    def test_dead_nodes_are_replaced(self):
+    def test_dead_nodes_are_replaced_and_a_lost_majority_is_recovered(self):
         cluster = self.form(3)
         self.lose(3)
         self.launch(3, named=[1, 2, 3], place=6)
@@ -149,6 +150,28 @@ class Eras(base.ClusterTest):
         shown = self.wait(self.own_views, 10, "node 70 is not asked")
         self.assertEqual([i for i, own in shown.items() if own], [70])
         self.assertGreater(shown[70]["disk_free_bytes"], 0)
+        self.recover(70)
+        self.launch(8, named=[1, 8, 70])
+        cluster.ctl("add", 8)
+        self.assert_nodes([1, 8, 70])
+        self.assert_all_is_there()
+
+    def recover(self, survivor):
+        """Forms a new cluster with node 1, from a log whose closing entries are not applied."""
+        cluster = self.cluster
+        cluster.kill(survivor)
+        cluster.spawn(survivor)
+        self.wait(lambda: cluster.view(survivor), 10, "it does not start")
+        nodes = ",".join(f"127.0.0.1:{cluster.admin_ports[i]}" for i in (1, survivor))
+        command = subprocess.Popen([ROSTERCTL, "-b", nodes, "recover", cluster.directory / "saved"],
+                                   text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.addCleanup(command.kill)
+        line = next(line for line in command.stdout if "cluster.id=" in line)
+        cluster.settings["cluster.id"] = line.split("=")[1].strip()
+        cluster.kill(survivor)
+        self.launch(1, survivor, named=[1, survivor])
+        output = command.communicate(timeout=300)[0]
+        self.assertEqual(command.returncode, 0, output)
 
     def own_views(self):
         """What the nodes say of themselves while there is no majority."""
