@@ -304,8 +304,9 @@ static void decode_fields(struct decoder *d, const struct kafka_schema *schema, 
 {
     const struct kafka_field *f = schema->fields;
     const struct kafka_field *end = f + schema->field_count;
+    int version = d->version;
     for (; f < end && f->tag < 0; f++) {
-        if (value_is_on_wire(f, d->version)) {
+        if (value_is_on_wire(f, version)) {
             decode_value(d, f, out);
         } else {
             value_set_initial(f, out);

@@ -18,7 +18,7 @@ const struct offset_row *offsets_find(const struct offsets *offsets,
                                       uint64_t topic,
                                       int32_t partition)
 {
-    uint32_t row = offsets_index_find(offsets, topic, partition);
+    uint32_t row = offsets_number_of(offsets, topic, partition);
     return row < offsets->count ? offsets_at(offsets, row) : NULL;
 }
 

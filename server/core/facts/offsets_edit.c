@@ -22,11 +22,10 @@ static bool begins_page(uint32_t row)
     return row >= OFFSETS_FIRST_ROWS && row % OFFSETS_PAGE_ROWS == 0;
 }
 
-static struct offset_row *edit_row(struct editions *editions, struct offsets *offsets, uint32_t row)
+static struct offsets_page *edit_page(struct editions *editions,
+                                      struct offsets *offsets,
+                                      uint32_t row)
 {
-    if (row < OFFSETS_FIRST_ROWS) {
-        return &offsets->rows[row];
-    }
     struct offsets_page **page = &offsets->many->pages[count_pages(row + 1) - 1];
     if (editions_holds(editions, (*page)->made)) {
         struct offsets_page *old = *page;
@@ -34,7 +33,16 @@ static struct offset_row *edit_row(struct editions *editions, struct offsets *of
         (*page)->made = editions->current;
         editions_drop(editions, old, old->made);
     }
-    return &(*page)->rows[row % OFFSETS_PAGE_ROWS];
+    return *page;
+}
+
+static inline struct offset_row *edit_row(struct editions *editions,
+                                          struct offsets *offsets,
+                                          uint32_t row)
+{
+    return row < OFFSETS_FIRST_ROWS
+               ? &offsets->rows[row]
+               : &edit_page(editions, offsets, row)->rows[row % OFFSETS_PAGE_ROWS];
 }
 
 /* The array grows by an eighth at least. Most rows are in arrays that do not grow any more, so
@@ -63,14 +71,16 @@ struct offset_row *offsets_put(struct editions *editions,
                                uint64_t topic,
                                int32_t partition)
 {
-    uint32_t at = offsets_index_find(offsets, topic, partition);
+    uint32_t at = offsets_number_of(offsets, topic, partition);
     if (at < offsets->count) {
         return edit_row(editions, offsets, at);
     }
     if (begins_page(at)) {
         add_page(editions, offsets);
     }
-    offsets_reserve(offsets, ++offsets->count);
+    if (++offsets->count > offsets->cap) {
+        offsets_reserve(offsets, offsets->count);
+    }
     struct offset_row *row = edit_row(editions, offsets, at);
     *row = (struct offset_row){.topic = topic, .partition = partition};
     if (offsets->many == NULL && offsets->count > OFFSETS_SEARCHED_MAX) {
@@ -111,7 +121,7 @@ void offsets_remove(struct editions *editions,
                     struct offsets *offsets,
                     const struct offset_row *row)
 {
-    uint32_t at = offsets_index_find(offsets, row->topic, row->partition);
+    uint32_t at = offsets_number_of(offsets, row->topic, row->partition);
     ensure(at < offsets->count);
     if (offsets->many != NULL) {
         offsets_index_remove(offsets, at);

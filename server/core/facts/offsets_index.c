@@ -20,24 +20,12 @@ static uint32_t behind(const struct offsets_index *index, uint32_t at)
     return (at + 1) & (index->cap - 1);
 }
 
-static bool is_row(const struct offset_row *row, uint64_t topic, int32_t partition)
-{
-    return row->partition == partition && row->topic == topic;
-}
-
 uint32_t offsets_index_find(const struct offsets *offsets, uint64_t topic, int32_t partition)
 {
-    if (offsets->many == NULL) {
-        uint32_t row = 0;
-        while (row < offsets->count && !is_row(&offsets->rows[row], topic, partition)) {
-            row++;
-        }
-        return row;
-    }
     const struct offsets_index *index = offsets->many->index;
     uint32_t at = home_of(index, topic, partition);
     for (; index->places[at] != 0; at = behind(index, at)) {
-        if (is_row(offsets_at(offsets, index->places[at] - 1), topic, partition)) {
+        if (offsets_is_row(offsets_at(offsets, index->places[at] - 1), topic, partition)) {
             return index->places[at] - 1;
         }
     }

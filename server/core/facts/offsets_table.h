@@ -42,4 +42,24 @@ void offsets_index_add(struct offsets *offsets);
 void offsets_index_remove(struct offsets *offsets, uint32_t row);
 void offsets_index_free(struct offsets_index *index);
 
+static inline bool offsets_is_row(const struct offset_row *row, uint64_t topic, int32_t partition)
+{
+    return row->partition == partition && row->topic == topic;
+}
+
+/* Does what offsets_index_find() does, with or without an index. */
+static inline uint32_t offsets_number_of(const struct offsets *offsets,
+                                         uint64_t topic,
+                                         int32_t partition)
+{
+    if (offsets->many != NULL) {
+        return offsets_index_find(offsets, topic, partition);
+    }
+    uint32_t row = 0;
+    while (row < offsets->count && !offsets_is_row(&offsets->rows[row], topic, partition)) {
+        row++;
+    }
+    return row;
+}
+
 #endif

@@ -24,10 +24,10 @@ struct offsets_sums state_sum_offsets(const struct group *group)
 }
 
 /* Adds a row to the totals, or takes it away ([sign] -1). Returns the change in weight. */
-static int64_t count_row(struct state *state,
-                         struct group *group,
-                         const struct offset_row *row,
-                         int sign)
+static inline int64_t count_row(struct state *state,
+                                struct group *group,
+                                const struct offset_row *row,
+                                int sign)
 {
     uint64_t times = (uint64_t)(int64_t)sign;
     uint64_t hash = times * offset_row_hash(group->id, row);
