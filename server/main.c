@@ -89,10 +89,10 @@ static int act(enum config_action action, const struct buf *errors)
 static void check_machine(const struct config *config, struct buf *errors)
 {
     char message[1000];
-    char former[CLUSTER_ID_BYTES_MAX + 1];
-    const char *owner = restore_finds_former(config, former) ? former : config->cluster_id;
+    char owner[CLUSTER_ID_BYTES_MAX + 1];
     config_places_try(config, errors);
-    if (!datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
+    if (!restore_find_owner(config, owner, message, sizeof message) ||
+        !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {
         config_error(errors, "%s", message);
     }

@@ -63,19 +63,47 @@ static bool awaits_backup(const struct server *server)
     return server->stop_phase == STOP_RUNNING && raftlog_awaits_origin(server->driver.log);
 }
 
+/* A node without a vote never stands for election, so it does not forget a dead leader. */
+static uint64_t living_leader(const struct driver *driver)
+{
+    uint64_t id = driver->leader_id;
+    return id == driver->node_id || driver_hears(driver, id) ? id : 0;
+}
+
+static void add_nodes(const struct driver *driver, json_t *json)
+{
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    size_t count = raftlog_nodes(driver->log, nodes);
+    json_t *heard = shape_array();
+    size_t members = 0;
+    size_t voters = 0;
+    for (; members < count && nodes[members].is_member; members++) {
+        uint64_t id = nodes[members].id;
+        struct raftlog_progress progress;
+        if (id == driver->node_id || driver_hears(driver, id)) {
+            shape_add(heard, shape_number(id));
+            voters += raftlog_progress(driver->log, id, &progress) && progress.may_vote;
+        }
+    }
+    shape_set(json, "node", shape_number(driver->node_id));
+    shape_set(json, "hears", heard);
+    shape_set(json, "hears_majority", json_boolean(2 * voters > members));
+}
+
 void backup_log_show(struct exchange *exchange, const void *response)
 {
     const struct server *server = exchange->server;
     json_t *json = shape_object();
     uint64_t term = 0;
     uint64_t index = 0;
-    uint64_t leader = server->driver.leader_id;
+    uint64_t leader = living_leader(&server->driver);
     bool has_log = find_end(server, &term, &index);
     (void)response;
     shape_set(json, "cluster_id", json_string(server->config->cluster_id));
     shape_set(json, "leader", leader == 0 ? json_null() : shape_number(leader));
     shape_set(json, "last_term", has_log ? shape_number(term) : json_null());
     shape_set(json, "last_index", has_log ? shape_number(index) : json_null());
+    add_nodes(&server->driver, json);
     shape_set(json, "awaits_backup", json_boolean(awaits_backup(server)));
     answer_json(exchange, 200, json);
 }
@@ -85,7 +113,7 @@ void backup_salvage_show(struct exchange *exchange, const void *response)
     uint64_t term;
     uint64_t index;
     (void)response;
-    if (exchange->server->driver.leader_id != 0) {
+    if (living_leader(&exchange->server->driver) != 0) {
         answer_error(
             exchange, 409, KAFKA_POLICY_VIOLATION,
             "The cluster has a leader, and needs no recovery. GET /v1/backup makes a backup.");

@@ -152,6 +152,9 @@ static void run(struct exchange *exchange)
     } else if (exchange->body.len > 0 && !route_has_body(route)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "A request with the method %s must not have a body here.", route->method);
+    } else if (exchange->server->driver.log == NULL) {
+        answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                     "This node has stopped. Ask another one.");
     } else if (route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD) {
         route->show(exchange, NULL);
     } else if (refusal_by_follower(exchange)) {

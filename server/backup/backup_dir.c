@@ -95,14 +95,26 @@ int backup_dir_add(const struct config *config,
     return would_crowd_the_log(config, file.len) ? ENOSPC : backup_file_write(path, part, file);
 }
 
+/* The file lock is made with the data directory, and nobody writes to it. */
+static uint64_t data_dir_born_s(const struct config *config)
+{
+    char path[PATH_MAX];
+    struct stat lock;
+    snprintf(path, sizeof path, "%s/lock", config->data_dir);
+    return stat(path, &lock) == 0 ? (uint64_t)lock.st_mtime : UINT64_MAX;
+}
+
 int backup_dir_prune(const struct config *config, int64_t spared_ms)
 {
     uint64_t *seconds;
     int32_t count = list(config, &seconds);
+    uint64_t born_s = data_dir_born_s(config);
     int error = count < 0 ? errno : 0;
     for (int32_t i = 0, left = count; i < count && left > config->backup_keep; i++) {
         char path[PATH_MAX];
-        if ((int64_t)seconds[i] != spared_ms / 1000) {
+        if (seconds[i] < born_s) {
+            left--;
+        } else if ((int64_t)seconds[i] != spared_ms / 1000) {
             path_at(config, (time_t)seconds[i], path);
             error = unlink(path) == 0 || errno == ENOENT ? error : errno;
             left--;

@@ -18,7 +18,8 @@ int backup_dir_add(const struct config *config,
                    char path[PATH_MAX]);
 
 /* Deletes the oldest ones beyond backup.keep, but not that of [spared_ms], which may seem old if
- * the clock was set back. Returns 0 or an errno. */
+ * the clock was set back. Those from before data.dir was made are kept and not counted: they may be
+ * all that is left of a lost cluster. Returns 0 or an errno. */
 int backup_dir_prune(const struct config *config, int64_t spared_ms);
 
 #endif

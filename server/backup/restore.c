@@ -1,24 +1,56 @@
 #include "server/backup/restore.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "server/core/facts/fence.h"
 #include "server/core/snapshot/snapshot.h"
 #include "server/system/backup_file.h"
 
-bool restore_finds_former(const struct config *config, char former[CLUSTER_ID_BYTES_MAX + 1])
+static bool has(const struct config *config, const char *name)
 {
+    char path[2 * DATADIR_PATH_BYTES];
+    snprintf(path, sizeof path, "%s/%s", config->data_dir, name);
+    return access(path, F_OK) == 0;
+}
+
+bool restore_find_owner(const struct config *config,
+                        char owner[CLUSTER_ID_BYTES_MAX + 1],
+                        char *message,
+                        size_t message_len)
+{
+    char aside[2 * CLUSTER_ID_BYTES_MAX];
     struct cluster_id id;
-    return datadir_owner(config->data_dir, former, CLUSTER_ID_BYTES_MAX + 1) &&
-           cluster_id_parse(former, &id) && strcmp(id.name, config->cluster.name) == 0 &&
-           id.restores < config->cluster.restores;
+    snprintf(aside, sizeof aside, "former-%s/raft", config->cluster_id);
+    if (has(config, aside)) {
+        snprintf(message, message_len,
+                 "a restore has put the data of this cluster aside; go on with "
+                 "the new cluster.id, or go back with data.dir=%s/former-%s",
+                 config->data_dir, config->cluster_id);
+        return false;
+    }
+    if (!datadir_owner(config->data_dir, owner, CLUSTER_ID_BYTES_MAX + 1) ||
+        !cluster_id_parse(owner, &id) || strcmp(owner, config->cluster_id) == 0 ||
+        id.restores + config->cluster.restores == 0) {
+        snprintf(owner, CLUSTER_ID_BYTES_MAX + 1, "%s", config->cluster_id);
+        return true;
+    }
+    snprintf(message, message_len,
+             "data.dir %s belongs to the cluster %s; write that id, or for another "
+             "restore one that begins with %s.restore%d; keep this directory, which may hold the "
+             "only copy of earlier data",
+             config->data_dir, owner, id.name, id.restores + 1);
+    return strcmp(id.name, config->cluster.name) == 0 && id.restores < config->cluster.restores;
 }
 
 bool restore_make_way(const struct config *config, char *message, size_t message_len)
 {
     char former[CLUSTER_ID_BYTES_MAX + 1];
     struct datadir datadir;
-    if (!restore_finds_former(config, former)) {
+    if (!restore_find_owner(config, former, message, message_len)) {
+        return false;
+    }
+    if (strcmp(former, config->cluster_id) == 0) {
         return true;
     }
     bool is_done = datadir_open(&datadir, config->data_dir, former, (uint64_t)config->node_id,

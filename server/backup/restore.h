@@ -5,11 +5,15 @@
 
 #include "server/server.h"
 
-/* Whether data.dir belongs to a cluster of the same name with fewer restores. [former] is its id.
- */
-bool restore_finds_former(const struct config *config, char former[CLUSTER_ID_BYTES_MAX + 1]);
+/* Finds the id under which data.dir can be opened: that of an earlier cluster of the same name, or
+ * else cluster.id. False: the node must not start, and [message] says why. */
+bool restore_find_owner(const struct config *config,
+                        char owner[CLUSTER_ID_BYTES_MAX + 1],
+                        char *message,
+                        size_t message_len);
 
-/* Puts such data aside, before server_open(). False: [message] says why that failed. */
+/* Puts an earlier cluster's data aside, before server_open(). False: [message] says why that
+ * failed. */
 bool restore_make_way(const struct config *config, char *message, size_t message_len);
 
 /* Checks and fences a backup, and gives it to the log, which must await it. The loop stands still

@@ -24,8 +24,8 @@ static void describe(const struct ctl *ctl, const struct backup_file *file, FILE
 {
     json_t *about = file->about;
     char next[CLUSTER_ID_BYTES_MAX + 1];
-    restore_suggest(file, 0, next);
     if (ctl->is_json && out == stdout) {
+        restore_suggest(ctl->client, file, next);
         json_object_set_new(about, "id", json_string(file->id));
         json_object_set_new(about, "restore_as", json_string(next));
         ctl_print_json(about);

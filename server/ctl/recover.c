@@ -3,6 +3,7 @@
 
 #include "server/ctl/backup.h"
 #include "server/ctl/client.h"
+#include "server/ctl/restore.h"
 
 static json_int_t number_of(const json_t *log, const char *name)
 {
@@ -37,8 +38,46 @@ static bool look_at(const char *address, const json_t *log, const json_t *best)
     return true;
 }
 
-static enum ctl_status choose(struct client *client, size_t *chosen)
+static bool has_node(const json_t *logs, json_int_t id)
 {
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(logs); i++) {
+        is_found |= number_of(json_array_get(logs, i), "node") == id;
+    }
+    return is_found;
+}
+
+/* False: commits that survivors have, or will make, could be missing in the best of these logs. */
+static bool is_final(const json_t *logs)
+{
+    for (size_t i = 0; i < json_array_size(logs); i++) {
+        const json_t *log = json_array_get(logs, i);
+        const json_t *heard = json_object_get(log, "hears");
+        if (json_is_true(json_object_get(log, "hears_majority"))) {
+            ctl_complain(
+                "node %s hears a majority, which should elect a leader; wait for that, or add "
+                "--force",
+                ctl_text(log, "node"));
+            return false;
+        }
+        for (size_t k = 0; k < json_array_size(heard); k++) {
+            json_int_t id = json_integer_value(json_array_get(heard, k));
+            if (!has_node(logs, id)) {
+                ctl_complain(
+                    "node %lld runs and may have more; name it in --bootstrap, with an "
+                    "admin.listen that this machine reaches, or add --force",
+                    (long long)id);
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static enum ctl_status choose(const struct ctl *ctl, size_t *chosen)
+{
+    struct client *client = ctl->client;
+    json_t *logs = json_array();
     json_t *best = NULL;
     enum ctl_status status = CTL_UNREACHABLE;
     for (size_t i = 0; status != CTL_REFUSED && client_node(client, i) != NULL; i++) {
@@ -46,26 +85,29 @@ static enum ctl_status choose(struct client *client, size_t *chosen)
         if (!look_at(client_node(client, i), log, best)) {
             status = CTL_REFUSED;
         } else if (is_ahead(log, best)) {
-            json_decref(best);
-            best = json_incref(log);
+            best = log;
             *chosen = i;
             status = CTL_OK;
         }
-        json_decref(log);
+        json_array_append_new(logs, log);
     }
     if (status == CTL_UNREACHABLE) {
         ctl_complain(
             "no node with a log answers; start those that still have their data, or restore a "
             "backup");
     }
-    json_decref(best);
+    if (status == CTL_OK && !ctl->is_forced && !is_final(logs)) {
+        status = CTL_REFUSED;
+    }
+    json_decref(logs);
     return status;
 }
 
 enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
 {
     size_t node = 0;
-    enum ctl_status status = choose(ctl->client, &node);
+    (void)argc;
+    enum ctl_status status = choose(ctl, &node);
     if (status != CTL_OK) {
         return status;
     }
@@ -73,5 +115,6 @@ enum ctl_status recover_run(struct ctl *ctl, int argc, char **argv)
             client_node(ctl->client, node));
     status = backup_fetch(ctl, node, "/node/backup", argv[0]);
     fflush(stdout);
-    return status != CTL_OK || strcmp(argv[0], "-") == 0 ? status : restore_run(ctl, argc, argv);
+    return status != CTL_OK || strcmp(argv[0], "-") == 0 ? status
+                                                         : restore_file(ctl, argv[0], true);
 }

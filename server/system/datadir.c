@@ -317,11 +317,13 @@ bool datadir_put_aside(const struct datadir *datadir,
     former.path = path;
     next.cluster_id = cluster_id;
     next.version = 1;
-    if ((mkdir(path, 0750) != 0 && errno != EEXIST) ||
-        (rename(datadir->raft, raft) != 0 && errno != ENOENT)) {
+    if (!label(former)) {
+        return false;
+    }
+    if (rename(datadir->raft, raft) != 0 && errno != ENOENT) {
         return fail_errno(&former, "cannot move the log of the former cluster here");
     }
-    return label(former) && label(next);
+    return label(former) && label(next); /* each makes its side of the move durable */
 }
 
 /* Whether a directory could be made at this path. */

@@ -134,7 +134,8 @@ class Backup(BackupTest):
         self.commit("g", {JOB: 5})
         folder = self.cluster.directory / "backups"
         folder.mkdir()
-        others = ["notes", "roster-test-node11-20200101T000000Z.backup"]
+        others = ["notes", "roster-test-node11-20200101T000000Z.backup",
+                  "roster-test-node1-20200101T000000Z.backup"]  # of a data directory that was lost
         for name in (*others, "roster-test-node1.part"):
             (folder / name).touch()
         self.run_with({"backup.dir": folder, "backup.interval.ms": 1000, "backup.keep": 2}, 1)
@@ -220,6 +221,7 @@ class Restore(BackupTest):
                                    with_count(count)["cluster.id"], "--check-config"],
                                   capture_output=True, check=False)
             self.assertEqual(done.returncode, status, done)
+            self.assertEqual(b"keep this directory" in done.stderr, count == 1)
 
         former = self.cluster.node_dir(1) / "data/former-roster-test"
         self.run_with({"cluster.id": "roster-test", "data.dir": former}, 1)
@@ -244,6 +246,8 @@ class Restore(BackupTest):
             return self.stored("g")
 
         self.wait(commit_in_1970, 10, "nothing is committed")
+        self.wait(lambda: rosterctl("-b", self.bootstrap(), "topic", "seal", "jobs", "1=5") and
+                  "sealed" in self.ctl("topic", "describe", "jobs"), 10, "nothing is sealed")
         path = self.backup()
         today = self.about(path)["restore_as"]
         self.run_with({"cluster.id": today, "offsets.retention.check.interval.ms": 100}, 1)
@@ -252,9 +256,12 @@ class Restore(BackupTest):
         self.commit("witness", {("gone", 0): 1})
         self.call(lambda client: client.delete_topics(["gone"]))
         self.wait(lambda: "witness" not in self.ctl("groups"), 10, "the expiry does not run")
+        self.assertNotIn("retired", self.ctl("topic", "describe", "jobs"))
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.run_with({"cluster.id": re.sub(r"restore1-\d+", "restore2-20200101", today)}, 1)
-        self.ctl("restore", path)
+        self.assertIn("is an old id", self.ctl("restore", path, status=REFUSED))
+        self.ctl("restore", path, "--force")
+        self.wait(lambda: "retired" in self.ctl("topic", "describe", "jobs"), 10, "none retires")
         self.wait(lambda: not self.stored("g"), 10, "the offset stays for ever")
 
     def test_recovery_takes_the_whole_of_the_best_log(self):
@@ -274,6 +281,9 @@ class Restore(BackupTest):
         self.cluster.wipe(3)
         self.cluster.wipe(4)
         self.run_with({}, 1, 2)
+        self.wait(lambda: b"node 2 runs and may have more" in subprocess.run(
+            [ROSTERCTL, "-b", self.bootstrap([1]), "recover", "-"], capture_output=True,
+            check=False).stderr, 10, "a survivor is left out")
 
         command = subprocess.Popen([ROSTERCTL, "-b", self.bootstrap(), "recover", path], text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

@@ -213,6 +213,12 @@ static void propose(struct coordinator *c)
     proposal_make(c, NULL, &records, retire_done)->give_up = give_up;
 }
 
+/* A restore has removed the members whose subscriptions kept shards. They get time to come back. */
+static bool is_after_restore(const struct coordinator *c)
+{
+    return c->limits.offsets_kept_until_ms > 0 && c->wall_ms < c->limits.offsets_kept_until_ms;
+}
+
 static void take_turn(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
@@ -231,7 +237,7 @@ static void take_turn(void *ctx, struct deadline *deadline)
     bool is_over = r->stage == ASKING && ask(c);
     if (!is_over) {
         deadline_set(&c->deadlines, &r->due, c->now_ms + 1); /* one turn per tick */
-    } else if (r->count > 0) {
+    } else if (r->count > 0 && !is_after_restore(c)) {
         propose(c);
     } else {
         end_pass(c);
