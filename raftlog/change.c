@@ -115,15 +115,34 @@ static bool check_majority(struct review *review)
     char ids[ERA_IDS_TEXT_BYTES];
     for (size_t i = 0; i < review->next.count; i++) {
         const struct peer *peer = peers_find(&review->log->peers, review->next.nodes[i].id);
-        if (peer != NULL && peer->is_down) {
+        if (peer != NULL && (peer->is_down || peer->is_disk_low)) {
             era_add(&down, &review->next.nodes[i]);
         }
     }
     return 2 * down.count < review->next.count ||
            say(review, RAFTLOG_REFUSED,
-               "The cluster would have no majority, because these nodes are down: %s. Start them, "
-               "or remove them first.",
+               "The cluster would have no majority, because these nodes have a full disk or are "
+               "down: %s. Mend that, or remove them first.",
                era_write_ids(&down, ids));
+}
+
+/* Era 1 cannot list a disk that the leader has never met. Its node would have no vote until a
+ * leader has heard it, so one more failure could stop the cluster for good. */
+static bool check_disks(struct review *review)
+{
+    const struct raftlog *log = review->log;
+    for (size_t i = 0; log->era.number == 0 && i < log->peers.count; i++) {
+        const struct peer *peer = &log->peers.items[i];
+        if (!peer->is_known && !is_removed(review->change, peer->id) &&
+            !review->change->is_forced) {
+            return say(review, peer->is_down ? RAFTLOG_REFUSED : RAFTLOG_PENDING,
+                       "The leader has not met node %" PRIu64
+                       ", which would lose its vote. Start, replace or remove it first, or force "
+                       "the change.",
+                       peer->id);
+        }
+    }
+    return true;
 }
 
 static bool check_newcomer(struct review *review, uint64_t id)
@@ -178,7 +197,8 @@ static void decide(struct review *review)
     } else if (is_same && (log->era.number > 0 || !is_removed(review->change, late))) {
         say(review, RAFTLOG_PENDING,
             "Node %" PRIu64 " has not caught up yet. It must run and reach the others.", late);
-    } else if (check_releases(review) && check_majority(review) && check_newcomers(review)) {
+    } else if (check_releases(review) && check_majority(review) && check_disks(review) &&
+               check_newcomers(review)) {
         raftlog_closing_begin(
             log, log->era.number == 0 && has_newcomer(review) ? &log->era : &review->next);
         say(review, RAFTLOG_PENDING,

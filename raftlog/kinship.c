@@ -6,8 +6,9 @@ static bool asks_to_join(const struct kinship_node *node, const struct kinship_n
            era_find(member->era, node->id) == NULL;
 }
 
-/* [early] is in era 0, and [late] is not. All founders must be empty to form a cluster anew. So
- * that has not happened if one of the two still has the disk of a founder. */
+/* [early] is in era 0, and [late] is not. The record knows the disks with which era 0 ended. If
+ * it lacks this one, or the node was emptied just then, only a founder that has kept its own disk
+ * vouches for the node. */
 static bool is_ancestor(const struct kinship_node *early, const struct kinship_node *late)
 {
     const struct era_founder *own = era_find_founder(late->era, early->id);
@@ -15,9 +16,10 @@ static bool is_ancestor(const struct kinship_node *early, const struct kinship_n
     if (early->standing == HELLO_PRISTINE || own == NULL) {
         return early->standing == HELLO_PRISTINE;
     }
-    bool has_old_disk = own->disk == early->disk || (other != NULL && other->disk == late->disk);
+    bool is_vouched = other != NULL && other->disk == late->disk &&
+                      (own->disk == 0 || early->standing == HELLO_REJOINING);
     /* A node that is rejoining may not have loaded the list of founders from its log. */
-    return (has_old_disk || own->disk == 0) &&
+    return (own->disk == early->disk || is_vouched) &&
            (early->standing == HELLO_REJOINING || era_has_same_founders(early->era, late->era));
 }
 

@@ -15,7 +15,7 @@ static bool find_target(void *ctx, uint64_t node_id, struct dial_target *target)
 {
     struct raftlog *log = ctx;
     const struct peer *peer = raftlog_members_find(log, node_id);
-    if (peer == NULL || !raftlog_members_is_dialed(log, peer)) {
+    if (peer == NULL || peer->address.port == 0 || !raftlog_members_is_dialed(log, peer)) {
         return false;
     }
     *target = (struct dial_target){.node_id = node_id,

@@ -54,7 +54,7 @@ static void maybe_release_votes(struct raftlog *log)
 {
     size_t known = 0;
     for (size_t i = 0; i < log->peers.count; i++) {
-        known += log->peers.items[i].is_known;
+        known += log->peers.items[i].has_reminded;
     }
     if (known == log->peers.count) {
         log->guard.hold_votes = false;
@@ -77,6 +77,7 @@ static void note(struct raftlog *log,
     peer->era = era_of_term(term) > peer->era ? era_of_term(term) : peer->era;
     if (era_of_term(term) == log->era.number) { /* else it may speak of another disk */
         check_memory(log, peer->id, remembered);
+        peer->has_reminded = true;
     }
     maybe_release_votes(log);
     raftlog_members_serve_guests(log);
@@ -162,7 +163,7 @@ static void note_era(struct raftlog *log, struct peer *peer, const struct hello 
     ensure(era_decode(hello->era, &era)); /* else raftlog_node_judge() would have refused it */
     peer->leaves_us_out = era_find(&era, log->options.node_id) == NULL;
     /* In era 0 only its address tells a member from another process with its id. */
-    if (log->era.number > 0 || era_find(&log->era, peer->id) == NULL) {
+    if (log->era.number > 0 || peer->address.port == 0 || era_find(&log->era, peer->id) == NULL) {
         peers_learn_address(peer, &address);
     }
     raftlog_succession_learn(log, &era);
@@ -271,7 +272,9 @@ void raftlog_node_heard(void *ctx,
     raftlog_clocks_note_answer(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;
     peer->applied_index = status->applied_index;
-    compare_hashes(log, peer_id, status);
+    if (peers_find(&log->peers, peer_id) != NULL) { /* a guest may only echo the leader's state */
+        compare_hashes(log, peer_id, status);
+    }
     note(log, peer, status->standing, status->term, status->last_index, status->remembered);
 }
 

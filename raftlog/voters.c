@@ -79,7 +79,7 @@ static const char *find_remedy(const struct raftlog *log, const struct era *conf
     for (size_t i = 0; i < era->count; i++) {
         /* A node that names only itself would form a new cluster if it lost its disk. */
         if (era_find(configured, era->nodes[i].id) == NULL &&
-            (era->number == 0 || configured->count == 1)) {
+            ((era->number == 0 && is_strict) || configured->count == 1)) {
             return "name the former ones again (rosterctl cluster remove takes a node out)";
         }
     }

@@ -136,6 +136,9 @@ bool guard_era_admit(const struct guard *guard, const struct raft_message *messa
     if (guard->is_ending || !is_of_era) {
         return false;
     }
+    if (era != NULL && era_find(era, message->server_id) == NULL) { /* a guest only answers */
+        return message->type == RAFT_IO_APPEND_ENTRIES_RESULT;
+    }
     if (!is_voter(guard)) { /* With a member's id, its answers would pass for the listed disk's. */
         return era_find(era, guard->raft->id) == NULL;
     }

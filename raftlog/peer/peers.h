@@ -33,6 +33,7 @@ struct peer {
      * committed. It never truncates them. So if its log is shorter, its disk has lost some: R18
      * (lost disks). */
     uint64_t remembered;
+    bool has_reminded;       /* it has told what it remembers of this disk */
     uint64_t listed_disk;    /* the disk of which that is remembered */
     uint64_t served_boot_id; /* of a guest: the process whose progress the library has */
     /* The library's connection to the peer leads to this process; 0: there is none. */

@@ -84,7 +84,7 @@ static void print_help(void)
         "      --partitions N             partitions of a new topic (1)\n"
         "      --execute                  makes seek and import change what they show\n"
         "      --force                    deletes a topic with the offsets of its groups;\n"
-        "                                 allows a cluster of two nodes, and a doubtful\n"
+        "                                 allows a risky change of nodes, and a doubtful\n"
         "                                 restore or recovery\n"
         "      --help, --version\n"
         "\n"

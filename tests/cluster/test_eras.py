@@ -181,6 +181,9 @@ class Eras(base.ClusterTest):
 
     def test_a_node_with_the_log_of_another_cluster_stays_out(self):
         cluster = self.form(3)
+        cluster.kill(2)
+        self.launch(2, named=[1, 2], strict=False)  # the list may come before the change
+        cluster.wait_voters([1, 2, 3])
         cluster.ctl("remove", 3, "--force")
         self.lose(3)
         self.launch(3, named=[3])

@@ -98,7 +98,13 @@ Test(era, tells_a_cluster_from_one_that_was_formed_anew)
     cr_assert(are_kin(added, founder));
     cr_assert(are_kin(added, (struct kinship_node){1, 9, HELLO_PRISTINE, &larger}));
     cr_assert_not(are_kin(added, emptied));
-    cr_assert(are_kin((struct kinship_node){2, DISK + 2, HELLO_VOTER, &later}, emptied));
+    struct kinship_node witness = {2, DISK + 2, HELLO_VOTER, &later};
+    cr_assert_not(are_kin(witness, emptied));
+    emptied.standing = HELLO_REJOINING;
+    cr_assert(are_kin(witness, emptied) && !are_kin(added, emptied));
+    later.founders[0].disk = other.founders[0].disk = 0;
+    cr_assert(are_kin(witness, founder));
+    cr_assert_not(are_kin(added, founder));
     founder.era = &other;
     cr_assert(are_kin(added, founder));
     other.founders[2].disk++;
@@ -139,6 +145,7 @@ TestSuite(one_era, .init = set_up);
 static bool is_asked(uint64_t in_era, raft_term last_term, raft_index last_index)
 {
     struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE,
+                                   .server_id = 3,
                                    .request_vote = {.term = era_first_term(in_era) + 1,
                                                     .last_log_term = last_term,
                                                     .last_log_index = last_index}};
@@ -156,6 +163,12 @@ Test(one_era, hears_no_other_one_and_none_that_has_ended)
 Test(one_era, votes_only_for_a_log_with_the_base)
 {
     cr_assert_not(is_asked(1, BASE_TERM, BASE - 1) || is_asked(1, BASE_TERM - 1, BASE + 1));
+}
+
+Test(one_era, obeys_no_guest)
+{
+    era = era_of(1, 2);
+    cr_assert_not(is_asked(1, BASE_TERM, BASE));
 }
 
 Test(one_era, has_no_part_for_another_disk)

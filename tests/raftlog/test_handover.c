@@ -219,6 +219,12 @@ Test(handover, of_the_whole_cluster_waits_for_a_running_node_with_the_whole_log)
     cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_REFUSED,
                  "its release knows no eras");
     peer.disk = 5;
+    peer.is_disk_low = true;
+    cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_REFUSED);
+    peer.is_disk_low = peer.is_known = false;
+    raftlog_change(&log_, &change, message, sizeof message);
+    cr_assert_not(log_.closing.is_active, "the next era could not list its disk");
+    peer.is_known = true;
     cr_assert_eq(raftlog_change(&log_, &change, message, sizeof message), RAFTLOG_PENDING);
     cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
     cr_assert_eq(close_era(8, now_ms), 0);

@@ -81,7 +81,7 @@ static void connect_to(uint64_t boot_id)
 
 Test(haste, a_peer_that_was_restarted_is_dialed_anew)
 {
-    static struct peer peer = {.id = 2, .boot_id = 1};
+    static struct peer peer = {.id = 2, .address.port = 1, .boot_id = 1};
     node.peers = (struct peers){&peer, 1};
     node.io.send = on_send;
     node.is_closing = true; /* so that a hello has no other effect */

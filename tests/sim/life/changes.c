@@ -88,6 +88,8 @@ static void ask(const struct life *life, struct raftlog *log)
     uint64_t remove[MACHINES_MAX];
     struct raftlog_change change = {.add = add, .remove = remove, .nodes_max = MACHINES_MAX};
     char message[300];
+    change.is_forced =
+        !supervisor_may_power_off(life, -1); /* nobody may have met an emptied node */
     for (int i = 0; i < life->machines_count; i++) {
         if ((wanted >> i & 1) != 0) {
             add[change.add_count++] = (uint64_t)i + 1;

@@ -172,6 +172,18 @@ static void check_standing(struct life *life, int node, const char *line)
     }
 }
 
+/* A founder has got another disk while era 0 ended. Nothing proves whose log it has. */
+static void empty_stranger(struct life *life, void *who, uint64_t machine)
+{
+    const struct server *server = node_server((int)machine + 1);
+    (void)who;
+    if (life->cluster->is_damaged[machine] && server != NULL && server->driver.log != NULL &&
+        server->driver.log->era.number == 0) {
+        life->cluster->failed_starts[machine] = STARTS_BEFORE_WIPE;
+        node_kill((int)machine + 1);
+    }
+}
+
 static void logged(void *ctx, int node, const char *line)
 {
     struct life *life = ctx;
@@ -182,6 +194,9 @@ static void logged(void *ctx, int node, const char *line)
     } else if (strstr(line, " raftlog_era_closing ") != NULL) {
         time_enter(life);
         nemesis_aim(life);
+    } else if (strstr(line, "other-history") != NULL) {
+        time_enter(life);
+        events_add(life, life->now_ms, empty_stranger, NULL, (uint64_t)node - 1);
     }
     check_standing(life, node, line);
 }
