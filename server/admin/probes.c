@@ -44,12 +44,14 @@ static void describe_lonely(const struct server *server, char text[PROBES_TEXT_B
 bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
 {
     const struct driver *driver = &server->driver;
+    if (server->stop_phase != STOP_RUNNING) { /* Its log may be closed already. */
+        snprintf(text, PROBES_TEXT_BYTES, "this node is about to stop");
+        return false;
+    }
     struct raftlog_stats stats = {0};
     raftlog_stats(driver->log, &stats);
     const char *why_not = NULL;
-    if (server->stop_phase != STOP_RUNNING) {
-        why_not = "this node is about to stop";
-    } else if (!stats.is_member) {
+    if (!stats.is_member) {
         why_not = "this node does not belong to the cluster; rosterctl cluster add takes it in";
     } else if (stats.rejoining) {
         why_not = "this node has lost its data and is catching up";
