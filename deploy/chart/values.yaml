@@ -51,7 +51,7 @@ resources:
     memory: 512Mi
 
 # What the scheduler does if it cannot spread the nodes evenly: DoNotSchedule or ScheduleAnyway.
-# DoNotSchedule for zones needs machines with the label topology.kubernetes.io/zone.
+# DoNotSchedule needs three machines, or three values of the label topology.kubernetes.io/zone.
 spread:
   machines: DoNotSchedule
   zones: ScheduleAnyway
@@ -62,9 +62,12 @@ priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
 
-# How long a restarted node is ready before the next one stops. Clients need this time to learn its
-# new address, so it should not be shorter than the time for which they cache names.
-minReadySeconds: 30
+# How long a deleted pod goes on serving. Meanwhile clients learn the new address of the pod that was
+# replaced before it, so this should not be shorter than the time for which they cache names.
+stopDelaySeconds: 30
+
+# The one revision of the release that may be applied although only some pods are ready.
+forceRevision: 0
 
 # Set the three ids to null where the platform assigns them.
 podSecurityContext:

@@ -78,23 +78,25 @@ backup.dir={{ empty .Values.backup.existingClaim | ternary "/var/lib/roster/back
 {{- end }}
 {{- end -}}
 
-{{/* The pod of a job that runs `rosterctl cluster VERB ID...`. It takes (list $ VERB IDS). */}}
-{{- define "roster.change" -}}
-{{- $root := first . -}}
+{{/* The pod of a job, without its containers. */}}
+{{- define "roster.job" -}}
 metadata:
   labels:
-    {{- include "roster.release" $root | nindent 4 }}
+    {{- include "roster.release" . | nindent 4 }}
     app.kubernetes.io/component: change
 spec:
-  {{- include "roster.pod" $root | nindent 2 }}
-  containers:
-    - name: rosterctl
-      {{- include "roster.container" $root | nindent 6 }}
-      command: [rosterctl, --bootstrap, {{ include "roster.name" $root }}, --timeout, "240", cluster, {{ index . 1 }}]
-      args: {{ last . | toStrings | toJson }}
-      resources:
-        requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 64Mi}
+  {{- include "roster.pod" . | nindent 2 }}
+{{- end -}}
+
+{{/* A container that runs `rosterctl cluster VERB ID...`. It takes (list $ VERB IDS). */}}
+{{- define "roster.change" -}}
+- name: {{ index . 1 }}
+  {{- include "roster.container" (first .) | nindent 2 }}
+  command: [rosterctl, --bootstrap, {{ include "roster.name" (first .) }}, --timeout, "240", cluster, {{ index . 1 }}]
+  args: {{ last . | toStrings | toJson }}
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 64Mi}
 {{- end -}}
 
 {{/* The value of `replicas` before this upgrade, or 0 if Helm cannot look it up. */}}

@@ -1,17 +1,23 @@
 {{- $beyond := add1 .Values.replicas | int }}
 {{- $add := include "roster.change" (list . "add" (untilStep 1 $beyond 1)) }}
+{{- $remove := include "roster.change" (list . "remove" (untilStep $beyond 10 1)) }}
+{{- $pod := include "roster.job" . }}
 # Adds the pods that do not belong to the cluster yet. This is no hook, because `helm --wait` runs
 # hooks when all pods are ready, and a pod is ready only after it was added. A job cannot be changed,
-# so its name depends on what it does.
+# so its name depends on what it does. First it removes nodes whose pods went without the hook below.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "roster.name" . }}-add-{{ sha256sum $add | trunc 8 }}
+  name: {{ include "roster.name" . }}-add-{{ print $pod $add | sha256sum | trunc 8 }}
   {{- include "roster.metadata" . | nindent 2 }}
 spec:
   backoffLimit: 1000
   template:
-    {{- $add | nindent 4 }}
+    {{- $pod | nindent 4 }}
+      initContainers:
+        {{- $remove | nindent 8 }}
+      containers:
+        {{- $add | nindent 8 }}
       restartPolicy: OnFailure
 ---
 # Removes nodes from the cluster before their pods go. If it fails, all pods stay. Other upgrades do
@@ -29,5 +35,7 @@ spec:
   backoffLimit: 0
   activeDeadlineSeconds: 280
   template:
-    {{- include "roster.change" (list . "remove" (untilStep $beyond 10 1)) | nindent 4 }}
+    {{- $pod | nindent 4 }}
+      containers:
+        {{- $remove | nindent 8 }}
       restartPolicy: Never

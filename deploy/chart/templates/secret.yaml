@@ -6,6 +6,9 @@ kind: Secret
 metadata:
   name: {{ $name }}
   {{- include "roster.metadata" . | nindent 2 }}
+  # It stays, because peerSecret.existingSecret may name it later.
+  annotations:
+    helm.sh/resource-policy: keep
 data:
   {{ .Values.peerSecret.key | quote }}: {{ $before | default (randAlphaNum 43 | b64enc) | quote }}
 {{- end }}

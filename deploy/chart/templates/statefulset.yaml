@@ -1,4 +1,10 @@
 {{- $name := include "roster.name" . }}
+{{- /* Kubernetes would replace the last pod even while another one is down. */}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $ready := dig "status" "readyReplicas" 0 $live | int }}
+{{- if and $ready (lt $ready (dig "spec" "replicas" 0 $live | int)) (ne (int .Values.forceRevision) .Release.Revision) }}
+{{- fail (printf "not all pods are ready, so an upgrade may take the majority away; wait for them, or add --set forceRevision=%d" .Release.Revision) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -12,7 +18,6 @@ spec:
     start: 1
   # No node is ready without the others. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels:
       {{- include "roster.nodes" . | nindent 6 }}
@@ -25,7 +30,7 @@ spec:
       {{- end }}
     spec:
       {{- include "roster.pod" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ div (get .Values.config "shutdown.timeout.ms" | default 10000) 1000 | add 20 }}
+      terminationGracePeriodSeconds: {{ div (get .Values.config "shutdown.timeout.ms" | default 10000) 1000 | add 20 .Values.stopDelaySeconds }}
       {{- with .Values.affinity }}
       affinity: {{ toJson . }}
       {{- end }}
@@ -34,6 +39,9 @@ spec:
         - topologyKey: {{ $key }}
           maxSkew: 1
           whenUnsatisfiable: {{ $rule }}
+          {{- if eq $rule "DoNotSchedule" }}
+          minDomains: 3
+          {{- end }}
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
@@ -81,9 +89,10 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 3
           # The service drops the pod in this time. Then SIGTERM makes the node hand leadership over.
+          # This also paces rollouts and drains, which minReadySeconds does not do for parallel pods.
           lifecycle:
             preStop:
-              sleep: {seconds: 2}
+              sleep: {seconds: {{ .Values.stopDelaySeconds }}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/roster}
