@@ -62,7 +62,7 @@ class Scene:
             self.topics[name] = partitions
         return name
 
-    async def start(self, name, client=None, **more):
+    async def start(self, name, client=None, is_urgent=False, **more):
         """Starts a member that subscribes to the scene's topics, or to `pattern`."""
         client = client or self.client
         words = {"bootstrap": self.cluster.bootstrap(), "group": self.group,
@@ -73,8 +73,9 @@ class Scene:
             del words["topics"]
         # The nodes and their proxies get more processor time. If a heartbeat is not answered within
         # its interval, librdkafka takes the connection for broken, and the start of many programs
-        # must not cause this.
-        command = ["nice", *client.command, *(f"{key}={value}" for key, value in words.items())]
+        # must not cause this. A member that must be back within a session goes first, too.
+        command = ["nice", "-n", "0" if is_urgent else "10", *client.command,
+                   *(f"{key}={value}" for key, value in words.items())]
         member = Member(name, self.record, command, client.environment,
                         self.directory / f"{self.group}-{name}.log")
         self.members[name] = member
@@ -268,7 +269,7 @@ async def restart(scene, members, i, end):
     before, old = scene.owned(members[i]), members[i]
     async with scene.calm([m for m in members.values() if m is not old]):
         await end()
-        members[i] = await scene.start(f"s{i}-again", instance=f"i{i}",
+        members[i] = await scene.start(f"s{i}-again", is_urgent=True, instance=f"i{i}",
                                        session_ms=STATIC_SESSION_MS)
         scene.record.add("restarted", member=members[i].name, replaces=old.name, partitions=before)
         await scene.settle(f"static member {i} restarted")

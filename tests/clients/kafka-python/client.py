@@ -10,8 +10,7 @@ from kafka import ConsumerRebalanceListener, KafkaConsumer, OffsetAndMetadata, T
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
 from program import POLL_S, arguments, emit, failure, names, run  # noqa: E402
 
-# kafka-python 3.0.12 forgets a join that new metadata has started if poll() times out during it. So
-# with a pattern poll() gets more time than a join takes.
+# With a pattern, kafka-python 3.0 joins only if it gets fresh metadata within the same poll().
 PATTERN_POLL_S = 4.0
 
 
@@ -48,6 +47,10 @@ class Client:
 
     def poll(self, timeout_s):
         batches = self.consumer.poll(timeout_ms=int(timeout_s * 1000))
+        # 3.0 forgets a join that new metadata has started if poll() times out during it. It would
+        # never send a heartbeat again.
+        if self.consumer._coordinator.rejoining:
+            self.consumer._coordinator.request_rejoin()
         return sum(map(len, batches.values()))
 
     def commit(self, offsets):
