@@ -32,5 +32,9 @@ bool place_is_before(const struct place *a, const struct place *b)
 
 bool place_is_older(const struct place *a, const struct place *b)
 {
-    return a->term != 0 && (a->term < b->term || (a->term == b->term && a->stamp_ms < b->stamp_ms));
+    if (a->term != b->term) {
+        return a->term != 0 && a->term < b->term;
+    }
+    /* A barrier has no stamp. It begins its term, but in term 1 it may stand anywhere. */
+    return (a->session != 0 || a->term > 1) && a->stamp_ms < b->stamp_ms;
 }

@@ -28,7 +28,7 @@ struct place place_of(const uint8_t *head, const uint8_t *data, struct buf *scra
 bool place_is_before(const struct place *a, const struct place *b);
 
 /* Whether [a] stands before [b], the end of a snapshot, of which only term and stamp are known.
- * False also where these are equal. */
+ * False also where nobody can tell. */
 bool place_is_older(const struct place *a, const struct place *b);
 
 #endif

@@ -211,7 +211,7 @@ static int repair_behind_snapshot(struct repair *r)
     int rv = read_snapshot_stamp(r, &stamp_ms);
     struct place end = {.term = r->files.snapshot_term, .stamp_ms = stamp_ms};
     for (size_t i = 0; rv == 0 && i < r->open_count; i++) {
-        if (place_is_older(&r->open[i].first, &end)) {
+        if (place_is_older(&r->open[i].first, &end) || place_is_older(&r->open[i].some, &end)) {
             return place_is_older(&r->open[i].last, &end)
                        ? remove_file(r, r->open[i].name, is_stale)
                        : tell(r, r->open[i].name, "", -EUCLEAN);

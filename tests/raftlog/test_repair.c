@@ -179,6 +179,21 @@ Test(repair, what_an_installed_snapshot_replaced_is_removed)
     assert_loaded("21-22");
 }
 
+Test(repair, barrier_of_a_lone_node_may_follow_its_snapshot)
+{
+    log_files_new();
+    log_files_started_behind = 20;
+    log_files_write_snapshot(1, 20);
+    log_files_write_open(1, 1, -21, 23);
+    assert_loaded("21-23");
+    log_files_new();
+    log_files_started_behind = 4;
+    log_files_write_open(1, 1, -5, 9);
+    log_files_write_snapshot(1, 20);
+    log_files_write_open(2, 1, 21, 22);
+    assert_loaded("21-22");
+}
+
 Test(repair, nobody_knows_where_a_file_begins_that_a_snapshot_ends_in)
 {
     log_files_new();
