@@ -61,9 +61,10 @@ static bool make_list(struct review *review)
         era_add(next, &(struct era_node){.id = change->add[i]});
     }
     if (next->count == 2 && era->count != 2 && !change->is_forced) {
-        return say(review, RAFTLOG_REFUSED,
-                   "A cluster of two nodes stops when either of them fails. Add or remove two at "
-                   "once, replace a node, or force the change.");
+        return say(
+            review, RAFTLOG_REFUSED,
+            "A cluster of two nodes stops when either of them fails. Make it three or five in "
+            "one change, replace a node, or force the change.");
     }
     return next->count > 0 ||
            say(review, RAFTLOG_REFUSED, "No node would be left. Keep one, or add others first.");
@@ -90,6 +91,19 @@ static uint64_t find_late(const struct review *review)
         }
     }
     return 0;
+}
+
+/* With a mistyped id, a replacement would only add a node. */
+static bool check_replaced(struct review *review)
+{
+    const struct raftlog_change *change = review->change;
+    bool replaces = change->add_count == 1 && change->remove_count == 1 && has_newcomer(review);
+    return !replaces || era_find(&review->log->era, change->remove[0]) != NULL ||
+           say(review, RAFTLOG_REFUSED,
+               "Node %" PRIu64
+               " does not belong to the cluster, so no node can replace it. "
+               "Check the id, or only add the new node.",
+               change->remove[0]);
 }
 
 static bool check_releases(struct review *review)
@@ -192,7 +206,10 @@ static void decide(struct review *review)
     bool is_same = !has_newcomer(review) && review->next.count == log->era.count;
     uint64_t late = find_late(review);
     era_write_ids(&review->next, ids);
-    if (is_same && late == 0) {
+    if (is_same && late == 0 && review->next.count == 1) {
+        say(review, RAFTLOG_DONE,
+            "Node %s is the only node. Its disk has the only copy that counts.", ids);
+    } else if (is_same && late == 0) {
         say(review, RAFTLOG_DONE, "The nodes are %s.", ids);
     } else if (is_same && (log->era.number > 0 || !is_removed(review->change, late))) {
         say(review, RAFTLOG_PENDING,
@@ -215,7 +232,7 @@ enum raftlog_outcome raftlog_change(struct raftlog *log,
         .log = log, .change = change, .message = message, .message_len = message_len};
     if (!raftlog_closing_may_begin(log)) {
         say(&review, RAFTLOG_PENDING, "A change of the nodes or of the leader is in progress.");
-    } else if (make_list(&review)) {
+    } else if (check_replaced(&review) && make_list(&review)) {
         decide(&review);
     }
     return review.outcome;

@@ -138,6 +138,7 @@ static enum ctl_status carry_out(struct restore *r)
         status = serve_all(r);
     }
     if (status == CTL_OK && r->sent == 0) {
+        restore_suggest(r->ctl->client, &r->file, next); /* the nodes may have other ids by now */
         fprintf(stderr,
                 "All have it already. To go back to this backup once more, use cluster.id=%s\n",
                 next);

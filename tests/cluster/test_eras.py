@@ -123,7 +123,7 @@ class Eras(base.ClusterTest):
         cluster.ctl("add", 4, 5)
         self.assert_refused("No node would be left", "remove", 1, 2, 3, 4, 5)
         self.assert_refused("at most 9 nodes", "add", 6, 7, 8, 9, 10)
-        cluster.ctl("remove", 1, 2, 3, 5)
+        self.assertIn("Node 4 is the only node", cluster.ctl("remove", 1, 2, 3, 5)[0])
         for i in cluster.ids:
             cluster.kill(i)
         self.launch(4, named=[4])
@@ -139,6 +139,7 @@ class Eras(base.ClusterTest):
         cluster.kill(2)
         self.assert_refused("are down: 2", "remove", 1, 3)
         self.launch(70, named=[1, 3, 70], place=7)
+        self.assert_refused("Node 22 does not belong", "replace", 22, 70)
         cluster.ctl("replace", 2, 70)
         cluster.spawn(2)
         self.wait(lambda: "nodes=1,3,70" in base.log_text(cluster, 2), 10, "it does not learn")
