@@ -12,6 +12,9 @@ from program import POLL_S, arguments, emit, failure, names, run  # noqa: E402
 
 # With a pattern, kafka-python 3.0 joins only if it gets fresh metadata within the same poll().
 PATTERN_POLL_S = 4.0
+# It drops the result of a join that ends between two calls of poll(), and joins once more. If it is
+# the leader of a static group, that causes a rebalance. So the first poll() outlasts its join.
+FIRST_STATIC_POLL_S = 4.0
 
 
 class Listener(ConsumerRebalanceListener):
@@ -84,4 +87,6 @@ if __name__ == "__main__":
     args = arguments()
     client = Client(args)
     emit("ready", library=f"kafka-python {kafka.__version__}")
+    if "instance" in args:
+        client.poll(FIRST_STATIC_POLL_S)
     run(client, PATTERN_POLL_S if "pattern" in args else POLL_S)
