@@ -8,12 +8,18 @@
 #include "raftlog/members.h"
 #include "rpc/ensure.h"
 
-enum { WANTED_TIMEOUTS = 2 }; /* election timeouts for a handover to a certain node */
+/* A handover to a certain node may take so many election timeouts. It keeps proposals out, so after
+ * a failure the leader serves for REST_TIMEOUTS before it tries again. */
+enum { WANTED_TIMEOUTS = 2, REST_TIMEOUTS = 10 };
 
 static void finish(struct raftlog *log, bool transferred)
 {
     struct handover *handover = &log->handover;
     handover->is_active = false;
+    if (!transferred) {
+        handover->rests_until_ms =
+            uv_now(log->loop) + (uint64_t)REST_TIMEOUTS * log->options.election_timeout_ms;
+    }
     report_log(&log->report, RAFTLOG_INFO, "raftlog_handover transferred=%d leader=%llu",
                transferred, log->guard.leader_id);
     if (handover->done != NULL) {
@@ -142,13 +148,13 @@ void raftlog_transfer(struct raftlog *log,
 {
     struct handover *handover = &log->handover;
     if (!log->is_started || log->raft.state != RAFT_LEADER || log->peers.count == 0 ||
-        handover->is_active) {
+        (handover->is_active && handover->wanted_id == 0)) {
         if (done != NULL) {
             done(ctx, false);
         }
         return;
     }
-    begin(log, 0, timeout_ms);
+    begin(log, 0, timeout_ms); /* it takes the place of a handover to a certain node */
     handover->done = done;
     handover->ctx = ctx;
     raftlog_handover_turn(log);
@@ -177,7 +183,8 @@ enum raftlog_outcome raftlog_transfer_to(struct raftlog *log,
     } else {
         outcome = RAFTLOG_PENDING;
         text = "takes over when it has the whole log";
-        if (is_fit(log, peer) && raftlog_members_keeps_up(log, node_id)) {
+        if (uv_now(log->loop) >= log->handover.rests_until_ms && is_fit(log, peer) &&
+            raftlog_members_keeps_up(log, node_id)) {
             begin(log, node_id, WANTED_TIMEOUTS * log->options.election_timeout_ms);
         }
     }

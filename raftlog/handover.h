@@ -22,8 +22,9 @@ struct handover {
     bool is_requested; /* the library was asked, and its callback has not come yet */
     uint64_t deadline_ms;
     uint64_t next_try_ms;
-    uint64_t wanted_id; /* no other node is asked; 0: any may be */
-    uint64_t tried_id;  /* the node that was asked last */
+    uint64_t rests_until_ms; /* raftlog_transfer_to() begins none before this */
+    uint64_t wanted_id;      /* no other node is asked; 0: any may be */
+    uint64_t tried_id;       /* the node that was asked last */
     void (*done)(void *ctx, bool transferred);
     void *ctx;
     struct handover_request *requests;

@@ -83,6 +83,51 @@ Test(handover, goes_to_the_most_complete_log_when_all_is_applied)
     raftlog_handover_close(&log_);
 }
 
+static void on_log(void *ctx, enum raftlog_level level, const char *line)
+{
+    (void)ctx;
+    (void)level;
+    (void)line;
+}
+
+/* The operator asks for node 2. Returns whether a handover is under way then. */
+static bool ask_for_peer(void)
+{
+    static struct raft_server servers[] = {{.id = 1}, {.id = 2}};
+    static struct raft_progress progress[] = {{.match_index = 9}, {.match_index = 9}};
+    char message[200];
+    log_.raft.id = log_.guard.leader_id = log_.options.node_id = 1;
+    log_.raft.configuration = (struct raft_configuration){.servers = servers, .n = 2};
+    log_.raft.leader_state.progress = progress;
+    log_.guard.leading_term = log_.guard.barrier_term = 3;
+    log_.options.election_timeout_ms = 100;
+    static const struct raftlog_events events = {.log = on_log};
+    log_.report.events = &events;
+    peer.heard_at_ms = uv_now(log_.loop);
+    cr_assert_eq(raftlog_transfer_to(&log_, 2, message, sizeof message), RAFTLOG_PENDING);
+    return log_.handover.is_active;
+}
+
+Test(handover, that_failed_is_not_tried_again_at_once)
+{
+    cr_assert(ask_for_peer());
+    log_.loop->time += 200;
+    raftlog_handover_turn(&log_);
+    log_.loop->time += 999;
+    cr_assert_not(ask_for_peer());
+    log_.loop->time += 1;
+    cr_assert(ask_for_peer());
+}
+
+Test(handover, of_a_node_that_stops_replaces_that_of_an_operator)
+{
+    cr_assert(ask_for_peer());
+    raftlog_transfer(&log_, 5000, NULL, NULL);
+    cr_assert_eq(log_.handover.wanted_id, 0);
+    cr_assert_eq(log_.handover.deadline_ms, uv_now(log_.loop) + 5000);
+    raftlog_handover_close(&log_);
+}
+
 /* ---- Proposals ---- */
 
 Test(handover, and_proposals_with_a_full_disk)
@@ -181,13 +226,6 @@ Test(handover, what_a_timer_proposes_is_submitted_at_once)
 }
 
 /* ---- The end of an era: R23 (eras) ---- */
-
-static void on_log(void *ctx, enum raftlog_level level, const char *line)
-{
-    (void)ctx;
-    (void)level;
-    (void)line;
-}
 
 static int close_era(uint64_t match_index, uint64_t alive_at_ms)
 {
