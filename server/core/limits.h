@@ -77,6 +77,7 @@ enum {
     /* Costly calls of members take turns (live/throttle.h). */
     LIMIT_CHEAP_STEPS = 2000,
     LIMIT_STEPS_PER_MS = 1000,
+    LIMIT_REST_MS = 500, /* the longest time from one turn to the next */
 
     /* A decision that the log had no room for is made again after this time. */
     LIMIT_RETRY_MS = 100,

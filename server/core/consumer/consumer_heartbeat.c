@@ -74,8 +74,8 @@ static int64_t steps_of(const struct live_group *live,
     return steps;
 }
 
-/* A heartbeat without news from a member that has all it should have costs little, however much
- * that is. A member whose heartbeat has to wait is alive all the same. */
+/* A heartbeat costs little if it brings no news and its member is settled, however large the member
+ * is. A heartbeat that has to wait still renews the session. */
 static bool is_throttled(struct coordinator *c,
                          struct seat *seat,
                          const struct member *member,

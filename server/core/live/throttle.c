@@ -24,8 +24,9 @@ struct throttle_lane {
 struct throttle {
     struct throttle_lane *lane; /* the one whose turn comes next; NULL: no call waits */
     struct deadline rest;       /* while it is set, no further call is admitted */
-    uint64_t charged;           /* the sequence of the call that has last added to the rest */
-    int64_t charged_ms;         /* when it did */
+    int64_t rest_began_ms;
+    uint64_t charged;   /* the sequence of the call that has last added to the rest */
+    int64_t charged_ms; /* when it did */
 };
 
 /* ---- Lanes ---- */
@@ -105,6 +106,7 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
         return;
     }
     throttle->lane = lane->next;
+    throttle->rest_began_ms = c->now_ms;
     struct call *call = take(c, lane->live);
     deadline_set(&c->deadlines, deadline, c->now_ms); /* the call adds its cost to this */
     if (call == NULL) {
@@ -115,14 +117,19 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
     }
 }
 
-/* One decision may ask several times, and pays once. */
+/* One decision may ask several times, and pays once. The rest has a limit, because calls that never
+ * wait add to it, too. */
 static void charge(struct coordinator *c, const struct call *call, int64_t steps)
 {
     struct throttle *throttle = c->throttle;
     if (throttle->charged != call->sequence || throttle->charged_ms != c->now_ms) {
         bool is_resting = deadline_is_set(&throttle->rest) && throttle->rest.at_ms > c->now_ms;
         int64_t from_ms = is_resting ? throttle->rest.at_ms : c->now_ms;
-        deadline_set(&c->deadlines, &throttle->rest, from_ms + steps / LIMIT_STEPS_PER_MS);
+        throttle->rest_began_ms =
+            deadline_is_set(&throttle->rest) ? throttle->rest_began_ms : c->now_ms;
+        int64_t end_ms = from_ms + steps / LIMIT_STEPS_PER_MS;
+        int64_t latest_ms = throttle->rest_began_ms + LIMIT_REST_MS;
+        deadline_set(&c->deadlines, &throttle->rest, end_ms < latest_ms ? end_ms : latest_ms);
         throttle->charged = call->sequence;
         throttle->charged_ms = c->now_ms;
     }

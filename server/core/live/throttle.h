@@ -3,7 +3,7 @@
  * A call of a few bytes can cost much: its member may have 100,000 topics, or its answer may list a
  * large group. Such a call is decided as a whole. So its handler estimates the work first, in steps
  * of about half a microsecond. A call of LIMIT_CHEAP_STEPS or less never waits. All others together
- * get LIMIT_STEPS_PER_MS, which is about half of the loop's time.
+ * get LIMIT_STEPS_PER_MS, which is meant to be half of the loop's time.
  *
  * Each group has a lane for its calls, and the lanes take turns, however long one of them is. */
 #ifndef SERVER_CORE_THROTTLE_H
