@@ -190,8 +190,8 @@ static void follow_portion(void *data, struct pace *pace)
     struct call *call = errand->call;
     int16_t error = portions_answer(portions, errand->reply.response);
     if (errand->request->conn->is_shut) {
-        error =
-            KAFKA_REQUEST_TIMED_OUT; /* the rest must not overwrite what the client sends next */
+        /* The client has given up. The rest must not overwrite what it commits next. */
+        error = KAFKA_REQUEST_TIMED_OUT;
     }
     while ((call->request = portions_next(portions)) != NULL && error != KAFKA_NONE) {
         portions_answer(portions, call->kind->error(call, error));

@@ -77,10 +77,11 @@ static void add_nodes(const struct driver *driver, json_t *json)
     json_t *heard = shape_array();
     size_t members = 0;
     size_t voters = 0;
-    for (; members < count && nodes[members].is_member; members++) {
-        uint64_t id = nodes[members].id;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t id = nodes[i].id;
+        members += nodes[i].is_member;
         struct raftlog_progress progress;
-        if (id == driver->node_id || driver_hears(driver, id)) {
+        if (nodes[i].is_member && (id == driver->node_id || driver_hears(driver, id))) {
             shape_add(heard, shape_number(id));
             voters += raftlog_progress(driver->log, id, &progress) && progress.may_vote;
         }

@@ -103,7 +103,8 @@ void incoming_head(struct exchange *exchange, const char *method)
     size_t len = mark == NULL ? exchange->target.len : (size_t)(mark - exchange->target.data);
     struct span path = span_of(exchange->target.data, len);
     find_route(exchange, path);
-    if (!exchange->is_answered && exchange->route->kind == ROUTE_WRITE &&
+    if (!exchange->is_answered &&
+        (exchange->route->kind == ROUTE_WRITE || exchange->route->kind == ROUTE_UPLOAD) &&
         sender_is_refused(exchange)) {
         return;
     }

@@ -31,7 +31,7 @@ struct admin_conn {
     int fd;
     int64_t since_ms; /* when it began, or had its last answer */
     bool is_linked;
-    bool is_waiting; /* its request has arrived and waits for the coordinator */
+    bool is_waiting; /* the node works on its request, so it does not count as silent */
     struct admin_conn *next;
     struct admin_conn *prev;
 };

@@ -64,7 +64,7 @@ bool sender_is_refused(struct exchange *exchange)
                      "A browser has sent this request for a page of another site, so nothing was "
                      "changed. Make changes with rosterctl, or with a program that sends neither "
                      "Origin nor Sec-Fetch-Site.");
-    } else if (route_has_body(exchange->route) &&
+    } else if (exchange->route->kind == ROUTE_WRITE && route_has_body(exchange->route) &&
                !is_json(header(exchange, MHD_HTTP_HEADER_CONTENT_TYPE))) {
         answer_error(exchange, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, KAFKA_INVALID_REQUEST,
                      "The body must be JSON and be declared as such. Send the header "

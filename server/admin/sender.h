@@ -7,10 +7,10 @@
 
 struct exchange;
 
-/* Looks at the headers of a request whose route is ROUTE_WRITE. If a browser has sent the request
- * for a page of another site, answers 403. If the route has a body whose type is not JSON, answers
- * 415: a browser sends other types to any site without asking that site first. Returns true if the
- * exchange is answered. */
+/* Looks at the headers of a request that changes something. If a browser has sent the request
+ * for a page of another site, answers 403. If a ROUTE_WRITE has a body whose type is not JSON,
+ * answers 415: a browser sends other types to any site without asking that site first. Returns true
+ * if the exchange is answered. */
 bool sender_is_refused(struct exchange *exchange);
 
 #endif

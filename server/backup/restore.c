@@ -81,8 +81,8 @@ static const char *load(const struct cluster_id *cluster, struct span bytes, str
         return "does not hold a sound state; use another backup";
     }
     if (fence_restores(state_totals(state)->index) >= cluster->restores) {
-        return "is of a restored cluster; write a higher number than that had behind .restore in "
-               "cluster.id";
+        return "comes from a cluster that was restored itself; write a higher number after "
+               ".restore in cluster.id than that cluster had";
     }
     return NULL;
 }

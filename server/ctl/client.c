@@ -452,7 +452,9 @@ json_t *client_visit(struct client *client, const char *host, int port, const ch
 json_t *client_glance_at(struct client *client, size_t node, const char *path)
 {
     const struct request request = {.method = "GET", .path = path};
-    return peek(client, attempt(client, &request, client->nodes[node], client->timeout_ms));
+    int64_t most_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
+    int64_t timeout_ms = client->timeout_ms < most_ms ? client->timeout_ms : most_ms;
+    return peek(client, attempt(client, &request, client->nodes[node], timeout_ms));
 }
 
 json_t *client_glance(struct client *client, const char *path)

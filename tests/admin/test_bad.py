@@ -112,6 +112,7 @@ class Bad(ask.AdminTest):
                         {"Origin": f"http://{own}", "Sec-Fetch-Site": "cross-site"}):
             self.refused("POST", "/v1/topics", 403, "rosterctl", topic, headers=headers)
             self.refused("DELETE", "/v1/topics/jobs", 403, "rosterctl", headers=headers)
+            self.refused("PUT", "/node/backup", 403, "rosterctl", b"x", headers=headers)
             self.assertEqual(ask.send(self.port, "GET", "/v1/topics", headers=headers).status, 200)
         for host, status in (("evil.example:9094", 403), ("evil.example", 403), ("", 403),
                              ("127.0.0.1.evil.example:9094", 403), ("[::1]:9094", 404),

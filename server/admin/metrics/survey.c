@@ -80,7 +80,8 @@ static void keep_partition(struct surveyor *s,
 }
 
 /* [labels]: those of a group that is shown, or NULL. If offsets are deleted during a pause, others
- * may be missed. To go the other way would find some twice, and Prometheus refuses that. */
+ * may be missed. Reading from the last row to the first would find some twice, and Prometheus
+ * refuses that. */
 static struct survey_group sum_up(struct surveyor *s,
                                   const struct group_slot *slot,
                                   const char *labels)
