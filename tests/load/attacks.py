@@ -338,7 +338,7 @@ ROUTES = (
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
     ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),
     ("GET", "/v1/topics/{topic}", "", "?limit=500", None),
-    ("PUT", "/v1/topics/{topic}/partitions", "", "", lambda e, i: {"partitions": e.width}),
+    ("PUT", "/v1/topics/{topic}/partitions", "", "", lambda e, i: {"partitions": e.part(95_000)}),
     ("DELETE", "/v1/topics/{topic}", "", "", None),
     ("GET", "/v1/topics/{topic}/shards", "", "?limit=500", None),
     ("GET", "/v1/topics/{topic}/shards/{partition}/holders", "", "?limit=500", None),
