@@ -130,6 +130,17 @@ class Eras(base.ClusterTest):
         self.assert_all_is_there()
         self.assert_nodes([4])
 
+    def test_two_of_five_lose_their_disks(self):
+        cluster = self.form(5)
+        for i in 4, 5:
+            self.lose(i)
+        for i in 4, 5:
+            cluster.spawn(i)
+        for i in 4, 5:
+            cluster.ctl("replace", i, i)
+        self.assert_nodes([1, 2, 3, 4, 5])
+        self.assert_all_is_there()
+
     def test_dead_nodes_are_replaced_and_a_lost_majority_is_recovered(self):
         cluster = self.form(3)
         self.lose(3)
