@@ -94,6 +94,7 @@ add_library(core STATIC
     facts/offsets_index.c
     facts/run_set.c
     facts/runs.c
+    facts/shard_names.c
     facts/staged.c
     facts/state.c
     facts/state_check.c
