@@ -170,6 +170,7 @@ add_library(core STATIC
     topics/shard_end.c
     topics/shard_seal.c
     topics/shard_start.c
-    topics/topics.c)
+    topics/topics.c
+    worker/worker_calls.c)
 target_link_libraries(core PUBLIC rpc)
 add_subdirectory(assignor)

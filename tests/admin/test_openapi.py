@@ -192,7 +192,7 @@ class Conformance(ask.AdminTest):
         if path.endswith("/start"):
             return {"at": "latest"}
         if path.endswith("/feature-level"):
-            return {"level": 1 if topic == "new" else 2}
+            return {"level": 2 if topic == "new" else 3}
         if path.endswith("/partitions"):
             return {"partitions": 9}
         if method != "POST":

@@ -30,6 +30,7 @@ LAYERS = {
 FOLDERS = {
     "server/core/": (
         ("*",),
+        ("worker/",),
         ("mixed/",),
         ("consumer/", "classic/", "offsets/", "topics/", "groups/"),
         ("live/",),

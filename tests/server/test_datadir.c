@@ -83,7 +83,7 @@ Test(datadir, newer_format)
 {
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
-    write_file("format", "roster-data 3\nwhatever\n");
+    write_file("format", "roster-data 4\nwhatever\n");
     assert_refused(open_as("c", 1),
                    "a newer rosterd has written this directory (format 3, this one reads 2)");
 }

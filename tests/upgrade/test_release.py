@@ -15,7 +15,7 @@ from operated import OperatedTest  # noqa: E402
 import base  # noqa: E402
 from test_ctl import rosterctl  # noqa: E402
 
-RELEASED_LEVEL, PRESENT_LEVEL = 0, 1
+RELEASED_LEVEL, PRESENT_LEVEL = 0, 2
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 
 
