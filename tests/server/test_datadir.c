@@ -85,7 +85,7 @@ Test(datadir, newer_format)
     datadir_close(&datadir);
     write_file("format", "roster-data 4\nwhatever\n");
     assert_refused(open_as("c", 1),
-                   "a newer rosterd has written this directory (format 3, this one reads 2)");
+                   "a newer rosterd has written this directory (format 4, this one reads 3)");
 }
 
 Test(datadir, strange_format)
