@@ -31,6 +31,11 @@ target_link_options(test_raftlog PRIVATE
     LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer)
 add_test(NAME raftlog.unit COMMAND test_raftlog)
 
+# The rules of eras, without the product's code.
+add_executable(era_model model/main.c model/node.c)
+target_link_libraries(era_model PRIVATE roster_options)
+add_test(NAME raftlog.model COMMAND era_model 1 2000)
+
 # The guard alone, above a simulated disk and network.
 add_executable(raftlog_sim
     sim_cases.c sim_check.c sim_copy.c sim_disk.c sim_events.c sim_faults.c sim_io.c sim_main.c
