@@ -79,33 +79,51 @@ static void run(uv_work_t *work)
     } while (task->done < task->count && clock_thread_cpu_ms() < end_ms);
 }
 
-static struct job *pop(struct compute_queue *queue)
+static struct compute_lane *lane_of(struct compute_queue *queue, const struct job *job)
 {
-    struct job *job = queue->first;
-    queue->first = job->next;
+    return &queue->lanes[job->creator % COMPUTE_LANES];
+}
+
+/* At least one job must be waiting. */
+static struct compute_lane *next_lane(struct compute_queue *queue)
+{
+    do {
+        queue->turn = (queue->turn + 1) % COMPUTE_LANES;
+    } while (queue->lanes[queue->turn].first == NULL);
+    return &queue->lanes[queue->turn];
+}
+
+static struct job *pop(struct compute_queue *queue, struct compute_lane *lane)
+{
+    struct job *job = lane->first;
+    lane->first = job->next;
+    queue->waiting--;
     return job;
 }
 
 static void put_back(struct compute_queue *queue, struct job *job)
 {
-    queue->last = queue->first == NULL ? job : queue->last;
-    job->next = queue->first;
-    queue->first = job;
+    struct compute_lane *lane = lane_of(queue, job);
+    lane->last = lane->first == NULL ? job : lane->last;
+    job->next = lane->first;
+    lane->first = job;
+    queue->waiting++;
 }
 
 static void after(uv_work_t *work, int status);
 
 static void begin_tasks(struct compute *compute, struct compute_queue *queue)
 {
-    while (compute->is_stopped && queue->first != NULL) {
-        job_free(pop(queue));
+    while (compute->is_stopped && queue->waiting > 0) {
+        job_free(pop(queue, next_lane(queue)));
         compute->running--;
     }
-    for (; queue->first != NULL && queue->threads < COMPUTE_THREADS; queue->threads++) {
+    for (; queue->waiting > 0 && queue->threads < COMPUTE_THREADS; queue->threads++) {
         struct task *task = memory_new(sizeof *task);
         *task = (struct task){.work.data = task, .compute = compute, .queue = queue};
-        while (queue->first != NULL && task->count < TASK_JOBS) {
-            task->jobs[task->count++] = pop(queue);
+        struct compute_lane *lane = next_lane(queue);
+        while (lane->first != NULL && task->count < TASK_JOBS) {
+            task->jobs[task->count++] = pop(queue, lane);
         }
         ensure(uv_queue_work(compute->loop, &task->work, run, after) == 0);
     }
@@ -139,9 +157,11 @@ void compute_init(struct compute *compute,
 void compute_start(struct compute *compute, struct job *job)
 {
     struct compute_queue *queue = job->kind == JOB_TARGET ? &compute->targets : &compute->patterns;
+    struct compute_lane *lane = lane_of(queue, job);
     job->next = NULL;
-    *(queue->first == NULL ? &queue->first : &queue->last->next) = job;
-    queue->last = job;
+    *(lane->first == NULL ? &lane->first : &lane->last->next) = job;
+    lane->last = job;
+    queue->waiting++;
     compute->running++;
     begin_tasks(compute, queue);
 }

@@ -2,7 +2,8 @@
  * the assignment of a server-assigned group, or finds the topics that match regular expressions.
  *
  * The log needs the same pool for its files, and a job can take a second. So each kind of job gets
- * only a few threads, and the others wait here in order. */
+ * only a few threads, and the others wait here. They wait in lanes, by the client that has created
+ * their group, and the lanes take turns. So one client's slow jobs do not hold up the others'. */
 #ifndef SERVER_COMPUTE_H
 #define SERVER_COMPUTE_H
 
@@ -12,12 +13,18 @@
 
 struct job;
 
-enum { COMPUTE_THREADS = 2 }; /* for each kind of job */
+enum { COMPUTE_THREADS = 2, COMPUTE_LANES = 251 }; /* for each kind of job */
 
-struct compute_queue {
+struct compute_lane {
     struct job *first;
     struct job *last; /* valid if there is a first one */
-    int threads;      /* in use */
+};
+
+struct compute_queue {
+    struct compute_lane lanes[COMPUTE_LANES]; /* clients may share one by chance */
+    size_t turn;                              /* the lane that was served last */
+    size_t waiting;                           /* jobs in all lanes */
+    int threads;                              /* in use */
 };
 
 struct compute {

@@ -17,6 +17,7 @@ static struct job *job_new(const struct state *state, const struct group *group,
     arena_init(&job->arena, SIZE_MAX);
     job->kind = kind;
     job->group = group->id;
+    job->creator = group->creator;
     job->epoch = group->generation;
     job->topics_version = state_totals(state)->topics_version;
     return job;

@@ -39,6 +39,7 @@ struct job {
     uint64_t number; /* counts the jobs of its coordinator */
     uint64_t term;   /* the coordinator's term when it made the job */
     uint64_t group;
+    uint64_t creator;        /* of the group (facts/usage.h) */
     int32_t epoch;           /* of the group */
     uint64_t topics_version; /* of the registry */
     struct arena arena;      /* has all that follows, except the chunks */
