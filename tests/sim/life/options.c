@@ -6,6 +6,7 @@
 #include "rpc/ensure.h"
 #include "tests/sim/clients/subscriber.h"
 #include "tests/sim/life/cluster.h"
+#include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 
 const char *const fault_names[FAULT_KINDS] = {
@@ -157,12 +158,16 @@ static void obey(struct life *life, const char *word)
         life->faults->pace_ms = number;
     } else if (strncmp(word, "length_ms=", 10) == 0) {
         life->faults->length_ms = number;
+    } else if (strncmp(word, "segment_kb=", 11) == 0) {
+        for (int node = 1; node <= world_nodes(); node++) {
+            node_set_segment_bytes(node, (size_t)number << 10);
+        }
     } else if (strncmp(word, "groups=", 7) == 0) {
         life->options.groups = (int)(number < GROUPS_MAX ? number : GROUPS_MAX);
     } else {
         life_fail(life,
                   "\"%s\" is no option: off=NAME,NAME workers=N groups=N pace_ms=N length_ms=N "
-                  "changes_ms=N",
+                  "changes_ms=N segment_kb=N",
                   word);
     }
 }
