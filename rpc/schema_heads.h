@@ -4,12 +4,14 @@
 #undef STRUCT
 #undef FIELD
 #undef TAGGED_FIELD
+#undef TAGGED_ARRAY
 #undef ARRAY
 #undef LIST
 #undef END
 #define STRUCT(...)
 #define FIELD(...)
 #define TAGGED_FIELD(...)
+#define TAGGED_ARRAY(...)
 #define ARRAY(...)
 #define LIST(...)
 #define END(...)
@@ -18,6 +20,7 @@
 #undef STRUCT
 #undef FIELD
 #undef TAGGED_FIELD
+#undef TAGGED_ARRAY
 #undef ARRAY
 #undef LIST
 #undef END

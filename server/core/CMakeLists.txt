@@ -16,6 +16,7 @@ add_library(core STATIC
     apply/apply_consumer_target.c
     apply/apply_generation.c
     apply/apply_group.c
+    apply/apply_names.c
     apply/apply_offsets.c
     apply/apply_shards.c
     apply/apply_shards_group.c
@@ -94,6 +95,7 @@ add_library(core STATIC
     facts/offsets_index.c
     facts/run_set.c
     facts/runs.c
+    facts/shard_labels.c
     facts/shard_names.c
     facts/staged.c
     facts/state.c
@@ -164,10 +166,13 @@ add_library(core STATIC
     topics/create_partitions.c
     topics/create_topics.c
     topics/delete_topics.c
+    topics/reclaim.c
     topics/retirement.c
     topics/shard_calls.c
     topics/shard_describe.c
     topics/shard_end.c
+    topics/shard_naming.c
+    topics/shard_pass.c
     topics/shard_seal.c
     topics/shard_start.c
     topics/topics.c

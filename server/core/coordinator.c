@@ -18,6 +18,7 @@
 #include "server/core/offsets/past.h"
 #include "server/core/offsets/rewind.h"
 #include "server/core/takeover.h"
+#include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 
 /* The shortest record has a type, a version and one field. */
@@ -69,6 +70,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     c->past = past_new();
     expiry_init(c);
     retirement_init(c);
+    reclaim_init(c);
     nodes_init(c);
     throttle_init(c);
     return c;
@@ -83,6 +85,7 @@ void coordinator_free(struct coordinator *c)
     past_free(c->past);
     expiry_close(c);
     retirement_close(c);
+    reclaim_close(c);
     nodes_close(c);
     throttle_close(c);
     deadlines_close(&c->deadlines);

@@ -9,6 +9,7 @@
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
 #include "server/core/takeover.h"
+#include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
 
 /* ---- LEADING ---- */
@@ -37,6 +38,7 @@ static void serve(struct coordinator *c)
         takeover_start(c);
         expiry_start(c);
         retirement_start(c);
+        reclaim_start(c);
     }
     nodes_propose(c);
     live_mark_all(c);
@@ -166,6 +168,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     c->takeover_pending = false;
     expiry_stop(c);
     retirement_stop(c);
+    reclaim_stop(c);
     for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
         reply_deposed(c, call);
     }
@@ -189,6 +192,7 @@ void coordinator_stopping(struct coordinator *c, int64_t now_ms)
 {
     c->now_ms = now_ms;
     c->is_stopping = true;
+    reclaim_stop(c);
     for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
         reply_deposed(c, call);
     }

@@ -25,6 +25,15 @@ enum {
                                      * deletes: INVALID_REQUEST for the whole request */
     LIMIT_CLIENT_ID_BYTES = 255,    /* none: the member id begins with this many bytes of it */
 
+    /* Named shards (facts/shard_names.h). INVALID_REQUEST refuses more. */
+    LIMIT_SHARD_NAME_BYTES = 249,
+    LIMIT_SHARD_WEIGHT = 1000000,
+    LIMIT_SHARD_NAMES = 10000,     /* that one call makes and deletes */
+    LIMIT_SHARD_PORTION = 250,     /* none: so many of them are decided at a time */
+    LIMIT_SHARD_WAITS = 1000,      /* none: a further deletion is answered without a wait */
+    LIMIT_SHARD_WAIT_MS = 25000,   /* none: a longer wait is cut */
+    LIMIT_SHARD_REST_MS = 3600000, /* of a number. Apply uses it, so it must never change */
+
     /* A member's protocols, or its assignment, must fit into one entry of the log. JoinGroup
      * answers GROUP_MAX_SIZE_REACHED, SyncGroup UNKNOWN_SERVER_ERROR. */
     LIMIT_MEMBER_BYTES = 768 << 10,
@@ -72,7 +81,7 @@ enum {
     LIMIT_SLICE_NAMES = 20000,    /* topics in subscriptions, to find out who may have them */
     LIMIT_SLICE_CATALOG = 5000,   /* topics, to copy their names for regular expressions */
     LIMIT_EXPIRE_ROWS = 1000,     /* offsets, by their expiry */
-    LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass of their retirement */
+    LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass (topics/shard_pass.h) */
 
     /* Costly calls of members take turns (live/throttle.h). */
     LIMIT_CHEAP_STEPS = 2000,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/consumer/job.h"
 #include "tests/core/limits.h"
 
 enum { NODE = 1, TERM = 1 };
@@ -29,8 +30,11 @@ static void drain(struct rig *rig)
             propose(rig, effect);
         } else if (effect->kind == EFFECT_LOG && rig->log != NULL) {
             rig->log(effect->line);
+        } else if (effect->kind == EFFECT_COMPUTE) {
+            ensure(effect->job->kind != JOB_PATTERNS);
+            job_assign(effect->job);
+            coordinator_computed(rig->core, effect->job, rig->now_ms);
         }
-        ensure(effect->kind != EFFECT_COMPUTE); /* there are classic groups only */
     }
     effects_reset(effects);
 }

@@ -84,6 +84,7 @@ static const struct {
     {"end", SHARD_CALL_ShardEnd},
     {"shards", SHARD_CALL_ShardDescribe},
     {"holders", SHARD_CALL_ShardHolders},
+    {"names", SHARD_CALL_ShardNames},
     {"start", SHARD_CALL_ShardStart},
 };
 
@@ -184,6 +185,15 @@ static void run_untopic(struct command *cmd)
     }
     struct record_topic_deleted record = {.topic = topic->id};
     record_append(&records, RECORD_TOPIC_DELETED, &record);
+    world_append(cmd->w, buf_span(&records));
+    buf_close(&records);
+}
+
+static void run_level(struct command *cmd)
+{
+    struct buf records = BUF_EMPTY;
+    struct record_feature_level record = {(int32_t)number(cmd)};
+    record_append(&records, RECORD_FEATURE_LEVEL, &record);
     world_append(cmd->w, buf_span(&records));
     buf_close(&records);
 }
@@ -499,6 +509,7 @@ static const struct {
     {"at", run_at},
     {"topic", run_topic},
     {"untopic", run_untopic},
+    {"level", run_level},
     {"hold", run_hold},
     {"commit", run_commit},
     {"lose", run_lose},

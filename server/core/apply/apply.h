@@ -34,6 +34,8 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_patterns, apply_consumer_ended, apply_forward_only;
 
 apply_fn apply_part;
+apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
+    apply_shards_succeeded;
 
 /* ---- What a record names (apply.c). NULL: it is gone, and the verdict says so. ---- */
 
@@ -63,6 +65,26 @@ void apply_shard_read(struct state *state,
                       int32_t partition,
                       const struct offset_row *before,
                       int64_t offset);
+
+/* Does what record 14 does. NULL: the verdict says why not. */
+struct topic *apply_new_topic(struct apply *apply,
+                              const struct record_topic_created *record,
+                              bool is_named);
+/* Does what record 24 does, in a topic of either kind. Returns the topic's newest version; NULL:
+ * the verdict says why not. */
+struct topic *apply_seal(struct apply *apply,
+                         const struct topic *topic,
+                         const struct record_shards_sealed *record);
+/* Forgets the end of a deleted shard. Returns false if its number must stay in the lineage. */
+bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t partition);
+/* Lets a group forget that it passes over shards that were deleted. */
+void apply_passed_forgotten(struct apply *apply, struct group_slot *slot);
+/* Whether a commit to a partition of a named topic is stored. It may replace [*topic]. */
+bool apply_named_commit(struct state *state,
+                        const struct topic **topic,
+                        const struct group *group,
+                        uint64_t member,
+                        const struct record_offset *offset);
 
 /* Decodes the chunks of this type that are staged for a generation of the group. The bodies borrow
  * from the chunks. They are in the arena, which must have no limit. */

@@ -7,6 +7,7 @@
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/store/names.h"
 
 /* What a classic member has told about itself; in an arena. */
@@ -60,7 +61,8 @@ static struct held_run *find_partitions(const struct state *state,
         const struct topic *topic = state_topic(state, named->topic);
         for (int32_t p = 0; topic != NULL && p < named->partitions_count; p++) {
             int32_t partition = named->partitions[p];
-            if (partition >= 0 && partition < topic->partitions_count) {
+            if (partition >= 0 && partition < topic->partitions_count &&
+                shard_names_phase(topic, partition) == SHARD_LIVE) {
                 runs[(*count)++] =
                     (struct held_run){.topic = topic->id, .first = partition, .count = 1};
             }

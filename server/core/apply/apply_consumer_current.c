@@ -5,6 +5,7 @@
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/shard_names.h"
 
 /* One of the two lists of what the member will hold. */
 struct held_list {
@@ -39,10 +40,18 @@ static void push(struct held_list *list, struct held_run run)
     list->at[list->count++] = run;
 }
 
-static bool is_there(const struct giving *giving, uint64_t topic, int32_t end)
+static bool is_there(const struct giving *giving, uint64_t topic, int32_t at, int32_t end)
 {
     const struct topic *facts = state_topic_by_id(giving->apply->state, topic);
-    return facts != NULL && end <= facts->partitions_count;
+    if (facts == NULL || end > facts->partitions_count) {
+        return false;
+    }
+    for (; facts->labels != NULL && at < end; at++) {
+        if (shard_names_phase(facts, at) != SHARD_LIVE) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Where the partitions end that no member holds, from [at] on. */
@@ -85,7 +94,7 @@ static int32_t give_part(struct giving *giving,
     } else {
         end = end_of_free(owners, at, end);
     }
-    if (kept == NULL && !is_there(giving, run->topic, end)) {
+    if (kept == NULL && !is_there(giving, run->topic, at, end)) {
         giving->apply->verdict.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         return -1;
     }

@@ -61,8 +61,7 @@ static const struct topic *raise_high(struct state *state,
     uint64_t change =
         topic_high_hash(topic_id, partition, offset) - topic_high_hash(topic_id, partition, high);
     edited->high_offsets[partition] = offset;
-    edited->hash += change;
-    state->rows_hash += change;
+    state_rehash_topic(state, edited, change);
     return edited;
 }
 
@@ -125,7 +124,9 @@ static void put_topic(struct state *state,
     offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
         const struct record_offset *from = &offsets->offsets[i];
-        if (from->partition >= partitions) {
+        if (from->partition >= partitions ||
+            (topic->labels != NULL &&
+             !apply_named_commit(state, &topic, group, record->member, from))) {
             continue;
         }
         int32_t partition = (int32_t)from->partition;

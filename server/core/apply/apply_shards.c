@@ -2,6 +2,7 @@
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/limits.h"
 
 /* Returns a version of the topic that may be changed and has a lineage. */
@@ -21,13 +22,10 @@ static void set_shard(struct state *state, struct topic *topic, int32_t partitio
         lineage_hash(topic->id, partition, &to) - lineage_hash(topic->id, partition, shard);
     topic->lineage->sealed_count += to.state == SHARD_SEALED;
     topic->lineage->sealed_count -= shard->state == SHARD_SEALED;
-    if (to.state != SHARD_ACTIVE &&
-        shard->state == SHARD_ACTIVE) { /* a shard never becomes active again */
-        topic->lineage->ended_count++;
-        state->totals.ended++;
-    }
-    topic->hash += change;
-    state->rows_hash += change;
+    int ended = (to.state != SHARD_ACTIVE) - (shard->state != SHARD_ACTIVE);
+    topic->lineage->ended_count += ended;
+    state->totals.ended += (uint64_t)(int64_t)ended;
+    state_rehash_topic(state, topic, change);
     *shard = to;
 }
 
@@ -43,6 +41,7 @@ static void shards_changed(struct state *state, struct group_slot *slot)
 static bool is_active(const struct topic *topic, uint64_t partition)
 {
     return partition < (uint64_t)topic->partitions_count &&
+           shard_names_phase(topic, (int32_t)partition) == SHARD_LIVE &&
            lineage_shard(topic, (int32_t)partition)->state == SHARD_ACTIVE;
 }
 
@@ -81,21 +80,18 @@ static void add_children(struct state *state,
     }
 }
 
-void apply_shards_sealed(struct apply *apply, const void *body)
+struct topic *apply_seal(struct apply *apply,
+                         const struct topic *topic,
+                         const struct record_shards_sealed *record)
 {
-    const struct record_shards_sealed *record = body;
     struct state *state = apply->state;
-    const struct topic *topic = apply_find_topic(apply, record->topic);
-    if (topic == NULL) {
-        return;
-    }
     if (!can_have_children(record) || !can_seal(topic, record)) {
         apply->verdict.error = KAFKA_INVALID_REQUEST;
-        return;
+        return NULL;
     }
     if (record->children > LIMIT_PARTITIONS - topic->partitions_count) {
         apply->verdict.error = KAFKA_INVALID_PARTITIONS;
-        return;
+        return NULL;
     }
     apply->verdict.id = (uint64_t)topic->partitions_count;
     struct topic *edited = edit_topic(state, topic);
@@ -111,6 +107,18 @@ void apply_shards_sealed(struct apply *apply, const void *body)
         add_children(state, edited, record);
     }
     state_update_topic(state, edited);
+    return edited;
+}
+
+void apply_shards_sealed(struct apply *apply, const void *body)
+{
+    const struct record_shards_sealed *record = body;
+    const struct topic *topic = apply_find_topic(apply, record->topic);
+    if (topic != NULL && topic->labels != NULL && record->children != 0) {
+        apply->verdict.error = KAFKA_INVALID_REQUEST;
+    } else if (topic != NULL) {
+        apply_seal(apply, topic, record);
+    }
 }
 
 /* ---- Ends ---- */
@@ -136,6 +144,19 @@ void apply_ends_reported(struct apply *apply, const void *body)
         shard.end = record->shards[i].end;
         set_shard(state, edited, partition, shard);
     }
+}
+
+bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t partition)
+{
+    struct shard shard = *lineage_shard(topic, partition);
+    bool is_alone = shard.parents[0] < 0 && shard.children_count == 0;
+    if (topic->lineage != NULL) {
+        shard.state = is_alone ? SHARD_ACTIVE : shard.state;
+        shard.end = shard.state == SHARD_ACTIVE ? -1 : 0;
+        shard.version = 0;
+        set_shard(state, topic, partition, shard);
+    }
+    return is_alone;
 }
 
 /* ---- Retirement ---- */

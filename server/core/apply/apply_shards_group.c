@@ -3,6 +3,7 @@
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/run_set.h"
+#include "server/core/facts/shard_names.h"
 
 static struct runs runs_of(const struct run_set *set)
 {
@@ -43,7 +44,8 @@ static bool has_live_parent(const struct topic *topic, int32_t partition)
 
 static bool is_sealed(const struct topic *topic, int32_t partition)
 {
-    return lineage_shard(topic, partition)->state == SHARD_SEALED;
+    return lineage_shard(topic, partition)->state == SHARD_SEALED &&
+           shard_names_phase(topic, partition) == SHARD_LIVE;
 }
 
 static bool is_there(const struct topic *topic, int32_t partition)
@@ -73,6 +75,14 @@ static void put_shards(struct apply *apply,
     group_shards_set(&state->editions, group, starts_latest, runs_of(&all_handed),
                      runs_of(&all_passed), runs_of(&all_seen));
     state_account_group(state, group, group->members_count);
+}
+
+void apply_passed_forgotten(struct apply *apply, struct group_slot *slot)
+{
+    if (group_shards_passed(slot->facts).count > 0) {
+        struct run_set none = {0};
+        put_shards(apply, state_edit_group(apply->state, slot), true, &none, &none, &none);
+    }
 }
 
 /* ---- 27 ---- */

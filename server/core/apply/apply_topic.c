@@ -1,6 +1,7 @@
 /* Records about topics, nodes and the cluster. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/facts/shard_labels.h"
 #include "server/core/limits.h"
 
 static bool can_have(int32_t partitions)
@@ -8,9 +9,10 @@ static bool can_have(int32_t partitions)
     return partitions >= 1 && partitions <= LIMIT_PARTITIONS;
 }
 
-void apply_topic_created(struct apply *apply, const void *body)
+struct topic *apply_new_topic(struct apply *apply,
+                              const struct record_topic_created *record,
+                              bool is_named)
 {
-    const struct record_topic_created *record = body;
     struct state *state = apply->state;
     if (!topic_name_is_legal(record->name)) {
         apply->verdict.error = KAFKA_INVALID_TOPIC_EXCEPTION;
@@ -26,10 +28,20 @@ void apply_topic_created(struct apply *apply, const void *body)
                                         &record->uuid, record->partitions);
         topic->creator = record->creator;
         topic->version = state->totals.index;
+        if (is_named) {
+            shard_labels_grow(&state->editions, topic);
+        }
         state_add_topic(state, topic);
         state_touch_topics(state);
         apply->verdict.id = topic->id;
+        return topic;
     }
+    return NULL;
+}
+
+void apply_topic_created(struct apply *apply, const void *body)
+{
+    apply_new_topic(apply, body, false);
 }
 
 void apply_topic_grown(struct apply *apply, const void *body)

@@ -30,6 +30,9 @@
     X(shards_sealed, "calls that sealed, split or merged shards")                     \
     X(shards_handed_out, "children handed out to server-assigned groups")             \
     X(shards_retired, "shards retired: every group is past them")                     \
+    X(shards_created, "named shards made")                                            \
+    X(shards_deleted, "named shards deleted")                                         \
+    X(shards_freed, "deleted shards that all groups have let go of")                  \
     X(ends_reported, "reports of where shards end")                                   \
     X(takeovers, "times this node began to lead")                                     \
     X(suspensions, "times this node stood still while it led")                        \

@@ -81,6 +81,7 @@ struct coordinator {
     struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
     struct throttle *throttle;                /* live/throttle.c */
     struct retirement *retirement;            /* topics/retirement.c */
+    struct reclaim *reclaim;                  /* topics/reclaim.c */
     struct roster *announced;                 /* nodes.c */
 };
 

@@ -151,7 +151,8 @@ struct refusal room_take(struct coordinator *c,
 struct refusal room_take_partitions(struct coordinator *c,
                                     struct call *call,
                                     struct span name,
-                                    int64_t partitions)
+                                    int64_t partitions,
+                                    int64_t labels_weight)
 {
     const struct topic *topic = state_topic(c->state, name);
     struct claim claim = {.use = ROOM_NEW, .name = name, .caller = room_creator(c, call)};
@@ -160,6 +161,7 @@ struct refusal room_take_partitions(struct coordinator *c,
     claim.more.partitions = partitions;
     claim.more.stored_weight =
         topic == NULL ? weight_of_topic(name, partitions) : partitions * WEIGHT_PARTITION;
+    claim.more.stored_weight += labels_weight;
     return take(c, call, &claim);
 }
 

@@ -33,11 +33,12 @@ struct refusal room_take(struct coordinator *c,
                          enum room_use use,
                          struct span group,
                          int64_t weight);
-/* Does the same for one or more partitions of the topic [name]. */
+/* Does the same for partitions of the topic [name], and for what their names weigh. */
 struct refusal room_take_partitions(struct coordinator *c,
                                     struct call *call,
                                     struct span name,
-                                    int64_t partitions);
+                                    int64_t partitions,
+                                    int64_t labels_weight);
 /* Promises [weight] more to a call or a proposal, without a check. */
 void room_keep(struct coordinator *c, struct promise *promise, int64_t weight);
 

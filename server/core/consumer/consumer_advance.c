@@ -7,6 +7,7 @@
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 
@@ -22,7 +23,11 @@ static bool is_free(const void *ctx, uint64_t topic, int32_t partition)
 {
     const struct view *view = ctx;
     const struct member *owner = consumer_owner(view->group, topic, partition);
-    return owner == NULL || owner == view->member;
+    if (owner != NULL && owner != view->member) {
+        return false;
+    }
+    /* The target may be older than the shard's deletion. */
+    return shard_names_phase(state_topic_by_id(view->c->state, topic), partition) == SHARD_LIVE;
 }
 
 /* NULL: the topic does not exist, or the member does not subscribe to it. */

@@ -46,7 +46,8 @@ static bool has_withheld(const struct group *group,
                          const struct topic *topic,
                          const struct run *run)
 {
-    for (int32_t i = 0; topic->lineage != NULL && i < run->count; i++) {
+    bool may_withhold = lineage_may_withhold(topic);
+    for (int32_t i = 0; may_withhold && i < run->count; i++) {
         int32_t partition = run->first + i;
         if (partition < topic->partitions_count && lineage_is_withheld(group, topic, partition)) {
             return true;
@@ -70,7 +71,7 @@ static bool target_fits(struct coordinator *c,
         topics[i] = state_topic_by_id(c->state, subscriptions->topics[i]);
         lineage_withheld(group, topics[i], arena, &withheld);
         missing[i] = topics[i]->partitions_count - withheld;
-        c->live.looked += topics[i]->lineage == NULL ? 0 : topics[i]->partitions_count;
+        c->live.looked += lineage_may_withhold(topics[i]) ? topics[i]->partitions_count : 0;
     }
     for (int32_t i = 0; i < group->members_count; i++) {
         struct runs target = consumer_target_of(group, group->members[i]);

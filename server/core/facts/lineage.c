@@ -2,6 +2,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/group.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/topic.h"
 
 const char *lineage_state_name(enum shard_state state)
@@ -91,13 +92,16 @@ static bool was_handed_out(const struct group *group, const struct topic *topic,
     return group_shards_was_handed_out(group, topic->id, child);
 }
 
-/* A bit per partition, all 0; NULL: no shard of the topic has ended, so there is nothing to mark.
- */
-static uint64_t *new_bits(const struct topic *topic, struct arena *arena)
+static bool has_ended(const struct topic *topic)
+{
+    return topic->lineage != NULL && topic->lineage->ended_count > 0;
+}
+
+/* A bit per partition, all 0; NULL unless there may be something to mark. */
+static uint64_t *new_bits(const struct topic *topic, bool is_needed, struct arena *arena)
 {
     size_t words = ((size_t)topic->partitions_count + 63) / 64;
-    bool has_ended = topic->lineage != NULL && topic->lineage->ended_count > 0;
-    return has_ended ? arena_alloc(arena, words * sizeof(uint64_t)) : NULL;
+    return is_needed ? arena_alloc(arena, words * sizeof(uint64_t)) : NULL;
 }
 
 static bool has(const uint64_t *bits, int32_t partition)
@@ -127,8 +131,8 @@ const uint64_t *lineage_ready(const struct group *group,
                               int32_t *count)
 {
     *count = 0;
-    uint64_t *reached = new_bits(topic, arena);
-    uint64_t *ready = new_bits(topic, arena);
+    uint64_t *reached = new_bits(topic, has_ended(topic), arena);
+    uint64_t *ready = new_bits(topic, has_ended(topic), arena);
     for (int32_t i = 0; ready != NULL && i < topic->partitions_count; i++) {
         const struct shard *shard = &topic->lineage->shards[i];
         uint64_t bit = UINT64_C(1) << i % 64;
@@ -143,8 +147,17 @@ const uint64_t *lineage_ready(const struct group *group,
     return *count == 0 ? NULL : ready;
 }
 
+bool lineage_may_withhold(const struct topic *topic)
+{
+    return has_ended(topic) || shard_names_counts(topic).live < topic->partitions_count;
+}
+
 bool lineage_is_withheld(const struct group *group, const struct topic *topic, int32_t partition)
 {
+    bool is_deleted = shard_names_phase(topic, partition) != SHARD_LIVE;
+    if (is_deleted || !has_ended(topic)) {
+        return is_deleted;
+    }
     if (lineage_is_consumed(group, topic, partition)) {
         return true;
     }
@@ -158,7 +171,7 @@ const uint64_t *lineage_withheld(const struct group *group,
                                  int32_t *count)
 {
     *count = 0;
-    uint64_t *bits = new_bits(topic, arena);
+    uint64_t *bits = new_bits(topic, lineage_may_withhold(topic), arena);
     for (int32_t i = 0; bits != NULL && i < topic->partitions_count; i++) {
         if (lineage_is_withheld(group, topic, i)) {
             bits[i / 64] |= UINT64_C(1) << i % 64;

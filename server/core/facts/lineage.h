@@ -78,8 +78,11 @@ const uint64_t *lineage_ready(const struct group *group,
                               struct arena *arena,
                               int32_t *count);
 
-/* Whether the group must not get the shard: it has nothing left to read there, or the shard is a
- * child that was not handed out to the group, and not all of its parents are retired. */
+/* False if no group can be denied any partition of the topic. O(1). */
+bool lineage_may_withhold(const struct topic *topic);
+/* Whether the group must not get the shard: the shard is not live (shard_names.h), the group has
+ * nothing left to read there, or the shard is a child that was not handed out to the group, and not
+ * all of its parents are retired. */
 bool lineage_is_withheld(const struct group *group, const struct topic *topic, int32_t partition);
 
 /* The same for all partitions, as assignor_topic.withheld has it: a bit per partition, in [arena];

@@ -1,6 +1,87 @@
 #include "server/core/facts/shard_names.h"
 
+#include "server/core/facts/shard_labels.h"
 #include "server/core/facts/topic.h"
+#include "server/core/limits.h"
+#include "server/core/store/key.h"
+
+bool shard_names_is_legal(struct span name)
+{
+    static const bool is_sign[256] = {['.'] = true, ['_'] = true, [':'] = true, ['@'] = true,
+                                      ['+'] = true, ['='] = true, ['~'] = true, ['-'] = true};
+    if (name.len == 0 || name.len > LIMIT_SHARD_NAME_BYTES) {
+        return false;
+    }
+    bool is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
+    for (size_t i = 0; i < name.len; i++) {
+        unsigned c = name.data[i];
+        is_legal &= ((c | 0x20) - 'a' < 26) | (c - '0' < 10) | is_sign[c];
+    }
+    return is_legal;
+}
+
+/* ---- Labels ---- */
+
+static const struct label_page *page_of(const struct topic *topic, int32_t partition)
+{
+    return topic->labels->pages[partition / PAGE_LABELS].page;
+}
+
+enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition)
+{
+    if (topic->labels == NULL) {
+        return SHARD_LIVE;
+    }
+    return (enum shard_phase)page_of(topic, partition)->labels[partition % PAGE_LABELS].phase;
+}
+
+struct shard_label shard_names_label(const struct topic *topic, int32_t partition)
+{
+    if (topic->labels == NULL) {
+        return (struct shard_label){.phase = SHARD_LIVE, .name = SPAN_EMPTY};
+    }
+    const struct label_page *page = page_of(topic, partition);
+    const struct packed_label *label = &page->labels[partition % PAGE_LABELS];
+    return (struct shard_label){
+        .phase = (enum shard_phase)label->phase,
+        .name = span_of(page->text + label->at, label->len),
+        .weight = label->weight,
+        .from_ms = label->from_ms,
+    };
+}
+
+struct shard_counts shard_names_counts(const struct topic *topic)
+{
+    return topic->labels != NULL ? topic->labels->counts
+                                 : (struct shard_counts){.live = topic->partitions_count};
+}
+
+int32_t shard_names_next_rested(const struct topic *topic, int32_t first, int64_t stamp_ms)
+{
+    for (int32_t at = first; at < topic->partitions_count; at++) {
+        const struct label_place *place = &topic->labels->pages[at / PAGE_LABELS];
+        const struct packed_label *label = &place->page->labels[at % PAGE_LABELS];
+        if (place->rested_ms > stamp_ms) {
+            at |= PAGE_LABELS - 1;
+        } else if (label->phase == SHARD_VACANT && label->from_ms <= stamp_ms) {
+            return at;
+        }
+    }
+    return topic->partitions_count;
+}
+
+int32_t shard_names_lack(const struct topic *topic, int32_t count, int64_t stamp_ms)
+{
+    for (int32_t at = 0; count > 0; at++, count--) {
+        at = shard_names_next_rested(topic, at, stamp_ms);
+        if (at == topic->partitions_count) {
+            break;
+        }
+    }
+    return count;
+}
+
+/* ---- From numbers to names, and back ---- */
 
 static struct span write_number(int32_t number, struct shard_digits *digits)
 {
@@ -33,11 +114,34 @@ struct span shard_names_of(const struct topic *topic,
                            int32_t partition,
                            struct shard_digits *digits)
 {
-    (void)topic;
-    return write_number(partition, digits);
+    return topic->labels == NULL ? write_number(partition, digits)
+                                 : shard_names_label(topic, partition).name;
+}
+
+struct wanted {
+    const struct topic *topic;
+    struct span name;
+};
+
+static int32_t partition_of(const void *item)
+{
+    return (int32_t)(uintptr_t)item - 1;
+}
+
+static bool has_name(const void *item, const void *key)
+{
+    const struct wanted *wanted = key;
+    return span_equal(shard_names_label(wanted->topic, partition_of(item)).name, wanted->name);
 }
 
 int32_t shard_names_find(const struct topic *topic, struct span name)
 {
-    return read_number(name, topic->partitions_count);
+    if (topic->labels == NULL) {
+        return read_number(name, topic->partitions_count);
+    }
+    if (name.len > LIMIT_SHARD_NAME_BYTES) {
+        return -1;
+    }
+    struct wanted wanted = {topic, name};
+    return partition_of(table_find(&topic->labels->by_name, key_hash(name), has_name, &wanted));
 }

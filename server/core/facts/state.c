@@ -8,6 +8,7 @@
 #include "rpc/ensure.h"
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
@@ -271,6 +272,7 @@ void state_add_topic(struct state *state, struct topic *topic)
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
+    state->totals.ending += shard_names_counts(topic).ending;
     state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
 }
 
@@ -282,6 +284,7 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
+    state->totals.ending -= shard_names_counts(topic).ending;
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->editions, topic);
 }
@@ -306,16 +309,18 @@ struct topic *state_edit_topic(struct state *state, const struct topic *topic)
     table_put(&state->topics_by_id, key_hash_id(copy->id), copy);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&old->uuid), old);
     table_put(&state->topics_by_uuid, hash_of_uuid(&copy->uuid), copy);
-    topic_drop(&state->editions, old);
+    topic_drop_version(&state->editions, old);
     return copy;
 }
 
 void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count)
 {
-    int64_t more = partitions_count - topic->partitions_count;
-    struct usage usage = {.partitions = more, .stored_weight = more * WEIGHT_PARTITION};
-    state_count_usage(state, topic->creator, usage, 1);
-    topic_grow(topic, partitions_count);
+    uint64_t head = topic_head_hash(topic);
+    state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
+    topic_grow(&state->editions, topic, partitions_count);
+    topic->version = state->totals.index;
+    state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
+    state_rehash_topic(state, topic, topic_head_hash(topic) - head);
 }
 
 void state_update_topic(struct state *state, struct topic *topic)

@@ -50,6 +50,7 @@ struct state_totals {
     uint64_t topics;
     uint64_t partitions;
     uint64_t ended; /* partitions that are sealed or retired */
+    int64_t ending; /* named shards that were deleted, and still have their names */
     /* Rises with each proposal that creates, deletes or enlarges a topic, or changes which of its
      * partitions may be handed out, at least to the index of its batch. That index alone would not
      * do, because the leader decides between two proposals of one batch. */

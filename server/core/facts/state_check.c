@@ -2,6 +2,7 @@
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/offsets_table.h"
+#include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/weight.h"
 
@@ -36,12 +37,14 @@ static void check_topics(const struct state *state, struct state_totals *found, 
         ensure(topic->partitions_count >= 1);
         ensure(topic->hash == topic_hash(topic));
         lineage_check(topic);
+        shard_labels_check(topic);
+        found->ending += shard_names_counts(topic).ending;
         ensure(state_topic(state, topic->name) == topic);
         ensure(state_topic_by_id(state, topic->id) == topic);
         ensure(state_topic_by_uuid(state, &topic->uuid) == topic);
         *hash += topic->hash;
         found->topics++;
-        found->stored_weight += weight_of_topic(topic->name, topic->partitions_count);
+        found->stored_weight += usage_of_topic(topic).stored_weight;
         found->partitions += (uint64_t)topic->partitions_count;
         for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {
             found->ended += lineage_shard(topic, i)->state != SHARD_ACTIVE;
@@ -100,7 +103,7 @@ void state_check(const struct state *state)
     ensure(found.offsets == totals->offsets);
     ensure(found.topics == totals->topics && found.topics == state->topics.count);
     ensure(found.partitions == totals->partitions);
-    ensure(found.ended == totals->ended);
+    ensure(found.ended == totals->ended && found.ending == totals->ending);
     ensure(found.stored_weight == totals->stored_weight);
     ensure(found.members_weight == totals->members_weight);
     ensure(hash == state->rows_hash);

@@ -179,9 +179,13 @@ struct topic *topic_new(struct editions *editions,
                         const struct uuid *uuid,
                         int32_t partitions_count);
 struct topic *topic_copy(struct editions *editions, const struct topic *topic);
+/* Drops a version that was replaced by a copy, but nothing that the copy shares with it. */
+void topic_drop_version(struct editions *editions, struct topic *topic);
 void topic_drop(struct editions *editions, struct topic *topic);
-void topic_grow(struct topic *topic, int32_t partitions_count);
+void topic_grow(const struct editions *editions, struct topic *topic, int32_t partitions_count);
 uint64_t topic_hash(const struct topic *topic);
+/* The part of that hash that no single partition adds. */
+uint64_t topic_head_hash(const struct topic *topic);
 /* The part of one partition's high offset in that hash. */
 uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset);
 uint64_t node_hash(const struct node *node);
@@ -246,8 +250,14 @@ void state_add_topic(struct state *state, struct topic *topic);
 void state_remove_topic(struct state *state, struct topic *topic);
 /* Returns a version of the topic that may be changed. Call state_update_topic() afterwards. */
 struct topic *state_edit_topic(struct state *state, const struct topic *topic);
-/* Gives more partitions to such a version. */
+/* Gives more partitions to such a version, and keeps its hash up to date. */
 void state_grow_topic(struct state *state, struct topic *topic, int32_t partitions_count);
+/* Adds to the hash of such a version. */
+static inline void state_rehash_topic(struct state *state, struct topic *topic, uint64_t change)
+{
+    topic->hash += change;
+    state->rows_hash += change;
+}
 /* Updates version and hash of a topic with other partitions, or other sealed ones. */
 void state_update_topic(struct state *state, struct topic *topic);
 void state_set_node(struct state *state, struct node *node);

@@ -4,6 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
 #include "server/core/store/hash.h"
@@ -52,18 +53,26 @@ struct topic *topic_copy(struct editions *editions, const struct topic *topic)
     memcpy(copy->high_offsets, topic->high_offsets,
            (size_t)topic->partitions_count * sizeof *topic->high_offsets);
     copy->lineage = lineage_copy(topic->lineage, topic->partitions_count);
+    copy->labels = shard_labels_copy(topic);
     return copy;
 }
 
-void topic_drop(struct editions *editions, struct topic *topic)
+void topic_drop_version(struct editions *editions, struct topic *topic)
 {
     uint32_t made = topic->made;
     editions_drop(editions, topic->high_offsets, made);
     editions_drop(editions, topic->lineage, made);
+    editions_drop(editions, topic->labels, made);
     editions_drop(editions, topic, made);
 }
 
-void topic_grow(struct topic *topic, int32_t partitions_count)
+void topic_drop(struct editions *editions, struct topic *topic)
+{
+    shard_labels_drop(editions, topic);
+    topic_drop_version(editions, topic);
+}
+
+void topic_grow(const struct editions *editions, struct topic *topic, int32_t partitions_count)
 {
     size_t old = (size_t)topic->partitions_count;
     size_t count = (size_t)partitions_count;
@@ -72,6 +81,9 @@ void topic_grow(struct topic *topic, int32_t partitions_count)
     memset(topic->high_offsets + old, 0, (count - old) * sizeof *topic->high_offsets);
     topic->lineage = lineage_grow(topic->lineage, topic->partitions_count, partitions_count);
     topic->partitions_count = partitions_count;
+    if (topic->labels != NULL) {
+        shard_labels_grow(editions, topic);
+    }
 }
 
 uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset)
@@ -88,7 +100,7 @@ uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset)
     return hash_end(hash);
 }
 
-uint64_t topic_hash(const struct topic *topic)
+uint64_t topic_head_hash(const struct topic *topic)
 {
     uint64_t hash = hash_begin(6);
     hash = hash_word(hash, topic->id);
@@ -96,7 +108,12 @@ uint64_t topic_hash(const struct topic *topic)
     hash = hash_span(hash, span_of(topic->uuid.bytes, sizeof topic->uuid.bytes));
     hash = hash_word(hash, topic->version);
     hash = hash_word(hash, (uint32_t)topic->partitions_count);
-    hash = hash_end(hash);
+    return hash_end(hash);
+}
+
+uint64_t topic_hash(const struct topic *topic)
+{
+    uint64_t hash = topic_head_hash(topic) + (topic->labels == NULL ? 0 : topic->labels->hash);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         hash += topic_high_hash(topic->id, i, topic->high_offsets[i]);
     }

@@ -10,6 +10,7 @@
 #include "rpc/uuid.h"
 
 struct lineage;
+struct shard_labels;
 
 /* While a snapshot needs a version of a topic, state_edit_topic() replaces it by a copy before
  * anything changes. So pointers are good until the next apply. */
@@ -19,7 +20,7 @@ struct topic {
     struct span name;
     uint64_t creator; /* usage.h */
     struct uuid uuid;
-    /* Index of the last batch that created, enlarged, split, merged or sealed it. */
+    /* Index of the last batch that created or enlarged it, or split, merged or sealed shards. */
     uint64_t version;
     int32_t partitions_count;
     /* The highest offset that any group ever committed, per partition; 0: none above 0. ListOffsets
@@ -27,6 +28,7 @@ struct topic {
     int64_t *high_offsets; /* indexed by partition */
     /* lineage.h; NULL: no partition was ever split, merged or sealed, or had its end reported. */
     struct lineage *lineage;
+    struct shard_labels *labels; /* shard_names.h; NULL: it is a numbered topic */
 
     /* Bookkeeping. */
     uint64_t hash;

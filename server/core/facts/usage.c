@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/topic.h"
 #include "server/core/facts/weight.h"
 #include "server/core/store/editions.h"
@@ -25,10 +26,13 @@ struct usage usage_of_group(const struct group *group)
 
 struct usage usage_of_topic(const struct topic *topic)
 {
+    int64_t labels = WEIGHT_LABELS + (int64_t)topic->partitions_count * WEIGHT_LABEL +
+                     shard_names_counts(topic).name_bytes;
     return (struct usage){
         .topics = 1,
         .partitions = topic->partitions_count,
-        .stored_weight = weight_of_topic(topic->name, topic->partitions_count),
+        .stored_weight = weight_of_topic(topic->name, topic->partitions_count) +
+                         (topic->labels == NULL ? 0 : labels),
     };
 }
 

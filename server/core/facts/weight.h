@@ -12,6 +12,8 @@
 enum {
     WEIGHT_TOPIC = 256,
     WEIGHT_PARTITION = 48, /* with its lineage, which it may get at any time */
+    WEIGHT_LABELS = 1280,  /* what a named topic weighs more, ... */
+    WEIGHT_LABEL = 48,     /* ... and each of its partitions */
     WEIGHT_GROUP = 384,
     WEIGHT_OFFSET = 64,
     WEIGHT_TEXT = 48,     /* an offset's metadata, a regular expression or a staged chunk */

@@ -5,6 +5,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/snapshot.h"
@@ -74,6 +75,21 @@ static void fill_shards(struct encoding *e, const struct topic *topic, struct sn
     }
 }
 
+static void fill_labels(struct encoding *e, const struct topic *topic, struct snapshot_topic *row)
+{
+    row->labels_count = topic->partitions_count;
+    row->labels = arena_alloc(&e->arena, (size_t)row->labels_count * sizeof *row->labels);
+    for (int32_t i = 0; i < row->labels_count; i++) {
+        struct shard_label label = shard_names_label(topic, i);
+        row->labels[i] = (struct snapshot_label){
+            .name = label.name,
+            .is_ending = label.phase == SHARD_ENDING,
+            .weight = (uint64_t)label.weight,
+            .from_ms = label.from_ms,
+        };
+    }
+}
+
 static void put_topic(struct encoding *e, const struct topic *topic)
 {
     struct snapshot_topic row = {
@@ -87,6 +103,9 @@ static void put_topic(struct encoding *e, const struct topic *topic)
     };
     if (topic->lineage != NULL) {
         fill_shards(e, topic, &row);
+    }
+    if (topic->labels != NULL) {
+        fill_labels(e, topic, &row);
     }
     put(e, SNAPSHOT_TOPIC, &row);
     arena_reset(&e->arena, ARENA_KEPT);

@@ -5,6 +5,7 @@
 #include "rpc/codec.h"
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
 #include "server/core/snapshot/restore.h"
@@ -76,6 +77,30 @@ static bool restore_lineage(const struct snapshot_topic *row, struct lineage **o
     return true;
 }
 
+static bool restore_labels(struct editions *editions,
+                           const struct snapshot_topic *row,
+                           struct topic *topic)
+{
+    if (row->labels_count != topic->partitions_count) {
+        return row->labels_count == 0;
+    }
+    shard_labels_grow(editions, topic);
+    for (int32_t i = 0; i < row->labels_count; i++) {
+        const struct snapshot_label *from = &row->labels[i];
+        struct shard_label label = {.name = from->name, .from_ms = from->from_ms};
+        if (from->name.len > 0) {
+            if (!shard_names_is_legal(from->name) || shard_names_find(topic, from->name) >= 0 ||
+                from->weight > LIMIT_SHARD_WEIGHT) {
+                return false;
+            }
+            label.phase = from->is_ending ? SHARD_ENDING : SHARD_LIVE;
+            label.weight = (int32_t)from->weight;
+        }
+        shard_labels_set(editions, topic, i, &label);
+    }
+    return true;
+}
+
 static bool restore_topic(struct restoring *r, const void *body)
 {
     const struct snapshot_topic *row = body;
@@ -95,8 +120,9 @@ static bool restore_topic(struct restoring *r, const void *body)
     topic->version = row->version;
     topic->lineage = lineage;
     memcpy(topic->high_offsets, row->high_offsets, (size_t)count * sizeof *topic->high_offsets);
+    bool is_sound = restore_labels(&state->editions, row, topic);
     state_add_topic(state, topic);
-    return true;
+    return is_sound;
 }
 
 static bool restore_staged(struct restoring *r, const void *body)

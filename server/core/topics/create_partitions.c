@@ -16,6 +16,11 @@ static struct refusal check_count(struct call *call,
                                   const struct topic *topic,
                                   const struct create_partitions_request_topic *asked)
 {
+    if (topic->labels != NULL) {
+        return reply_refusal(
+            call, KAFKA_INVALID_PARTITIONS,
+            "This topic's shards have names. Add one with rosterctl shard create.");
+    }
     if (asked->assignments_count > 0) {
         return reply_refusal(call, KAFKA_INVALID_REPLICA_ASSIGNMENT,
                              "Topics have no replicas to place here. Leave out the assignments.");
@@ -44,7 +49,7 @@ static struct refusal check_topic(struct coordinator *c,
         refusal = check_count(call, topic, asked);
     }
     if (refusal.error == KAFKA_NONE) {
-        refusal = topics_take_room(c, call, topic->name, asked->count - topic->partitions_count);
+        refusal = topics_take_room(c, call, topic->name, asked->count - topic->partitions_count, 0);
     }
     return refusal;
 }

@@ -2,8 +2,6 @@
  *
  * Version notes: v1 texts for errors, and validate_only; v5 the reply describes the topic; v7 topic
  * ids. */
-#include <inttypes.h>
-
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
@@ -15,38 +13,6 @@
 
 /* A client gets this many if it asks for -1. */
 enum { PARTITIONS_DEFAULT = 1 };
-
-/* Makes a version 4 UUID from the call's random bytes, a different one for each [item] of the
- * request. Its text never begins with '-', because command lines would take it for an option. */
-static struct uuid make_uuid(const struct call *call, int32_t item)
-{
-    struct uuid uuid;
-    memcpy(uuid.bytes, call->entropy, sizeof uuid.bytes);
-    for (int i = 0; i < 4; i++) {
-        uuid.bytes[12 + i] ^= (uint8_t)((uint32_t)item >> (8 * (3 - i)));
-    }
-    uuid.bytes[6] = (uint8_t)((uuid.bytes[6] & 0x0f) | 0x40);
-    uuid.bytes[8] = (uint8_t)((uuid.bytes[8] & 0x3f) | 0x80);
-    if (uuid.bytes[0] >> 2 == 62) {
-        uuid.bytes[0] &= 0x7f;
-    }
-    return uuid;
-}
-
-static struct refusal check_name(const struct coordinator *c, struct call *call, struct span name)
-{
-    if (!topic_name_is_legal(name)) {
-        return reply_refusal(call, KAFKA_INVALID_TOPIC_EXCEPTION,
-                             "A topic's name has 1 to %d characters of a-z, A-Z, 0-9, '.', '_' "
-                             "and '-', and is neither \".\" nor \"..\".",
-                             LIMIT_TOPIC_NAME_BYTES);
-    }
-    if (state_topic(c->state, name) != NULL) {
-        return reply_refusal(call, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
-                             REPLY_SPAN(name));
-    }
-    return REFUSAL_NONE;
-}
 
 static struct refusal check_shape(const struct coordinator *c,
                                   struct call *call,
@@ -82,22 +48,6 @@ static struct refusal check_shape(const struct coordinator *c,
     return REFUSAL_NONE;
 }
 
-static struct refusal check_room(struct coordinator *c,
-                                 struct call *call,
-                                 struct span name,
-                                 int32_t partitions)
-{
-    uint64_t have = state_totals(c->state)->topics;
-    if (have + (uint64_t)c->promises.total.topics >= (uint64_t)c->limits.topics_max) {
-        c->counters.limit_topics++;
-        return reply_refusal(call, KAFKA_POLICY_VIOLATION,
-                             "The cluster has %" PRIu64 " topics and may have %" PRId32
-                             ": delete some or raise coordinator.max.topics.",
-                             have, c->limits.topics_max);
-    }
-    return topics_take_room(c, call, name, partitions);
-}
-
 static void set_error(struct create_topics_response_topic *result, struct refusal refusal)
 {
     result->error_code = refusal.error;
@@ -111,9 +61,10 @@ static struct refusal check_topic(struct coordinator *c,
                                   struct create_topics_response_topic *result)
 {
     int32_t partitions = asked->num_partitions == -1 ? PARTITIONS_DEFAULT : asked->num_partitions;
-    struct refusal refusal = check_name(c, call, asked->name);
+    struct refusal refusal = topics_check_new(c, call, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : check_shape(c, call, asked);
-    refusal = refusal.error != KAFKA_NONE ? refusal : check_room(c, call, asked->name, partitions);
+    refusal = refusal.error != KAFKA_NONE ? refusal
+                                          : topics_take_room(c, call, asked->name, partitions, 0);
     if (refusal.error == KAFKA_NONE) {
         result->num_partitions = partitions;
         result->replication_factor =
@@ -128,7 +79,7 @@ static void create(struct coordinator *c,
                    int32_t item,
                    struct create_topics_response_topic *result)
 {
-    result->topic_id = make_uuid(call, item);
+    result->topic_id = topics_make_uuid(call, item);
     struct record_topic_created record = {
         .name = result->name,
         .uuid = result->topic_id,

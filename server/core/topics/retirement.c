@@ -14,93 +14,28 @@
 #include "server/core/call/internal.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/records/record.h"
+#include "server/core/topics/shard_pass.h"
 
-enum {
-    WORK_PER_TURN = 20000, /* how many partitions, or rows of groups, a turn looks at */
-    MEMBERS_PER_ROW = 8    /* to read so many subscriptions costs as much as to look at a row */
-};
-
-struct candidate {
-    uint64_t topic;
-    uint64_t version;
-    int32_t partition;
-};
+/* To read so many subscriptions costs as much as to look at a row. */
+enum { MEMBERS_PER_ROW = 8 };
 
 struct retirement {
     struct deadline due;
-    enum { IDLE, COLLECTING, ASKING } stage;
     int64_t began_ms;
-    uint64_t at_topic; /* for state_next_topic(). The next pass goes on from here, if one pass
-                        * cannot take all shards */
-    uint64_t topic;    /* the topic in whose partitions the last turn stopped; 0: none */
-    int32_t partition; /* where in its partitions */
-    uint64_t at_group; /* for state_next_group() */
-    int64_t work;      /* how much this turn may still look at */
-    struct candidate shards[LIMIT_RETIRING_SHARDS];
-    int32_t count;
+    struct shard_pass pass;
 };
 
 static void end_pass(struct coordinator *c)
 {
     struct retirement *r = c->retirement;
-    r->stage = IDLE;
     deadline_set(&c->deadlines, &r->due, r->began_ms + c->limits.offsets_check_interval_ms);
 }
 
 /* ---- The sealed shards ---- */
 
-/* Returns false if the pass has no room for another shard. */
-static bool collect_topic(struct retirement *r, const struct topic *topic)
+static bool has_sealed(const struct topic *topic)
 {
-    for (; r->partition < topic->partitions_count; r->partition++) {
-        const struct shard *shard = lineage_shard(topic, r->partition);
-        if (!lineage_can_retire(topic, r->partition)) {
-            continue;
-        }
-        if (r->count == LIMIT_RETIRING_SHARDS) {
-            return false;
-        }
-        r->shards[r->count++] = (struct candidate){topic->id, shard->version, r->partition};
-    }
-    r->work -= topic->partitions_count;
-    r->topic = 0;
-    r->partition = 0;
-    return true;
-}
-
-static const struct topic *next_topic(struct coordinator *c)
-{
-    struct retirement *r = c->retirement;
-    if (r->topic != 0) {
-        const struct topic *topic = state_topic_by_id(c->state, r->topic);
-        if (topic != NULL) {
-            return topic;
-        }
-    }
-    const struct topic *topic = state_next_topic(c->state, &r->at_topic);
-    r->topic = topic == NULL ? 0 : topic->id;
-    r->partition = 0;
-    return topic;
-}
-
-static void collect(struct coordinator *c)
-{
-    struct retirement *r = c->retirement;
-    while (r->work > 0) {
-        const struct topic *topic = next_topic(c);
-        r->work--;
-        if (topic == NULL) {
-            r->at_topic = 0;
-            r->stage = ASKING;
-            return;
-        }
-        if (topic->lineage == NULL || topic->lineage->sealed_count == 0) {
-            r->topic = 0;
-        } else if (!collect_topic(r, topic)) {
-            r->stage = ASKING;
-            return;
-        }
-    }
+    return topic->lineage != NULL && topic->lineage->sealed_count > 0;
 }
 
 /* ---- The groups that still need a shard ---- */
@@ -119,45 +54,27 @@ static bool is_held(struct retirement *r,
     }
     if (*subscribes < 0) {
         *subscribes = group_subscribes(group, topic);
-        r->work -= group->members_count / MEMBERS_PER_ROW;
+        r->pass.work -= group->members_count / MEMBERS_PER_ROW;
     }
     return *subscribes != 0;
 }
 
-/* Drops the candidates that this group still needs. */
-static void ask_group(struct coordinator *c, const struct group *group)
+static int32_t ask(struct coordinator *c,
+                   const struct group *group,
+                   const struct topic *topic,
+                   struct shard_candidate *shards,
+                   int32_t count)
 {
     struct retirement *r = c->retirement;
-    const struct topic *topic = NULL;
     int subscribes = -1;
     int32_t kept = 0;
-    for (int32_t i = 0; i < r->count; i++) {
-        const struct candidate *shard = &r->shards[i];
-        if (topic == NULL || topic->id != shard->topic) {
-            topic = state_topic_by_id(c->state, shard->topic);
-            subscribes = -1;
-        }
-        if (topic != NULL && !is_held(r, group, topic, shard->partition, &subscribes)) {
-            r->shards[kept++] = *shard;
+    for (int32_t i = 0; i < count; i++) {
+        if (!is_held(r, group, topic, shards[i].partition, &subscribes)) {
+            shards[kept++] = shards[i];
         }
     }
-    r->work -= r->count;
-    r->count = kept;
-}
-
-/* Returns whether all groups have been asked. */
-static bool ask(struct coordinator *c)
-{
-    struct retirement *r = c->retirement;
-    while (r->work > 0) {
-        const struct group_slot *slot = state_next_group(c->state, &r->at_group);
-        if (slot == NULL || r->count == 0) {
-            return true;
-        }
-        r->work--;
-        ask_group(c, slot->facts);
-    }
-    return false;
+    r->pass.work -= count;
+    return kept;
 }
 
 /* ---- The decision ---- */
@@ -171,14 +88,14 @@ static void retire_done(struct coordinator *c,
     (void)proposal;
     (void)verdicts;
     (void)count;
-    for (int32_t i = 0; i < r->count; i++) {
-        const struct topic *topic = state_topic_by_id(c->state, r->shards[i].topic);
+    for (int32_t i = 0; i < r->pass.count; i++) {
+        const struct topic *topic = state_topic_by_id(c->state, r->pass.shards[i].topic);
         const struct shard *shard =
-            topic == NULL ? NULL : lineage_shard(topic, r->shards[i].partition);
+            topic == NULL ? NULL : lineage_shard(topic, r->pass.shards[i].partition);
         if (shard != NULL && shard->state == SHARD_RETIRED) {
             c->counters.shards_retired++;
             effects_log(&c->effects, EFFECT_INFO, "shard_retired topic=%s partition=%d end=%lld",
-                        effect_text(&c->effects, topic->name), r->shards[i].partition,
+                        effect_text(&c->effects, topic->name), r->pass.shards[i].partition,
                         (long long)shard->end);
         }
     }
@@ -199,13 +116,14 @@ static void propose(struct coordinator *c)
 {
     struct retirement *r = c->retirement;
     struct record_shard_seen *seen =
-        arena_alloc(&c->effects.arena, (size_t)r->count * sizeof *seen);
+        arena_alloc(&c->effects.arena, (size_t)r->pass.count * sizeof *seen);
     struct buf records = BUF_EMPTY;
-    for (int32_t i = 0; i < r->count;) {
-        struct record_shards_retired record = {.topic = r->shards[i].topic, .shards = &seen[i]};
-        for (; i < r->count && r->shards[i].topic == record.topic; i++) {
-            seen[i] = (struct record_shard_seen){.partition = (uint64_t)r->shards[i].partition,
-                                                 .version = r->shards[i].version};
+    for (int32_t i = 0; i < r->pass.count;) {
+        struct record_shards_retired record = {.topic = r->pass.shards[i].topic,
+                                               .shards = &seen[i]};
+        for (; i < r->pass.count && r->pass.shards[i].topic == record.topic; i++) {
+            seen[i] = (struct record_shard_seen){.partition = (uint64_t)r->pass.shards[i].partition,
+                                                 .version = r->pass.shards[i].version};
             record.shards_count++;
         }
         record_append(&records, RECORD_SHARDS_RETIRED, &record);
@@ -224,20 +142,12 @@ static void take_turn(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct retirement *r = c->retirement;
     (void)deadline;
-    if (r->stage == IDLE) {
-        r->stage = COLLECTING;
+    if (r->pass.stage == PASS_IDLE) {
         r->began_ms = c->now_ms;
-        r->count = 0;
-        r->at_group = 0;
     }
-    r->work = WORK_PER_TURN;
-    if (r->stage == COLLECTING) {
-        collect(c);
-    }
-    bool is_over = r->stage == ASKING && ask(c);
-    if (!is_over) {
+    if (!shard_pass_turn(c, &r->pass)) {
         deadline_set(&c->deadlines, &r->due, c->now_ms + 1); /* one turn per tick */
-    } else if (r->count > 0 && !is_after_restore(c)) {
+    } else if (r->pass.count > 0 && !is_after_restore(c)) {
         propose(c);
     } else {
         end_pass(c);
@@ -248,8 +158,10 @@ static void take_turn(void *ctx, struct deadline *deadline)
 
 void retirement_init(struct coordinator *c)
 {
+    static const struct shard_pass_rules rules = {has_sealed, lineage_can_retire, ask};
     c->retirement = calloc(1, sizeof *c->retirement);
     ensure(c->retirement != NULL);
+    c->retirement->pass.rules = &rules;
     deadline_init(&c->retirement->due, take_turn);
 }
 
@@ -261,7 +173,7 @@ void retirement_close(struct coordinator *c)
 
 void retirement_start(struct coordinator *c)
 {
-    c->retirement->stage = IDLE;
+    c->retirement->pass.stage = PASS_IDLE;
     c->retirement->began_ms = c->now_ms;
     end_pass(c);
 }

@@ -4,6 +4,8 @@
 
 #include "rpc/errors.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/limits.h"
 
 #define CALL(...)
 #define BODY(name_) HEAD(name_, 0, 0, 0)
@@ -60,21 +62,48 @@ struct refusal shard_calls_check(struct call *call, const struct topic *topic, i
                          "The topic has no partition %" PRId32 ".", partition);
 }
 
-struct refusal shard_calls_check_active(struct call *call,
-                                        const struct topic *topic,
-                                        int32_t partition)
+struct refusal shard_calls_find_active(struct call *call,
+                                       const struct topic *topic,
+                                       const struct shard_request_end *asked,
+                                       int32_t *partition)
 {
-    struct refusal refusal = shard_calls_check(call, topic, partition);
+    *partition =
+        span_is_null(asked->name) ? asked->partition : shard_names_find(topic, asked->name);
+    if (*partition < 0 && !span_is_null(asked->name)) {
+        return reply_refusal(call, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                             "The topic has no shard \"%.*s\".", REPLY_SPAN(asked->name));
+    }
+    struct refusal refusal = shard_calls_check(call, topic, *partition);
     if (refusal.error != KAFKA_NONE) {
         return refusal;
     }
-    const struct shard *shard = lineage_shard(topic, partition);
+    const struct shard *shard = lineage_shard(topic, *partition);
+    struct shard_digits digits;
+    struct span name = shard_names_of(topic, *partition, &digits);
+    if (shard_names_phase(topic, *partition) != SHARD_LIVE) {
+        return reply_refusal(call, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                             "The shard \"%.*s\" of partition %" PRId32 " was deleted.",
+                             REPLY_SPAN(name), *partition);
+    }
     if (shard->state == SHARD_ACTIVE) {
         return REFUSAL_NONE;
     }
-    return reply_refusal(call, KAFKA_INVALID_REQUEST,
-                         "Partition %" PRId32 " is %s: it ended at %" PRId64 ".", partition,
+    return reply_refusal(call, KAFKA_INVALID_REQUEST, "%s %.*s is %s: it ended at %" PRId64 ".",
+                         topic->labels == NULL ? "Partition" : "The shard", REPLY_SPAN(name),
                          lineage_state_name(shard->state), shard->end);
+}
+
+struct refusal shard_calls_check_names(struct call *call, const struct span *names, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (!shard_names_is_legal(names[i])) {
+            return reply_refusal(call, KAFKA_INVALID_REQUEST,
+                                 "\"%.*s\" cannot be a shard's name. A name has 1 to %d characters "
+                                 "of a-z, A-Z, 0-9 and ._:@+=~-, and is neither \".\" nor \"..\".",
+                                 REPLY_SPAN(names[i]), LIMIT_SHARD_NAME_BYTES);
+        }
+    }
+    return REFUSAL_NONE;
 }
 
 struct refusal shard_calls_overtaken(int16_t error)
@@ -85,6 +114,10 @@ struct refusal shard_calls_overtaken(int16_t error)
         case KAFKA_INVALID_PARTITIONS:
             return (struct refusal){
                 error, SPAN_LITERAL("Somebody else has added partitions: there is no room left.")};
+        case KAFKA_TOPIC_ALREADY_EXISTS:
+            return (struct refusal){
+                error,
+                SPAN_LITERAL("Each child needs a name that no other shard of the topic has.")};
         default:
             return (struct refusal){error,
                                     SPAN_LITERAL("Somebody else has sealed one of these shards.")};

@@ -1,5 +1,5 @@
-/* The calls about shards (docs/SHARDS.md): split, merge or seal shards, report where they end,
- * describe them, tell which groups hold a shard back, and set where a group starts.
+/* The calls about shards (docs/SHARDS.md): make, delete, split, merge or seal shards, report where
+ * they end, describe them, tell which groups hold a shard back, and set where a group starts.
  *
  * The node makes these calls for its operators, and gives them to coordinator_request() as it does
  * a client's: api_key is SHARD_CALL_*, api_version is 0, and the request is the struct that
@@ -42,10 +42,14 @@ void shard_calls_refuse(struct coordinator *c, struct call *call, struct refusal
 
 /* Refuses with UNKNOWN_TOPIC_OR_PARTITION if the topic has no such partition. */
 struct refusal shard_calls_check(struct call *call, const struct topic *topic, int32_t partition);
-/* Does the same, and refuses with INVALID_REQUEST if the shard has ended. */
-struct refusal shard_calls_check_active(struct call *call,
-                                        const struct topic *topic,
-                                        int32_t partition);
+/* Finds the shard that a request names by name or number. Refuses in the same way, and with
+ * INVALID_REQUEST if the shard has ended. */
+struct refusal shard_calls_find_active(struct call *call,
+                                       const struct topic *topic,
+                                       const struct shard_request_end *asked,
+                                       int32_t *partition);
+/* Refuses with INVALID_REQUEST if one of these cannot be the name of a shard. */
+struct refusal shard_calls_check_names(struct call *call, const struct span *names, int32_t count);
 /* Refuses a change that was possible when it was proposed, but not when it was applied. */
 struct refusal shard_calls_overtaken(int16_t error);
 

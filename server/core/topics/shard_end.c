@@ -23,7 +23,8 @@ static struct refusal check(struct coordinator *c,
         arena_alloc(call->arena, (size_t)request->shards_count * sizeof *record->shards);
     for (int32_t i = 0; i < request->shards_count; i++) {
         const struct shard_request_end *asked = &request->shards[i];
-        refusal = shard_calls_check_active(call, topic, asked->partition);
+        int32_t partition;
+        refusal = shard_calls_find_active(call, topic, asked, &partition);
         if (refusal.error != KAFKA_NONE) {
             return refusal;
         }
@@ -32,8 +33,8 @@ static struct refusal check(struct coordinator *c,
                 call, KAFKA_INVALID_REQUEST,
                 "An end offset is 0 or more. It is the first offset that is not written yet.");
         }
-        record->shards[record->shards_count++] = (struct record_shard_end){
-            .partition = (uint64_t)asked->partition, .end = asked->end_offset};
+        record->shards[record->shards_count++] =
+            (struct record_shard_end){.partition = (uint64_t)partition, .end = asked->end_offset};
     }
     return REFUSAL_NONE;
 }

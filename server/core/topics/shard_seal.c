@@ -8,6 +8,7 @@
 #include "server/core/call/audit.h"
 #include "server/core/calls.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/weight.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/core/topics/topics.h"
 
@@ -43,34 +44,53 @@ static struct refusal check_shard(struct call *call,
                                   const struct shard_request_end *asked,
                                   struct record_shard_end *out)
 {
-    struct refusal refusal = shard_calls_check_active(call, topic, asked->partition);
+    int32_t partition;
+    struct refusal refusal = shard_calls_find_active(call, topic, asked, &partition);
     if (refusal.error != KAFKA_NONE) {
         return refusal;
     }
     int64_t end =
-        asked->end_offset == -1 ? lineage_shard(topic, asked->partition)->end : asked->end_offset;
+        asked->end_offset == -1 ? lineage_shard(topic, partition)->end : asked->end_offset;
     if (end < 0) {
         return reply_refusal(call, KAFKA_INVALID_REQUEST,
                              "Nobody has reported where partition %" PRId32
                              " ends. Give its end offset, which is the first offset that will not "
                              "be written.",
-                             asked->partition);
+                             partition);
     }
-    *out = (struct record_shard_end){.partition = (uint64_t)asked->partition, .end = end};
+    *out = (struct record_shard_end){.partition = (uint64_t)partition, .end = end};
     return REFUSAL_NONE;
 }
 
-static struct refusal check_room(struct coordinator *c,
-                                 struct call *call,
-                                 const struct topic *topic,
-                                 int32_t children)
+static struct refusal check_children(struct coordinator *c,
+                                     struct call *call,
+                                     const struct topic *topic,
+                                     int32_t children)
 {
+    const struct shard_request *request = call->request;
+    int32_t names = topic->labels == NULL ? 0 : children;
+    int64_t labels_weight = 0;
+    if (request->children_count != names) {
+        return reply_refusal(call, KAFKA_INVALID_REQUEST,
+                             "In a topic with %s shards this call takes %" PRId32
+                             " names of children, not %" PRId32 ".",
+                             topic->labels == NULL ? "numbered" : "named", names,
+                             request->children_count);
+    }
+    struct refusal refusal = shard_calls_check_names(call, request->children, names);
+    if (refusal.error != KAFKA_NONE) {
+        return refusal;
+    }
+    for (int32_t i = 0; i < names; i++) {
+        labels_weight += WEIGHT_LABEL + (int64_t)request->children[i].len;
+    }
     if (children > LIMIT_PARTITIONS - topic->partitions_count) {
         return reply_refusal(call, KAFKA_INVALID_PARTITIONS,
                              "A topic has at most %d partitions, sealed and retired ones included.",
                              LIMIT_PARTITIONS);
     }
-    return children == 0 ? REFUSAL_NONE : topics_take_room(c, call, topic->name, children);
+    return children == 0 ? REFUSAL_NONE
+                         : topics_take_room(c, call, topic->name, children, labels_weight);
 }
 
 /* Checks the request and fills in [record]. */
@@ -107,7 +127,7 @@ static struct refusal check(struct coordinator *c,
                                  record->shards[i].partition);
         }
     }
-    return check_room(c, call, topic, kind->children);
+    return check_children(c, call, topic, kind->children);
 }
 
 /* "3@100,4@20": each shard and its end; only the first ones if there are many. */
@@ -161,7 +181,11 @@ void shard_seal_handle(struct coordinator *c, struct call *call)
         return;
     }
     struct audit *audit = audit_new(c, call, NULL);
-    audit_add(audit, 0, RECORD_SHARDS_SEALED, &record, "%s topic=%s shards=%s count=%" PRId32,
+    struct record_shards_succeeded named = {record.topic, record.shards, record.shards_count,
+                                            request->children, request->children_count};
+    bool is_named = request->children_count > 0;
+    audit_add(audit, 0, is_named ? RECORD_SHARDS_SUCCEEDED : RECORD_SHARDS_SEALED,
+              is_named ? (const void *)&named : &record, "%s topic=%s shards=%s count=%" PRId32,
               kind_of(call)->event, effect_text(&c->effects, request->topic), list(call, &record),
               record.shards_count);
     audit_propose(c, audit, call, seal_done);

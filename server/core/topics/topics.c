@@ -1,5 +1,7 @@
 #include "server/core/topics/topics.h"
 
+#include <inttypes.h>
+
 #include "rpc/errors.h"
 #include "server/core/call/room.h"
 
@@ -15,14 +17,55 @@ struct refusal topics_find(const struct coordinator *c,
                             SPAN_LITERAL("There is no topic of this name.")};
 }
 
+struct refusal topics_check_new(const struct coordinator *c, struct call *call, struct span name)
+{
+    if (!topic_name_is_legal(name)) {
+        return reply_refusal(call, KAFKA_INVALID_TOPIC_EXCEPTION,
+                             "A topic's name has 1 to %d characters of a-z, A-Z, 0-9, '.', '_' "
+                             "and '-', and is neither \".\" nor \"..\".",
+                             LIMIT_TOPIC_NAME_BYTES);
+    }
+    if (state_topic(c->state, name) != NULL) {
+        return reply_refusal(call, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%.*s' already exists.",
+                             REPLY_SPAN(name));
+    }
+    return REFUSAL_NONE;
+}
+
+struct uuid topics_make_uuid(const struct call *call, int32_t item)
+{
+    struct uuid uuid;
+    memcpy(uuid.bytes, call->entropy, sizeof uuid.bytes);
+    for (int i = 0; i < 4; i++) {
+        uuid.bytes[12 + i] ^= (uint8_t)((uint32_t)item >> (8 * (3 - i)));
+    }
+    uuid.bytes[6] = (uint8_t)((uuid.bytes[6] & 0x0f) | 0x40);
+    uuid.bytes[8] = (uint8_t)((uuid.bytes[8] & 0x3f) | 0x80);
+    if (uuid.bytes[0] >> 2 == 62) {
+        uuid.bytes[0] &= 0x7f;
+    }
+    return uuid;
+}
+
 struct refusal topics_take_room(struct coordinator *c,
                                 struct call *call,
                                 struct span name,
-                                int64_t partitions)
+                                int64_t partitions,
+                                int64_t labels_weight)
 {
+    uint64_t topics = state_totals(c->state)->topics;
+    if (state_topic(c->state, name) == NULL &&
+        topics + (uint64_t)c->promises.total.topics >= (uint64_t)c->limits.topics_max) {
+        c->counters.limit_topics++;
+        return reply_refusal(call, KAFKA_POLICY_VIOLATION,
+                             "The cluster has %" PRIu64 " topics and may have %" PRId32
+                             ": delete some or raise coordinator.max.topics.",
+                             topics, c->limits.topics_max);
+    }
     int64_t have = (int64_t)state_totals(c->state)->partitions;
-    if (have + c->promises.total.partitions + partitions <= c->limits.partitions_max) {
-        return room_take_partitions(c, call, name, partitions);
+    if (partitions == 0 ||
+        have + c->promises.total.partitions + partitions <= c->limits.partitions_max) {
+        return room_take_partitions(c, call, name, partitions, labels_weight);
     }
     c->counters.limit_partitions++;
     return reply_refusal(

@@ -10,12 +10,19 @@ struct refusal topics_find(const struct coordinator *c,
                            struct span name,
                            const struct topic **topic);
 
-/* Gets room for [partitions] more of the topic [name], and for the topic if it is new. Refuses with
- * POLICY_VIOLATION if there is none (call/room.h). */
+/* Refuses a name that a new topic cannot have. */
+struct refusal topics_check_new(const struct coordinator *c, struct call *call, struct span name);
+/* Makes a version 4 UUID from the call's random bytes, a different one for each [item] of the
+ * request. Its text never begins with '-', because command lines would take it for an option. */
+struct uuid topics_make_uuid(const struct call *call, int32_t item);
+
+/* Gets room for [partitions] more of the topic [name], for what their names weigh, and for the
+ * topic if it is new. Refuses with POLICY_VIOLATION if there is none (call/room.h). */
 struct refusal topics_take_room(struct coordinator *c,
                                 struct call *call,
                                 struct span name,
-                                int64_t partitions);
+                                int64_t partitions,
+                                int64_t labels_weight);
 
 /* The replication factor of every topic: the number of nodes that are known, at least 1. */
 int16_t topics_replication(const struct coordinator *c);

@@ -364,12 +364,49 @@ static void put_pending(struct history *h, const struct group *group, struct buf
     }
 }
 
+/* Names come and go in a topic of their own. Records name shards in whatever phase they are. */
+static void put_names(struct history *h,
+                      const struct state *state,
+                      const struct group *group,
+                      struct buf *out)
+{
+    struct texts texts = {.used = 0};
+    const struct topic *topic = state_topic(state, SPAN_LITERAL("named"));
+    uint64_t kind = topic == NULL ? 0 : history_random(h, 6);
+    struct span names[2];
+    uint64_t partitions[4];
+    for (int i = 0; i < 4; i++) {
+        names[i / 2] = say(&texts, "shard", history_random(h, 12));
+        partitions[i] = history_random(h, 12);
+    }
+    if (kind < 2) {
+        int32_t weight = (int32_t)history_random(h, 4) - 1;
+        struct record_shards_named record = {
+            SPAN_LITERAL("named"), {{1}}, 7, 1 + (int32_t)kind, weight, names, 2};
+        record_append(out, RECORD_SHARDS_NAMED, &record);
+    } else if (kind == 2) {
+        record_append(out, RECORD_SHARDS_DELETED,
+                      &(struct record_shards_deleted){topic->id, names, 2});
+    } else if (kind < 5) {
+        record_append(out, RECORD_SHARDS_CLEARED,
+                      &(struct record_shards_cleared){group->id, topic->id, partitions, 4});
+        record_append(out, RECORD_SHARDS_FREED,
+                      &(struct record_shards_freed){topic->id, partitions, 4});
+    } else {
+        struct record_shard_end parent = {partitions[0], 9};
+        record_append(out, RECORD_SHARDS_SUCCEEDED,
+                      &(struct record_shards_succeeded){topic->id, &parent, 1, names, 2});
+    }
+}
+
 static void put_one(struct history *h, const struct state *state, struct buf *out)
 {
     struct texts texts = {.used = 0};
     const struct group *group = pick_group(h, state);
-    uint64_t kind = history_random(h, 100);
-    if (group == NULL || kind < 6) {
+    uint64_t kind = history_random(h, 108);
+    if (group != NULL && kind >= 100) {
+        put_names(h, state, group, out);
+    } else if (group == NULL || kind < 6) {
         struct record_group_created record = {.name =
                                                   say(&texts, "group", history_random(h, GROUPS))};
         record_append(out, RECORD_GROUP_CREATED, &record);

@@ -5,6 +5,7 @@
 
 #include "server/core/facts/fence.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/store/shelf.h"
 #include "tests/core/apply/history.h"
 #include "tests/core/apply/trial.h"
@@ -107,6 +108,7 @@ struct seen {
     bool has_nodes, has_high, has_merged, has_retired;
     bool has_handed_out, has_passed;
     bool has_owned, has_revoking, has_target, has_staged, has_pattern, has_classic;
+    bool has_ending, has_resting;
 };
 
 static void look_at_member(struct seen *seen,
@@ -141,6 +143,9 @@ static void look_at_topic(struct seen *seen, const struct topic *topic)
 {
     seen->has_high |= topic->high_offsets[0] > 0;
     for (int32_t p = 0; p < topic->partitions_count; p++) {
+        struct shard_label label = shard_names_label(topic, p);
+        seen->has_ending |= label.phase == SHARD_ENDING;
+        seen->has_resting |= label.phase == SHARD_VACANT && label.from_ms > 0;
         seen->has_merged |= lineage_shard(topic, p)->parents[1] >= 0;
         seen->has_retired |= lineage_shard(topic, p)->state == SHARD_RETIRED;
     }
@@ -172,7 +177,7 @@ Test(snapshot, histories_reach_all_kinds_of_rows)
     cr_assert(seen.has_members && seen.has_pending && seen.has_offsets && seen.has_assignment);
     cr_assert(seen.is_changed && seen.has_nodes && seen.has_high && seen.has_merged);
     cr_assert(seen.has_retired && seen.has_owned && seen.has_revoking && seen.has_target);
-    cr_assert(seen.has_handed_out && seen.has_passed);
+    cr_assert(seen.has_handed_out && seen.has_passed && seen.has_ending && seen.has_resting);
     cr_assert(seen.has_staged && seen.has_pattern && seen.has_classic);
 }
 

@@ -45,7 +45,7 @@ void sharder_act(struct life *life, struct lane *lane, message_fn *done, void *o
     bool is_full = topic->partitions_count >= SHARDS_MAX;
     int16_t key = is_full ? SHARD_CALL_ShardEnd : keys[chance_below(&life->chance, 4)];
     struct message *message = message_new(life, lane, key, 0, "sharder");
-    struct shard_request_end ends[2];
+    struct shard_request_end ends[2] = {0};
     struct shard_request request = {
         .topic = span_from_cstr(name),
         .shards = ends,

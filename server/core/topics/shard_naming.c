@@ -1,0 +1,279 @@
+/* ShardNames makes and deletes named shards (facts/shard_names.h).
+ *
+ * The call is decided once for each portion of its names, so that neither a decision nor an entry
+ * takes long. call->done counts the names that are behind it, and call->response adds up the
+ * results. A portion that changes nothing proposes an empty entry, which shows that the facts are
+ * current. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "rpc/errors.h"
+#include "server/core/call/audit.h"
+#include "server/core/call/confirm.h"
+#include "server/core/call/room.h"
+#include "server/core/calls.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/topics/reclaim.h"
+#include "server/core/topics/shard_calls.h"
+#include "server/core/topics/topics.h"
+
+struct portion {
+    bool is_deletion;
+    const struct span *names;
+    int32_t count;
+};
+
+static struct portion portion_of(const struct call *call)
+{
+    const struct shard_names_request *request = call->request;
+    bool is_deletion = call->done >= request->create_count && request->remove_count > 0;
+    int32_t first = is_deletion ? call->done - request->create_count : call->done;
+    int32_t left = (is_deletion ? request->remove_count : request->create_count) - first;
+    return (struct portion){
+        .is_deletion = is_deletion,
+        .names = left == 0 ? NULL : (is_deletion ? request->remove : request->create) + first,
+        .count = left < LIMIT_SHARD_PORTION ? left : LIMIT_SHARD_PORTION,
+    };
+}
+
+/* "alice,bob": only the first ones if there are many. */
+static const char *list(struct call *call, const struct span *names, int32_t count)
+{
+    enum { BYTES = 160, WORD = 66 };
+    char *text = arena_alloc(call->arena, BYTES);
+    int len = 0;
+    for (int32_t i = 0; i < count && len < BYTES - WORD; i++) {
+        len += snprintf(text + len, WORD, "%s%.*s", i == 0 ? "" : ",", REPLY_SPAN(names[i]));
+    }
+    return count == 0 ? "-" : text;
+}
+
+/* ---- The record of a portion ---- */
+
+/* Gets numbers and room for [count] new names of [bytes] in all. [topic] may be NULL. */
+static struct refusal take_room(struct coordinator *c,
+                                struct call *call,
+                                const struct topic *topic,
+                                struct record_shards_named *record,
+                                int32_t count,
+                                int64_t bytes)
+{
+    if (topic == NULL) {
+        record->uuid = topics_make_uuid(call, 0);
+        record->creator = room_creator(c, call);
+        record->growth = count > 0 ? count : 1;
+        bytes += WEIGHT_LABELS;
+    } else {
+        record->growth = shard_names_lack(topic, count, state_totals(c->state)->stamp_ms);
+    }
+    if (topic != NULL && record->growth > LIMIT_PARTITIONS - topic->partitions_count) {
+        c->counters.limit_partitions += !confirm_is_due(c);
+        return reply_refusal(call, KAFKA_POLICY_VIOLATION,
+                             "A topic has at most %d numbers for its shards, and the number of a "
+                             "deleted one rests for an hour. This topic has %" PRId32
+                             " shards. Delete some, wait, or use another topic.",
+                             LIMIT_PARTITIONS, shard_names_counts(topic).live);
+    }
+    bytes += (int64_t)record->growth * WEIGHT_LABEL;
+    return bytes == 0 ? REFUSAL_NONE
+                      : topics_take_room(c, call, record->topic, record->growth, bytes);
+}
+
+static struct refusal add_named(struct coordinator *c,
+                                struct call *call,
+                                const struct topic *topic,
+                                struct audit *audit)
+{
+    const struct shard_names_request *request = call->request;
+    struct portion portion = portion_of(call);
+    struct span names[LIMIT_SHARD_PORTION];
+    struct record_shards_named record = {
+        .topic = request->topic, .weight = request->weight, .names = names};
+    int32_t count = 0;
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < portion.count; i++) {
+        int32_t partition = topic == NULL ? -1 : shard_names_find(topic, portion.names[i]);
+        if (partition < 0) {
+            count++;
+            bytes += (int64_t)portion.names[i].len;
+        } else if (request->weight < 0 ||
+                   request->weight == shard_names_label(topic, partition).weight) {
+            continue;
+        }
+        names[record.names_count++] = portion.names[i];
+    }
+    struct refusal refusal =
+        topic == NULL ? topics_check_new(c, call, request->topic) : REFUSAL_NONE;
+    if (refusal.error == KAFKA_NONE) {
+        refusal = take_room(c, call, topic, &record, count, bytes);
+    }
+    if (refusal.error == KAFKA_NONE && (topic == NULL || record.names_count > 0)) {
+        audit_add(audit, RECORD_SHARDS_NAMED, RECORD_SHARDS_NAMED, &record,
+                  "%s topic=%s names=%s count=%" PRId32,
+                  count == 0 && topic != NULL ? "shards_weighed" : "shards_created",
+                  effect_text(&c->effects, request->topic), list(call, names, record.names_count),
+                  record.names_count);
+    }
+    return refusal;
+}
+
+static void add_deleted(struct coordinator *c,
+                        struct call *call,
+                        const struct topic *topic,
+                        struct audit *audit)
+{
+    struct portion portion = portion_of(call);
+    struct span names[LIMIT_SHARD_PORTION];
+    struct record_shards_deleted record = {.topic = topic->id, .names = names};
+    for (int32_t i = 0; i < portion.count; i++) {
+        int32_t partition = shard_names_find(topic, portion.names[i]);
+        if (partition >= 0 && shard_names_phase(topic, partition) == SHARD_LIVE) {
+            names[record.names_count++] = portion.names[i];
+        }
+    }
+    if (record.names_count > 0) {
+        audit_add(audit, RECORD_SHARDS_DELETED, RECORD_SHARDS_DELETED, &record,
+                  "shards_deleted topic=%s names=%s count=%" PRId32,
+                  effect_text(&c->effects, topic->name), list(call, names, record.names_count),
+                  record.names_count);
+    }
+}
+
+/* ---- After apply ---- */
+
+/* Adds the portion to the response. Returns false if it must be decided again, because another
+ * entry has come between its decision and its apply. */
+static bool note(struct coordinator *c, struct call *call, struct shard_names_response *response)
+{
+    const struct shard_names_request *request = call->request;
+    const struct topic *topic = state_topic(c->state, request->topic);
+    struct portion portion = portion_of(call);
+    int32_t ending = 0;
+    for (int32_t i = 0; i < portion.count; i++) {
+        response->partition = topic == NULL ? -1 : shard_names_find(topic, portion.names[i]);
+        enum shard_phase phase =
+            response->partition < 0 ? SHARD_VACANT : shard_names_phase(topic, response->partition);
+        if (phase == (portion.is_deletion ? SHARD_LIVE : SHARD_VACANT)) {
+            return false;
+        }
+        ending += phase == SHARD_ENDING;
+        if (phase == SHARD_ENDING && !portion.is_deletion && response->error_code == KAFKA_NONE) {
+            response->error_code = KAFKA_REASSIGNMENT_IN_PROGRESS;
+            response->error_message =
+                reply_text(call,
+                           "The shard \"%.*s\" was deleted, and its owner may still work on it. "
+                           "Repeat the call in a moment.",
+                           REPLY_SPAN(portion.names[i]));
+        }
+    }
+    response->ending += ending;
+    call->done += portion.count;
+    return true;
+}
+
+static void portion_done(struct coordinator *c,
+                         struct proposal *proposal,
+                         const struct verdict *verdicts,
+                         int count)
+{
+    struct audit *audit = proposal->data;
+    struct call *call = proposal->call;
+    struct shard_names_response *response = audit->response;
+    struct verdict verdict = count == 0 ? (struct verdict){0} : verdicts[0];
+    bool is_deletion = count > 0 && audit->changes[0].item == RECORD_SHARDS_DELETED;
+    *(is_deletion ? &c->counters.shards_deleted : &c->counters.shards_created) += verdict.id;
+    audit_log(audit, verdicts, count);
+    audit_free(audit);
+    reclaim_start(c);
+    if (call == NULL) {
+        return;
+    }
+    const struct shard_names_request *request = call->request;
+    *(is_deletion ? &response->deleted : &response->created) += (int32_t)verdict.id;
+    if (verdict.error != KAFKA_NONE || !note(c, call, response) ||
+        call->done < request->create_count + request->remove_count) {
+        call_decide(c, call);
+    } else if (call->done == 1 && request->remove_count == 1 && response->ending == 1) {
+        reclaim_await(c, call);
+    } else {
+        reply_send(c, call, response);
+    }
+}
+
+/* ---- The call ---- */
+
+static struct refusal check_request(struct call *call)
+{
+    const struct shard_names_request *request = call->request;
+    if (request->create_count + request->remove_count > LIMIT_SHARD_NAMES) {
+        return reply_refusal(call, KAFKA_INVALID_REQUEST,
+                             "One call may name %d shards. Nothing was done: make several calls.",
+                             LIMIT_SHARD_NAMES);
+    }
+    if (request->weight > LIMIT_SHARD_WEIGHT) {
+        return reply_refusal(call, KAFKA_INVALID_REQUEST, "A weight is at most %d.",
+                             LIMIT_SHARD_WEIGHT);
+    }
+    struct refusal refusal = shard_calls_check_names(call, request->create, request->create_count);
+    return refusal.error != KAFKA_NONE
+               ? refusal
+               : shard_calls_check_names(call, request->remove, request->remove_count);
+}
+
+static struct refusal decide(struct coordinator *c, struct call *call, struct audit *audit)
+{
+    const struct shard_names_request *request = call->request;
+    const struct topic *topic;
+    struct refusal missing = topics_find(c, request->topic, &topic);
+    if (state_totals(c->state)->feature_level < FEATURE_LEVEL_WORKERS) {
+        return reply_refusal(call, KAFKA_UNSUPPORTED_VERSION,
+                             "Named shards need feature level %d. Upgrade all nodes, then run "
+                             "rosterctl upgrade finish.",
+                             FEATURE_LEVEL_WORKERS);
+    }
+    if (topic != NULL && topic->labels == NULL) {
+        return reply_refusal(call, KAFKA_TOPIC_ALREADY_EXISTS,
+                             "This topic's shards are numbered. Named shards need another topic, "
+                             "which the first of them creates.");
+    }
+    if (!portion_of(call).is_deletion) {
+        return add_named(c, call, topic, audit);
+    }
+    if (topic != NULL) {
+        add_deleted(c, call, topic, audit);
+    }
+    return missing;
+}
+
+void shard_naming_handle(struct coordinator *c, struct call *call)
+{
+    if (call->attempts++ == 0) {
+        struct refusal refusal = check_request(call);
+        call->response = shard_calls_error(call, refusal);
+        if (refusal.error != KAFKA_NONE) {
+            reply_send(c, call, call->response);
+            return;
+        }
+    }
+    if (c->is_stopping || c->now_ms - call->arrived_ms > LIMIT_SHARD_WAIT_MS) {
+        reply_timed_out(c, call);
+        return;
+    }
+    struct audit *audit = audit_new(c, call, (void *)(uintptr_t)call->response);
+    struct refusal refusal = decide(c, call, audit);
+    if (refusal.error == KAFKA_NONE) {
+        audit_propose(c, audit, call, portion_done);
+        return;
+    }
+    audit_free(audit);
+    if (!confirm_facts(c,
+                       call)) { /* a new entry also brings the time by which numbers have rested */
+        shard_calls_refuse(c, call, refusal);
+    }
+}
+
+void *shard_naming_error(struct call *call, int16_t error)
+{
+    return shard_calls_error(call, topics_refuse_call(error));
+}

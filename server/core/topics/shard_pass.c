@@ -1,0 +1,115 @@
+#include "server/core/topics/shard_pass.h"
+
+#include "server/core/facts/lineage.h"
+
+enum { WORK_PER_TURN = 20000 };
+
+/* ---- The shards ---- */
+
+/* Returns false if the pass has no room for another shard. */
+static bool collect_topic(struct shard_pass *pass, const struct topic *topic)
+{
+    for (; pass->partition < topic->partitions_count; pass->partition++) {
+        if (!pass->rules->is_candidate(topic, pass->partition)) {
+            continue;
+        }
+        if (pass->count == LIMIT_RETIRING_SHARDS) {
+            return false;
+        }
+        pass->shards[pass->count++] = (struct shard_candidate){
+            topic->id, lineage_shard(topic, pass->partition)->version, pass->partition};
+    }
+    pass->work -= topic->partitions_count;
+    pass->topic = 0;
+    pass->partition = 0;
+    return true;
+}
+
+static const struct topic *next_topic(struct coordinator *c, struct shard_pass *pass)
+{
+    if (pass->topic != 0) {
+        const struct topic *topic = state_topic_by_id(c->state, pass->topic);
+        if (topic != NULL) {
+            return topic;
+        }
+    }
+    const struct topic *topic = state_next_topic(c->state, &pass->at_topic);
+    pass->topic = topic == NULL ? 0 : topic->id;
+    pass->partition = 0;
+    return topic;
+}
+
+static void collect(struct coordinator *c, struct shard_pass *pass)
+{
+    while (pass->work > 0) {
+        const struct topic *topic = next_topic(c, pass);
+        pass->work--;
+        if (topic == NULL) {
+            pass->at_topic = 0;
+            pass->stage = PASS_ASKING;
+            return;
+        }
+        if (!pass->rules->may_have(topic)) {
+            pass->topic = 0;
+        } else if (!collect_topic(pass, topic)) {
+            pass->stage = PASS_ASKING;
+            return;
+        }
+    }
+}
+
+int32_t shard_pass_same_topic(const struct shard_pass *pass, int32_t first)
+{
+    int32_t low = first + 1;
+    int32_t high = pass->count;
+    while (low < high) {
+        int32_t middle = (low + high) / 2;
+        if (pass->shards[middle].topic == pass->shards[first].topic) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low - first;
+}
+
+/* ---- The groups ---- */
+
+static void ask_group(struct coordinator *c, struct shard_pass *pass, const struct group *group)
+{
+    int32_t kept = 0;
+    for (int32_t at = 0, count; at < pass->count; at += count) {
+        struct shard_candidate *shards = &pass->shards[at];
+        const struct topic *topic = state_topic_by_id(c->state, shards->topic);
+        count = shard_pass_same_topic(pass, at);
+        int32_t left = topic == NULL ? 0 : pass->rules->ask(c, group, topic, shards, count);
+        if (kept < at) {
+            memmove(&pass->shards[kept], shards, (size_t)left * sizeof *shards);
+        }
+        kept += left;
+        pass->work--;
+    }
+    pass->count = kept;
+}
+
+bool shard_pass_turn(struct coordinator *c, struct shard_pass *pass)
+{
+    if (pass->stage == PASS_IDLE) {
+        pass->stage = PASS_COLLECTING;
+        pass->count = 0;
+        pass->at_group = 0;
+    }
+    pass->work = WORK_PER_TURN;
+    if (pass->stage == PASS_COLLECTING) {
+        collect(c, pass);
+    }
+    while (pass->stage == PASS_ASKING && pass->work > 0) {
+        const struct group_slot *slot = state_next_group(c->state, &pass->at_group);
+        if (slot == NULL || pass->count == 0) {
+            pass->stage = PASS_IDLE;
+        } else {
+            ask_group(c, pass, slot->facts);
+        }
+    }
+    return pass->stage == PASS_IDLE;
+}
