@@ -76,9 +76,11 @@ add_library(backup STATIC
     system/backup_file.c)
 target_link_libraries(backup PUBLIC shell PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
 
+add_subdirectory(http)
 add_subdirectory(admin)
+add_subdirectory(workers)
 add_subdirectory(ctl)
 add_executable(rosterd main.c service/notify.c service/service.c)
-target_link_libraries(rosterd PRIVATE admin shell)
+target_link_libraries(rosterd PRIVATE workers admin shell)
 install(TARGETS rosterd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

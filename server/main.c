@@ -6,7 +6,7 @@
 
 #include "rpc/build.h"
 #include "rpc/ensure.h"
-#include "server/admin/port.h"
+#include "server/admin/admin.h"
 #include "server/backup/restore.h"
 #include "server/backup/schedule.h"
 #include "server/config/config.h"
@@ -16,6 +16,7 @@
 #include "server/system/entropy.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
+#include "server/workers/workers.h"
 
 /* config_help_print() documents them. */
 enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
@@ -102,6 +103,7 @@ static int run(struct config *config)
 {
     static struct server server;
     static struct admin admin;
+    static struct workers workers;
     static struct service service;
     static struct schedule schedule;
     char message[2048];
@@ -110,12 +112,14 @@ static int run(struct config *config)
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
     if (!restore_make_way(config, message, sizeof message) ||
+        !workers_listen(&workers, config, message, sizeof message) ||
         !server_open(&server, config, message, sizeof message) ||
-        !port_open(&admin, &server, message, sizeof message)) {
+        !admin_open(&admin, &server, &workers.port, message, sizeof message)) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         /* Parts of the node may run already. Nothing needs to be closed in order. */
         _exit(EXIT_FAILURE);
     }
+    workers_open(&workers, &server);
     service_init(&service, &server, config);
     schedule_open(&schedule, &server);
     signals_release();

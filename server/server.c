@@ -31,11 +31,16 @@ static rlim_t raise_descriptors(void)
     return limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
 }
 
+int64_t server_spare_descriptors(const struct config *config)
+{
+    int64_t admin = config->has_admin ? config->admin_connections_max : 0;
+    return (int64_t)raise_descriptors() - config->connections_max - admin - DESCRIPTORS_RESERVED;
+}
+
 bool server_has_descriptors(const struct config *config, char *message, size_t message_len)
 {
-    rlim_t most = raise_descriptors();
-    rlim_t admin = config->has_admin ? (rlim_t)config->admin_connections_max : 0;
-    rlim_t needed = (rlim_t)config->connections_max + admin + DESCRIPTORS_RESERVED;
+    int64_t most = (int64_t)raise_descriptors();
+    int64_t needed = most - server_spare_descriptors(config);
     if (most >= needed) {
         return true;
     }
@@ -61,6 +66,10 @@ static void make_card(struct server *server)
     if (config->has_admin) {
         node.admin_host = span_from_cstr(config->admin_redirect.host);
         node.admin_port = config->admin_redirect.port;
+    }
+    if (config->has_workers) {
+        node.workers_host = span_from_cstr(config->workers_redirect.host);
+        node.workers_port = config->workers_redirect.port;
     }
     for (size_t i = 0; i < config->listeners_count; i++) {
         const struct endpoint_listener *advertised = &config->advertised[i];
@@ -165,8 +174,8 @@ static void on_signal(uv_signal_t *handle, int number)
     struct server *server = handle->data;
     switch (number) {
         case SIGUSR1:
-            if (server->part.report != NULL) {
-                server->part.report(server->part.ctx);
+            if (server->admin.report != NULL) {
+                server->admin.report(server->admin.ctx);
             }
             break;
         case SIGHUP:

@@ -34,14 +34,16 @@ enum stop_phase {
     STOP_CLOSING       /* the log is closed, then the loop ends */
 };
 
-/* A further port of a node. This layer only ends it and lets it report (admin/port.h). main.c
- * adds it after server_open(). */
+/* A further port of a node. This layer only ends it and lets it report (admin/admin.h,
+ * workers/workers.h). main.c adds it after server_open(). */
 struct server_part {
     /* Closes the port's handles on the loop. Every call has been answered. NULL: there is no
      * further port. */
     void (*close)(void *ctx);
     /* Writes the line of status, for SIGUSR1. NULL: there is none. */
     void (*report)(void *ctx);
+    /* Whether answers have still to leave. NULL: an orderly end does not wait for them. */
+    bool (*is_busy)(void *ctx);
     void *ctx;
 };
 
@@ -64,7 +66,8 @@ struct server_backups {
 struct server {
     uv_loop_t loop;
     struct server_service service;
-    struct server_part part;
+    struct server_part admin;
+    struct server_part workers;
     const struct config *config;
     struct datadir datadir;
     struct server_backups backups;
@@ -100,6 +103,8 @@ bool server_open(struct server *server,
 /* Runs the node until a signal ends it, then frees everything. */
 void server_run(struct server *server);
 
+/* The open files that remain when clients and operators have all their connections. */
+int64_t server_spare_descriptors(const struct config *config);
 /* Whether the process may open the files that [config] needs. If not, [message] says what to do. */
 bool server_has_descriptors(const struct config *config, char *message, size_t message_len);
 /* Gives the coordinator and the connections their limits again, after a reload. */

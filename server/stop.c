@@ -97,8 +97,11 @@ static void on_log_closed(void *ctx)
     dispatch_close(&server->dispatch);
     conns_end_turn(&server->conns);
     conns_close(&server->conns);
-    if (server->part.close != NULL) {
-        server->part.close(server->part.ctx);
+    if (server->admin.close != NULL) {
+        server->admin.close(server->admin.ctx);
+    }
+    if (server->workers.close != NULL) {
+        server->workers.close(server->workers.ctx);
     }
     if (server->backups.alarm != NULL) {
         alarm_close(server->backups.alarm);
@@ -139,6 +142,13 @@ static void after_answers(struct server *server)
     }
 }
 
+static bool is_flushed(const struct server *server)
+{
+    const struct server_part *workers = &server->workers;
+    return server->conns.count == 0 &&
+           (workers->is_busy == NULL || !workers->is_busy(workers->ctx));
+}
+
 void stop_turn(struct server *server)
 {
     bool is_due = now_of(server) >= server->stop_due_ms;
@@ -167,7 +177,7 @@ void stop_turn(struct server *server)
             }
             break;
         case STOP_FLUSHING:
-            if (is_due || server->conns.count == 0) {
+            if (is_due || is_flushed(server)) {
                 close_log(server);
             }
             break;

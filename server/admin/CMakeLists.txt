@@ -5,13 +5,10 @@ add_custom_command(OUTPUT openapi_file.c
         -P ${CMAKE_CURRENT_SOURCE_DIR}/openapi.cmake
     DEPENDS ${OPENAPI} openapi.cmake)
 add_library(admin STATIC
-    answer.c
-    audit_line.c
+    admin.c
     backup.c
-    body.c
     cluster.c
     cluster_change.c
-    exchange.c
     feature_level.c
     group.c
     group_delete.c
@@ -21,9 +18,7 @@ add_library(admin STATIC
     group_start.c
     group_topics.c
     groups.c
-    incoming.c
     lag.c
-    listen.c
     member.c
     metrics/exposition.c
     metrics/family_groups.c
@@ -33,16 +28,8 @@ add_library(admin STATIC
     metrics/status.c
     metrics/survey.c
     openapi.c
-    page.c
-    percent.c
     ${CMAKE_CURRENT_BINARY_DIR}/openapi_file.c
-    port.c
     probes.c
-    query.c
-    refusal.c
-    route.c
-    sender.c
-    shape.c
     shard_change.c
     shard_holders.c
     shards.c
@@ -50,4 +37,4 @@ add_library(admin STATIC
     topic_change.c
     topic_page.c
     topics.c)
-target_link_libraries(admin PUBLIC backup shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+target_link_libraries(admin PUBLIC backup http)

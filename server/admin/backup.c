@@ -2,12 +2,12 @@
  * GET /node/log says how far a node's log goes, and GET /node/backup is the state at its end.
  * PUT /node/backup gives a backup to a node that waits for it. */
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/backup/copy.h"
 #include "server/backup/restore.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/shape.h"
 
 /* A backup in transit is held in memory, so there is one at a time. */
 static bool take_turn(struct exchange *exchange)

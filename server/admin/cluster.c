@@ -4,17 +4,20 @@
 #include <stdlib.h>
 
 #include "rpc/build.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/shape.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
 static json_t *endpoint(struct span host, int32_t port)
 {
+    if (span_is_null(host)) {
+        return json_null();
+    }
     json_t *json = shape_object();
     shape_set(json, "host", shape_text(host));
     shape_set(json, "port", shape_number((uint64_t)port));
@@ -46,9 +49,8 @@ static json_t *show_node(const struct driver *driver, const struct node *node)
     shape_set(json, "index", is_known ? shape_number(progress.applied_index) : json_null());
     shape_set(json, "highest_feature_level", json_integer(node->feature_level));
     shape_set(json, "listeners", listeners_of(node));
-    shape_set(json, "admin",
-              span_is_null(node->admin_host) ? json_null()
-                                             : endpoint(node->admin_host, node->admin_port));
+    shape_set(json, "admin", endpoint(node->admin_host, node->admin_port));
+    shape_set(json, "workers", endpoint(node->workers_host, node->workers_port));
     return json;
 }
 

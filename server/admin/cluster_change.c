@@ -5,15 +5,15 @@
 #include <string.h>
 
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
 #include "server/core/groups/read.h"
 #include "server/core/records/feature_level.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
 #include "server/server.h"
 
 enum { MESSAGE_BYTES = 600 };

@@ -1,13 +1,13 @@
 /* PUT /v1/cluster/feature-level, with the body {"level": 1}: ends an upgrade (docs/UPGRADING.md).
  */
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
 #include "server/admin/views.h"
 #include "server/core/call/reply.h"
 #include "server/core/raise_level.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
 #include "server/server.h"
 
 void feature_level_begin(struct exchange *exchange)

@@ -1,19 +1,19 @@
 /* GET /v1/groups/{group}: a group, and a page of its members in the order in which they joined. */
-#include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
 #include "server/admin/limits.h"
 #include "server/admin/member.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/group_shards.h"
 #include "server/core/facts/state.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 
 /* The members are copied at one moment, so that no page shows a partition with two owners. */
 struct page {
-    const struct member_copy *members[ADMIN_PAGE_ITEMS];
-    int64_t next[ADMIN_PAGE_ITEMS]; /* the place of the member after each; -1: it is the last */
+    const struct member_copy *members[HTTP_PAGE_ITEMS];
+    int64_t next[HTTP_PAGE_ITEMS]; /* the place of the member after each; -1: it is the last */
     int32_t count;
 };
 

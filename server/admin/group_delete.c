@@ -3,10 +3,10 @@
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
 #include "server/admin/views.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
 
 void group_delete_begin(struct exchange *exchange)
 {

@@ -2,17 +2,17 @@
  * with its committed offsets, in the order of topics' creation and of partitions. */
 #include <stdlib.h>
 
-#include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/lag.h"
 #include "server/admin/limits.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/offsets/past.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 

@@ -1,13 +1,13 @@
 /* GET /v1/groups/{group}/owners: a page of the partitions of a server-assigned group, each with its
  * owner and its ownership epoch, R15 (ownership epochs). */
-#include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
 #include "server/admin/group_topics.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/state.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 
 static json_t *show_owner(const struct state *state,
                           const struct group *group,

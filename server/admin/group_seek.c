@@ -9,16 +9,16 @@
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
 #include "server/admin/limits.h"
-#include "server/admin/refusal.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
 #include "server/core/groups/read.h"
 #include "server/core/limits.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
 #include "server/server.h"
 
 /* ---- The request. Each of its topics has one partition. ---- */
@@ -60,12 +60,12 @@ static bool read_request(struct exchange *exchange, struct offset_commit_request
     if (!body_has_only(exchange, exchange->json, "offsets dry_run")) {
         return false;
     }
-    if (json_array_size(list) == 0 || json_array_size(list) > ADMIN_PAGE_ITEMS ||
+    if (json_array_size(list) == 0 || json_array_size(list) > HTTP_PAGE_ITEMS ||
         (dry_run != NULL && !json_is_boolean(dry_run))) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
                      "The member \"offsets\" must be a list of 1 to %d offsets, and \"dry_run\" "
                      "true or false.",
-                     ADMIN_PAGE_ITEMS);
+                     HTTP_PAGE_ITEMS);
         return false;
     }
     if (exchange->parts[0].len > LIMIT_GROUP_ID_BYTES) {
@@ -112,8 +112,6 @@ void group_seek_begin(struct exchange *exchange)
     if (!read_request(exchange, request)) {
         return;
     }
-    json_object_del(exchange->json,
-                    "offsets"); /* now, because many exchanges may end in one turn */
     if (is_dry_run(exchange) || find_unknown(exchange, request) != NULL) {
         exchange_call(exchange, CALL_READ, 0, request);
     } else {

@@ -1,12 +1,12 @@
 /* PUT /v1/groups/{group}/start, with the body {"at": "latest"}: says where the group starts in
  * topics that it has not subscribed to yet (docs/SHARDS.md). The group need not exist yet. */
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
 #include "server/admin/views.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
 
 void group_start_begin(struct exchange *exchange)
 {

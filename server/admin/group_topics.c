@@ -1,8 +1,8 @@
 #include "server/admin/group_topics.h"
 
 #include "rpc/reader.h"
-#include "server/admin/exchange.h"
 #include "server/core/facts/state.h"
+#include "server/http/exchange.h"
 
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group)
 {

@@ -7,18 +7,18 @@
 #include <strings.h>
 
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/limits.h"
-#include "server/admin/page.h"
-#include "server/admin/percent.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/state.h"
 #include "server/core/groups/group_state.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/percent.h"
+#include "server/http/shape.h"
 
 const char *group_head_type(const struct group *group)
 {

@@ -2,9 +2,9 @@
 #ifndef SERVER_ADMIN_LIMITS_H
 #define SERVER_ADMIN_LIMITS_H
 
+#include "server/http/limits.h"
+
 enum {
-    /* Items on a page, and offsets that one request sets. More are answered with status 400. */
-    ADMIN_PAGE_ITEMS = 500,
     /* Items that are examined for one page. So a page can be short if a filter rejects many. */
     ADMIN_SCAN_ITEMS = 20000,
     /* Partitions and topics on a page of members. The page ends with the member that exceeds it. */
@@ -12,15 +12,8 @@ enum {
     /* A page of members or offsets shows one moment, so its facts are copied without a pause. The
      * page ends with the item that makes the copy larger than this. */
     ADMIN_PAGE_BYTES = 512 << 10,
-    /* A longer answer leaves in pieces of this size. */
-    ADMIN_PIECE_BYTES = 32 << 10,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
-    /* While admin.max.connections are in use, a connection whose request has not arrived is closed
-     * after this time. The request of a health probe arrives at once. */
-    ADMIN_SILENT_MS = 100,
-    /* Bytes of a request's path in the log. The rest is cut off. */
-    ADMIN_LINE_BYTES = 1024,
 };
 
 #endif

@@ -1,11 +1,11 @@
 #include "server/admin/member.h"
 
 #include "rpc/codec.h"
-#include "server/admin/exchange.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/facts/state.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 
 struct member_copy {
     struct span member_id, instance_id, client_id, host;

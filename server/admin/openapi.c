@@ -1,7 +1,7 @@
 /* GET /openapi.json: docs/openapi.json as this build has it. */
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
 #include "server/admin/views.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
 
 /* Made by the build (openapi.cmake). */
 extern const unsigned char openapi_file[];

@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "rpc/span.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
 #include "server/admin/views.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
 #include "server/server.h"
 
 static const char text_plain[] = "text/plain; charset=utf-8";

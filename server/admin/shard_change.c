@@ -1,13 +1,13 @@
 /* POST /v1/topics/{topic}/shards/split, merge, seal and end, with the body {"shards":
  * [{"partition": 3, "end": 17}, …]}. Either all of these shards change, or none. */
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
 
 /* Without [needs_end] the end may be missing: -1 stands for the end that was reported before. */
 static bool read_shard(struct exchange *exchange,
@@ -49,7 +49,6 @@ static void begin_change(struct exchange *exchange, int16_t key)
             return;
         }
     }
-    json_object_clear(exchange->json); /* now, because many exchanges may end in one turn */
     exchange_call(exchange, key, 0, request);
 }
 

@@ -1,13 +1,13 @@
 /* GET /v1/topics/{topic}/shards/{partition}/holders: which groups keep a sealed shard from being
  * retired. */
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
-#include "server/admin/refusal.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
 
 /* Returns -1 if [text] is not a partition number. */
 static int32_t parse_partition(struct span text)

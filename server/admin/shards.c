@@ -1,9 +1,9 @@
 /* GET /v1/topics/{topic}/shards: a page of a topic's partitions with their lineage
  * (docs/SHARDS.md). */
-#include "server/admin/shape.h"
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
+#include "server/http/shape.h"
 
 static json_t *show_shard(const struct topic *topic, int32_t partition)
 {

@@ -1,8 +1,8 @@
 /* GET /v1/topics/{topic}: a topic and a page of its partitions. */
-#include "server/admin/shape.h"
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
+#include "server/http/shape.h"
 
 static json_t *show_partition(const struct topic *topic, int32_t partition)
 {

@@ -2,13 +2,13 @@
 #include "rpc/api.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
-#include "server/admin/answer.h"
-#include "server/admin/body.h"
-#include "server/admin/exchange.h"
-#include "server/admin/percent.h"
-#include "server/admin/refusal.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/percent.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
 
 enum { PARTITIONS_DEFAULT = 1, TIMEOUT_MS = 5000 };
 

@@ -1,12 +1,12 @@
 #include "server/admin/topic_page.h"
 
 #include "rpc/errors.h"
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
-#include "server/admin/page.h"
-#include "server/admin/percent.h"
-#include "server/admin/shape.h"
 #include "server/core/facts/state.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/percent.h"
+#include "server/http/shape.h"
 
 json_t *topic_page_head(struct exchange *exchange, const struct topic *topic)
 {

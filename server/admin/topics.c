@@ -1,13 +1,13 @@
 /* GET /v1/topics: a page of topics in the order of their creation. */
 #include <string.h>
 
-#include "server/admin/exchange.h"
 #include "server/admin/limits.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 
 static bool passes(const struct query *query, const struct topic *topic)
 {

@@ -53,9 +53,13 @@ struct config {
     struct endpoint_listener listener[CONFIG_LISTENERS_MAX];
     struct endpoint_listener advertised[CONFIG_LISTENERS_MAX]; /* what clients are told of each */
     size_t listeners_count;
-    bool has_admin;                         /* there is an admin port */
-    struct endpoint admin;                  /* where it listens; the host "" means every address */
-    struct endpoint admin_redirect;         /* where the other nodes redirect operators to */
+    bool has_admin;                 /* there is an admin port */
+    struct endpoint admin;          /* where it listens; the host "" means every address */
+    struct endpoint admin_redirect; /* where the other nodes redirect operators to */
+    bool has_workers;               /* the same three for the workers' port */
+    struct endpoint workers;
+    struct endpoint workers_redirect;
+    bool is_workers_auto; /* nobody has asked for that port, so the node also starts without it */
     const char *assignors[LIMIT_ASSIGNORS]; /* string constants, in the order of the key */
     int32_t assignors_count;
     int32_t migration; /* enum limits_migration */

@@ -1,4 +1,4 @@
-/* Where clients and operators connect. */
+/* Where clients, operators and workers connect. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -104,44 +104,70 @@ static void check_advertised(struct config *config, struct buf *errors)
     }
 }
 
-static void parse_admin(const char *key, const char *text, struct endpoint *at, struct buf *errors)
+/* Reads NAME.listen and NAME.advertised. Returns whether there is such a port. The listeners must
+ * have been checked: the port may be advertised with the host of the first one. */
+static bool check_http(const struct config *config,
+                       const char *name,
+                       const char *listen,
+                       const char *advertised,
+                       struct endpoint *at,
+                       struct endpoint *redirect,
+                       struct buf *errors)
 {
-    const char *wrong = endpoint_parse(span_from_cstr(text), at);
-    if (wrong != NULL) {
-        config_error(errors, "%s: \"%.100s\": %s", key, text, wrong);
+    if (listen[0] == '\0') {
+        return false;
     }
+    const char *wrong = endpoint_parse(span_from_cstr(listen), at);
+    if (wrong != NULL) {
+        config_error(errors, "%s.listen: \"%.100s\": %s", name, listen, wrong);
+    }
+    if (advertised[0] == '\0') {
+        *redirect = *at;
+        if (endpoint_is_any(at)) {
+            memcpy(redirect->host, config->advertised[0].at.host, sizeof redirect->host);
+        }
+        return true;
+    }
+    wrong = endpoint_parse(span_from_cstr(advertised), redirect);
+    if (wrong == NULL && endpoint_is_any(redirect)) {
+        wrong = "nobody can connect to this address; write one that other machines reach";
+    }
+    if (wrong != NULL) {
+        config_error(errors, "%s.advertised: \"%.100s\": %s", name, advertised, wrong);
+    }
+    return true;
 }
 
-/* The listeners must have been checked: the admin port may be advertised with the host of the first
- * one. */
-static void check_admin(struct config *config, struct buf *errors)
+/* A configuration from before the workers' port may give 9095 to something else, also to a node on
+ * the same machine that starts later. */
+static bool has_usual_ports(const struct config *config)
 {
-    size_t before = errors->len;
-    config->has_admin = config->admin_listen[0] != '\0';
-    if (!config->has_admin) {
-        return;
+    enum { ADMIN_PORT = 9094, WORKERS_PORT = 9095 };
+    bool has = config->has_admin && config->admin.port == ADMIN_PORT &&
+               config->peer_at.port != WORKERS_PORT;
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        has &= config->listener[i].at.port != WORKERS_PORT;
     }
-    parse_admin("admin.listen", config->admin_listen, &config->admin, errors);
-    if (config->admin_advertised[0] != '\0') {
-        parse_admin("admin.advertised", config->admin_advertised, &config->admin_redirect, errors);
-        if (errors->len == before && endpoint_is_any(&config->admin_redirect)) {
-            config_error(errors,
-                         "admin.advertised: \"%.100s\": nobody can connect to this address; write "
-                         "one that operators reach",
-                         config->admin_advertised);
+    for (size_t i = 0; i < config->peers_count; i++) {
+        const char *host = config->peers[i].at.host;
+        for (size_t k = 0; k < i; k++) {
+            has &= strcmp(host, config->peers[k].at.host) != 0 && strncmp(host, "127.", 4) != 0;
         }
-        return;
     }
-    config->admin_redirect = config->admin;
-    if (endpoint_is_any(&config->admin)) {
-        memcpy(config->admin_redirect.host, config->advertised[0].at.host,
-               sizeof config->admin_redirect.host);
-    }
+    return has;
 }
 
 void config_listeners_check(struct config *config, struct buf *errors)
 {
     check_listeners(config, errors);
     check_advertised(config, errors);
-    check_admin(config, errors);
+    config->has_admin = check_http(config, "admin", config->admin_listen, config->admin_advertised,
+                                   &config->admin, &config->admin_redirect, errors);
+    const char *listen = config->workers_listen;
+    config->is_workers_auto = strcmp(listen, "auto") == 0;
+    if (config->is_workers_auto) {
+        listen = has_usual_ports(config) ? "127.0.0.1:9095" : "";
+    }
+    config->has_workers = check_http(config, "workers", listen, config->workers_advertised,
+                                     &config->workers, &config->workers_redirect, errors);
 }

@@ -1,4 +1,4 @@
-/* The addresses on which the node listens: for clients, operators and peers. */
+/* The addresses on which the node listens: for clients, operators, workers and peers. */
 #include <errno.h>
 #include <netdb.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #include "server/config/config_parts.h"
 
-enum { PLACES_MAX = CONFIG_LISTENERS_MAX + 2 };
+enum { PLACES_MAX = CONFIG_LISTENERS_MAX + 3 };
 
 struct place {
     const char *key;
@@ -24,6 +24,9 @@ static size_t list_places(const struct config *config, struct place places[PLACE
     }
     if (config->has_admin) {
         places[count++] = (struct place){"admin.listen", "", &config->admin};
+    }
+    if (config->has_workers) {
+        places[count++] = (struct place){"workers.listen", "", &config->workers};
     }
     if (config->peer_at.port != 0) {
         places[count++] = (struct place){"the port for peers", "", &config->peer_at};

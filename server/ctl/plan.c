@@ -7,7 +7,7 @@
 #include "server/ctl/client.h"
 #include "server/ctl/table.h"
 
-/* One request fits ADMIN_PAGE_ITEMS and the default of admin.request.max.bytes. */
+/* One request fits HTTP_PAGE_ITEMS and the default of admin.request.max.bytes. */
 enum { PART_OFFSETS = 500, PART_BYTES = 60000 };
 enum { PLACE_BYTES = 300 }; /* of TOPIC:PARTITION */
 

@@ -237,7 +237,7 @@ class Bad(ask.AdminTest):
         other.expected_exits = {1}
         other.spawn(1)
         self.assertEqual(other.processes[1].wait(20), 1)
-        self.assertIn("change admin.listen, or leave it empty", base.log_text(other, 1))
+        self.assertRegex(base.log_text(other, 1), "admin.listen .*change this key, or leave it")
 
     def test_the_document_is_served(self):
         answer = ask.send(self.port, "GET", "/openapi.json")

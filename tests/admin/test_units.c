@@ -2,13 +2,13 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "server/admin/admin.h"
 #include "server/admin/limits.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/lowest.h"
-#include "server/admin/percent.h"
-#include "server/admin/query.h"
-#include "server/admin/route.h"
-#include "server/admin/shape.h"
+#include "server/http/percent.h"
+#include "server/http/query.h"
+#include "server/http/shape.h"
 
 static struct span text(const char *of)
 {
@@ -19,13 +19,13 @@ static const struct route *find(const char *method, const char *path)
 {
     struct span parts[ROUTE_PARTS];
     char allowed[64];
-    return route_find(method, text(path), parts, allowed);
+    return route_find(admin_routes, method, text(path), parts, allowed);
 }
 
 Test(admin_route, every_row_is_found_by_its_own_path)
 {
     int count = 0;
-    for (const struct route *route = NULL; (route = route_next(route)) != NULL; count++) {
+    for (const struct route *route = admin_routes; route->method != NULL; route++, count++) {
         cr_assert_eq(find(route->method, route->path), route, "%s", route->path);
         cr_assert(strcmp(route->method, "GET") != 0 || find("HEAD", route->path) == route);
         cr_assert_null(find("TRACE", route->path));
@@ -38,15 +38,17 @@ Test(admin_route, says_which_methods_a_path_has)
 {
     struct span parts[ROUTE_PARTS];
     char allowed[64];
-    cr_assert_null(route_find("PUT", text("/v1/cluster"), parts, allowed));
+    cr_assert_null(route_find(admin_routes, "PUT", text("/v1/cluster"), parts, allowed));
     cr_assert_str_eq(allowed, "GET");
-    cr_assert_null(route_find("PUT", text("/v1/topics/a"), parts, allowed));
+    cr_assert_null(route_find(admin_routes, "PUT", text("/v1/topics/a"), parts, allowed));
     cr_assert_str_eq(allowed, "GET, DELETE");
-    cr_assert_not_null(route_find("GET", text("/v1/topics/a/shards/7/holders"), parts, allowed));
+    cr_assert_not_null(
+        route_find(admin_routes, "GET", text("/v1/topics/a/shards/7/holders"), parts, allowed));
     cr_assert(span_equal(parts[1], text("7")));
-    cr_assert_null(route_find("GET", text("/v1/clusters"), parts, allowed));
+    cr_assert_null(route_find(admin_routes, "GET", text("/v1/clusters"), parts, allowed));
     cr_assert_str_eq(allowed, "");
-    cr_assert_not_null(route_find("GET", text("/v1/groups/a%2Fb/offsets"), parts, allowed));
+    cr_assert_not_null(
+        route_find(admin_routes, "GET", text("/v1/groups/a%2Fb/offsets"), parts, allowed));
     cr_assert(span_equal(parts[0], text("a%2Fb")));
     static const char *const none[] = {
         "", "v1", "/v1/topics/", "/v1/topics//shards", "/v1/groups/a/b", "/livez/", "//livez"};
@@ -91,12 +93,12 @@ Test(admin_query, limits_and_places)
     const struct route *route = find("GET", "/v1/groups");
     arena_init(&arena, SIZE_MAX);
     cr_assert(query_parse(&query, route, &arena, text(""), &wrong, &name));
-    cr_assert_eq(query.limit, ADMIN_PAGE_ITEMS);
+    cr_assert_eq(query.limit, HTTP_PAGE_ITEMS);
     cr_assert(span_is_null(query.prefix) && span_is_null(query.state) && span_is_null(query.type));
     cr_assert(query_parse(&query, route, &arena,
                           text("limit=500&after=7.65&prefix=a%26b&state=empty&type=Classic"),
                           &wrong, &name));
-    cr_assert_eq(query.limit, ADMIN_PAGE_ITEMS);
+    cr_assert_eq(query.limit, HTTP_PAGE_ITEMS);
     cr_assert_eq(query.after[0], 7);
     cr_assert_eq(query.after[1], 65);
     cr_assert(span_equal(query.prefix, text("a&b")));

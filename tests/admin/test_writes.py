@@ -65,7 +65,7 @@ class Writes(ask.AdminTest):
             self.assertRegex(log, pattern)
 
     def test_bodies(self):
-        for body, phrase in ((b"", "not a JSON object"), (b"{", "not a JSON object"),
+        for body, phrase in ((b"", "must be a text"), (b"{", "not a JSON object"),
                              (b"[]", "not a JSON object"), (b"null", "not a JSON object"),
                              (b'{"topic": "a"} x', "not a JSON object"),
                              (b'{"topic": "a", "topic": "b"}', "duplicate"),
@@ -155,7 +155,7 @@ class Writes(ask.AdminTest):
         start = "/v1/groups/to%20come/start"
         for body, phrase in (({}, '"at" must be a text'), ({"at": "x"}, '"latest" or "earliest"'),
                              ({"at": "latest", "x": 1}, 'no member "x"'),
-                             (b"", "not a JSON object")):
+                             (b"", "must be a text")):
             self.refused("PUT", start, 400, "INVALID_REQUEST", phrase, body)
         self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
         self.send("GET", "/v1/groups/to%20come", 404)

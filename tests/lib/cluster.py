@@ -39,12 +39,13 @@ class ClusterError(Exception):
 
 class Cluster:
     def __init__(self, n, binary, base_port, directory=None, settings=None, advertised=None,
-                 keep=False, admin_base=None):
+                 keep=False, admin_base=None, workers_base=None):
         self.ids = list(range(1, n + 1))
         self.binary = str(binary)
         self.ports = {i: base_port + i for i in self.ids}
         self.peer_ports = {i: base_port + 50 + i for i in self.ids}
         self.admin_ports = {i: admin_base + i for i in self.ids} if admin_base else {}
+        self.workers_ports = {i: workers_base + i for i in self.ids} if workers_base else {}
         self.settings = dict(settings or {})
         self.advertised = dict(advertised or {})
         self.temporary = directory is None
@@ -64,6 +65,10 @@ class Cluster:
 
     def __exit__(self, *_):
         self.stop()
+
+    def workers(self, i):
+        """The address of the node's port for workers."""
+        return f"127.0.0.1:{self.workers_ports[i]}"
 
     # Files
 
@@ -93,6 +98,7 @@ class Cluster:
             "listeners": f"PLAINTEXT://127.0.0.1:{self.ports[i]}",
             "advertised.listeners": f"PLAINTEXT://{host}:{port}",
             "admin.listen": f"127.0.0.1:{self.admin_ports[i]}" if self.admin_ports else "",
+            **({"workers.listen": self.workers(i)} if self.workers_ports else {}),
             **self.settings,
         }
         text = "".join(f"{name}={value}\n" for name, value in lines.items())

@@ -54,8 +54,9 @@ FOLDERS = {
     "server/": (
         ("main.c",),
         ("service/",),
+        ("workers/",),
         ("admin/",),
-        ("backup/",),
+        ("backup/", "http/"),
         ("*",),
         ("driver/", "net/", "local/", "ctl/"),
         ("config/",),

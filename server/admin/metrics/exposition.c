@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
-#include "server/admin/shape.h"
+#include "server/http/shape.h"
 
 enum { NUMBER_BYTES = 24, PRINTED_BYTES = 256 };
 

@@ -2,9 +2,9 @@
 #ifndef SERVER_ADMIN_METRICS_FAMILY_H
 #define SERVER_ADMIN_METRICS_FAMILY_H
 
+#include "server/admin/admin.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/survey.h"
-#include "server/admin/port.h"
 #include "server/core/call/counters.h"
 
 enum family_column { FAMILY_MAX, FAMILY_USED, FAMILY_QUOTA };

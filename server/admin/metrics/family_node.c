@@ -100,7 +100,13 @@ void family_node_limits(struct exposition *out,
         {"max.connections", config->connections_max, server->conns.count, -1},
         {"queued.max.bytes", config->queued_bytes_max, server->conns.budget.used, -1},
         {"raft.queue.max.bytes", config->raft_queue_bytes_max, log.queue_bytes, -1},
-        {"admin.max.connections", config->admin_connections_max, admin->conns_count, -1},
+        {"admin.max.connections", config->admin_connections_max, admin->port.conns_count, -1},
+        {"workers.max.connections",
+         config->has_workers ? (int64_t)admin->workers->options.connections_max
+                             : config->workers_connections_max,
+         admin->workers->conns_count, -1},
+        {"workers.queued.max.bytes", config->workers_queued_bytes_max, admin->workers->queued_bytes,
+         -1},
     };
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);

@@ -2,12 +2,12 @@
  * without a leader, and a scrape writes nothing to the log. */
 #include <ctype.h>
 
-#include "server/admin/answer.h"
-#include "server/admin/exchange.h"
 #include "server/admin/metrics/family.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/weight.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -62,7 +62,7 @@ static void scrape(struct exchange *exchange, const void *response)
     const struct survey *survey = survey_make(exchange);
     (void)response;
     if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone by now */
-        put_figures(&out, exchange->admin, survey);
+        put_figures(&out, exchange->port->options.owner, survey);
         answer_written(exchange, 200, "text/plain; version=0.0.4; charset=utf-8");
     }
 }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/admin/port.h"
+#include "server/admin/admin.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"

@@ -1,8 +1,8 @@
 #include "server/admin/metrics/survey.h"
 
-#include "server/admin/exchange.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/lowest.h"
+#include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 

@@ -28,6 +28,10 @@ void node_encode_card(const struct node *node, struct buf *out)
     }
     if (node->feature_level > 0) {
         buf_put_u8(out, (uint8_t)node->feature_level);
+        if (!span_is_null(node->workers_host)) {
+            buf_put_span(out, node->workers_host);
+            buf_put_uvarint(out, (uint64_t)node->workers_port);
+        }
     }
 }
 
@@ -74,6 +78,14 @@ static void read_card(struct reader *r, struct node *node, struct node_listener 
         node->admin_port = host.len > 0 ? read_port(r) : 0;
     }
     node->feature_level = reader_left(r) > 0 ? reader_u8(r) : 0;
+    /* Older releases accept whatever follows, so no mistake in it may refuse the card. */
+    struct reader rest = *r;
+    struct span host = read_text(&rest, true);
+    int32_t port = read_port(&rest);
+    if (!reader_is_failed(&rest)) {
+        node->workers_host = host;
+        node->workers_port = port;
+    }
 }
 
 struct node *node_new(uint64_t id, struct span card)

@@ -24,6 +24,8 @@ struct node {
     int32_t listeners_count;
     struct span admin_host; /* address of its admin port; null: there is none */
     int32_t admin_port;
+    struct span workers_host; /* the same of its port for workers */
+    int32_t workers_port;
     int32_t feature_level; /* the highest that its build supports */
 
     /* Bookkeeping. */
@@ -39,10 +41,10 @@ enum {
 };
 
 /* Writes a card: version u8 (0), rack, number of listeners, and the name, host and port of each; if
- * there is an admin port, its host and port follow. A feature level above 0 comes last, as u8,
- * behind a null host if there is no admin port. Strings are written by buf_put_span(), numbers
- * as uvarint. Readers ignore what follows, which a later release may add. The node's id and card
- * are not used. */
+ * there is an admin port, its host and port follow. A feature level above 0 comes next, as u8,
+ * behind a null host if there is no admin port. Behind it stand the host and port for workers, if
+ * there are any. Strings are written by buf_put_span(), numbers as uvarint. Readers ignore what
+ * follows, which a later release may add. The node's id and card are not used. */
 void node_encode_card(const struct node *node, struct buf *out);
 
 /* Reads a card. The node is one allocation of malloc(); NULL: the card cannot be read. */

@@ -1,0 +1,64 @@
+#include "server/admin/admin.h"
+
+#include "server/admin/limits.h"
+#include "server/admin/metrics/status.h"
+#include "server/admin/views.h"
+#include "server/http/listen.h"
+#include "server/http/route_rows.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+const struct route admin_routes[] = {
+#include "server/admin/routes.def"
+    {0}};
+
+static struct node_listener of_node(const struct node *node)
+{
+    return (struct node_listener){.host = node->admin_host, .port = node->admin_port};
+}
+
+static void report(void *ctx)
+{
+    status_log(ctx);
+}
+
+static void close_port(void *ctx)
+{
+    struct admin *admin = ctx;
+    port_close(&admin->port);
+}
+
+bool admin_open(struct admin *admin,
+                struct server *server,
+                const struct port *workers,
+                char *message,
+                size_t message_len)
+{
+    const struct config *config = server->config;
+    *admin = (struct admin){.server = server, .started_ms = clock_wall_ms(), .workers = workers};
+    server->admin = (struct server_part){.report = report, .ctx = admin};
+    if (!config->has_admin) {
+        return true;
+    }
+    int fd = listen_open("admin.listen", &config->admin, message, message_len);
+    if (fd < 0) {
+        return false;
+    }
+    const struct port_options options = {
+        .name = "admin",
+        .routes = admin_routes,
+        .owner = admin,
+        .at = &config->admin,
+        .advertised = &config->admin_redirect,
+        .of_node = of_node,
+        .connections_max = (size_t)config->admin_connections_max,
+        .connections_per_ip_max = SIZE_MAX,
+        .head_bytes = ADMIN_HEAD_BYTES,
+        .body_bytes_max = (size_t)config->admin_body_bytes_max,
+        .queued_bytes_max = SIZE_MAX,
+        .timeout_ms = config->admin_timeout_ms,
+    };
+    port_open(&admin->port, server, &options, fd);
+    server->admin.close = close_port;
+    return true;
+}

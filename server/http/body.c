@@ -1,0 +1,77 @@
+#include "server/http/body.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+
+static bool is_among(const char *names, const char *name)
+{
+    size_t len = strlen(name);
+    for (const char *at = names; *at != '\0';) {
+        size_t have = strcspn(at, " ");
+        if (have == len && strncmp(at, name, len) == 0) {
+            return true;
+        }
+        at += have + strspn(at + have, " ");
+    }
+    return false;
+}
+
+bool body_has_only(struct exchange *exchange, const json_t *object, const char *names)
+{
+    const char *name;
+    json_t *value;
+    if (!json_is_object(object)) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "This must be a JSON object with the members %s.", names);
+        return false;
+    }
+    json_object_foreach((json_t *)(uintptr_t)object, name, value)
+    {
+        if (!is_among(names, name)) {
+            answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                         "There is no member \"%.60s\" here. The members are: %s.", name, names);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out)
+{
+    const json_t *value = json_object_get(object, name);
+    if (!json_is_string(value)) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The member \"%s\" must be a text.",
+                     name);
+        return false;
+    }
+    *out = span_of(json_string_value(value), json_string_length(value));
+    return true;
+}
+
+bool body_number(struct exchange *exchange,
+                 const json_t *object,
+                 const char *name,
+                 int64_t least,
+                 int64_t most,
+                 const int64_t *absent,
+                 int64_t *out)
+{
+    const json_t *value = json_object_get(object, name);
+    if (absent != NULL && (value == NULL || json_is_null(value))) {
+        *out = *absent;
+        return true;
+    }
+    int64_t number = json_integer_value(value);
+    if (!json_is_integer(value) || number < least || number > most) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "The member \"%s\" must be a whole number from %" PRId64 " to %" PRId64 ".",
+                     name, least, most);
+        return false;
+    }
+    *out = number;
+    return true;
+}

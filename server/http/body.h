@@ -1,0 +1,30 @@
+/* Reads members of a request's JSON body. Each function returns false if the member is wrong; it
+ * has then answered the exchange with an error. */
+#ifndef SERVER_HTTP_BODY_H
+#define SERVER_HTTP_BODY_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/span.h"
+
+struct exchange;
+
+/* Checks that [object] has no members but [names], which are separated by blanks. */
+bool body_has_only(struct exchange *exchange, const json_t *object, const char *names);
+
+/* The member must be there. [out] borrows from the exchange. */
+bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out);
+
+/* [absent]: the value if the member is missing or null. If [absent] is NULL, the member must be
+ * there. */
+bool body_number(struct exchange *exchange,
+                 const json_t *object,
+                 const char *name,
+                 int64_t least,
+                 int64_t most,
+                 const int64_t *absent,
+                 int64_t *out);
+
+#endif

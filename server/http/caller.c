@@ -1,0 +1,95 @@
+#include "server/http/caller.h"
+
+#include <microhttpd.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+#include "rpc/ensure.h"
+#include "server/http/exchange.h"
+#include "server/server.h"
+
+static void stop_time(struct caller *caller)
+{
+    if (caller->is_timed) {
+        TAILQ_REMOVE(&caller->port->timed, caller, link);
+        caller->is_timed = false;
+    }
+}
+
+void caller_give_time(struct caller *caller, bool is_served)
+{
+    stop_time(caller);
+    caller->since_ms = (int64_t)uv_now(&caller->port->server->loop);
+    caller->is_served = is_served;
+    caller->is_timed = true;
+    TAILQ_INSERT_TAIL(&caller->port->timed, caller, link);
+}
+
+/* The library does not look at a suspended connection, so clients that are gone would keep their
+ * places. A client that has only ended its own direction still gets its answer. */
+static void on_hung_up(struct port_source *source)
+{
+    struct caller *caller = (struct caller *)source;
+    caller->has_hung_up = true;
+    if (caller->held != NULL && caller->held->hurry != NULL) {
+        caller->held->hurry(caller->held);
+    }
+}
+
+struct caller *caller_new(struct port *port,
+                          struct port_source *desk,
+                          struct MHD_Connection *connection)
+{
+    struct caller *caller = malloc(sizeof *caller);
+    ensure(caller != NULL);
+    *caller = (struct caller){
+        .source = {on_hung_up}, .port = port, .desk = desk, .connection = connection};
+    caller->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    caller->address = address_of(
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
+    caller->is_excess =
+        addresses_count(&port->addresses, &caller->address) >= port->options.connections_per_ip_max;
+    if (!caller->is_excess) {
+        addresses_add(&port->addresses, &caller->address);
+    }
+    port->counters.connections++;
+    port->conns_count++;
+    port_watch(port, caller->fd, EPOLLRDHUP | EPOLLONESHOT, &caller->source);
+    caller_give_time(caller, false);
+    return caller;
+}
+
+void caller_free(struct caller *caller)
+{
+    struct port *port = caller->port;
+    stop_time(caller);
+    /* To close the socket is not enough while another process looks at it through /proc. */
+    epoll_ctl(port->poll_set, EPOLL_CTL_DEL, caller->fd, NULL);
+    if (!caller->is_excess) {
+        addresses_remove(&port->addresses, &caller->address);
+    }
+    port->conns_count--;
+    free(caller);
+}
+
+/* The library cannot be told to close a connection, but closes it when its socket has ended. */
+void caller_end(struct caller *caller)
+{
+    stop_time(caller);
+    shutdown(caller->fd, SHUT_RDWR);
+}
+
+void caller_hold(struct caller *caller, struct exchange *exchange)
+{
+    stop_time(caller);
+    caller->held = exchange;
+    MHD_suspend_connection(caller->connection);
+}
+
+void caller_resume(struct caller *caller)
+{
+    caller->held = NULL;
+    caller_give_time(caller, true);
+    MHD_resume_connection(caller->connection);
+    caller->desk->ready(caller->desk);
+}

@@ -1,0 +1,43 @@
+/* A connection of a port, and its time.
+ *
+ * It is closed request.timeout.ms after it began, or after its last answer began or ended. It has
+ * no limit while the node holds its request, because each exchange ends by itself. */
+#ifndef SERVER_HTTP_CALLER_H
+#define SERVER_HTTP_CALLER_H
+
+#include "server/http/port.h"
+
+struct MHD_Connection;
+struct exchange;
+
+struct caller {
+    struct port_source source; /* tells that the client has hung up */
+    struct port *port;
+    struct port_source *desk;
+    struct MHD_Connection *connection;
+    struct address address;
+    int fd;
+    struct exchange *held; /* NULL: the connection is not suspended */
+    int64_t since_ms;
+    bool is_timed;  /* it is in port.timed */
+    bool is_served; /* its request has arrived, so it does not count as silent */
+    bool is_excess; /* its address had all the connections that it may have */
+    bool has_hung_up;
+    TAILQ_ENTRY(caller) link;
+};
+
+struct caller *caller_new(struct port *port,
+                          struct port_source *desk,
+                          struct MHD_Connection *connection);
+void caller_free(struct caller *caller);
+
+/* Its time begins anew. */
+void caller_give_time(struct caller *caller, bool is_served);
+/* Closes the connection. Its desk frees it later. */
+void caller_end(struct caller *caller);
+
+/* Suspends the connection until [exchange] has its answer, and lets it go on. */
+void caller_hold(struct caller *caller, struct exchange *exchange);
+void caller_resume(struct caller *caller);
+
+#endif

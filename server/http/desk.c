@@ -1,0 +1,209 @@
+#include "server/http/desk.h"
+
+#include <microhttpd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "rpc/ensure.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/http/incoming.h"
+#include "server/http/limits.h"
+#include "server/http/outgoing.h"
+
+struct desk {
+    struct port_source source;
+    struct port *port;
+    struct MHD_Daemon *daemon;
+    int conns_count;
+    bool is_busy; /* it is in port.busy_desks */
+    SLIST_ENTRY(desk) link;
+    TAILQ_ENTRY(desk) busy_link;
+};
+
+/* ---- What the library calls ---- */
+
+static void on_connection(void *ctx,
+                          struct MHD_Connection *connection,
+                          void **socket_context,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    struct desk *desk = ctx;
+    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+        *socket_context = caller_new(desk->port, &desk->source, connection);
+        desk->conns_count++;
+    } else {
+        caller_free(*socket_context);
+        desk->conns_count--;
+    }
+}
+
+static void *on_target(void *ctx, const char *target, struct MHD_Connection *connection)
+{
+    (void)ctx;
+    return exchange_new(
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context,
+        target);
+}
+
+static enum MHD_Result send_answer(struct exchange *exchange)
+{
+    return outgoing_queue(exchange) ? MHD_YES : MHD_NO;
+}
+
+static enum MHD_Result on_request(void *ctx,
+                                  struct MHD_Connection *connection,
+                                  const char *url,
+                                  const char *method,
+                                  const char *version,
+                                  const char *upload,
+                                  size_t *upload_len,
+                                  void **request_context)
+{
+    struct exchange *exchange = *request_context;
+    (void)ctx;
+    (void)connection;
+    (void)url;
+    (void)version;
+    if (!exchange->is_begun) {
+        incoming_head(exchange, method);
+        return exchange->is_answered ? send_answer(exchange) : MHD_YES;
+    }
+    if (*upload_len > 0) {
+        if (exchange->body.len % HTTP_PIECE_BYTES + *upload_len >= HTTP_PIECE_BYTES) {
+            exchange_note_piece(exchange);
+        }
+        incoming_body(exchange, upload, *upload_len);
+        *upload_len = 0;
+        return MHD_YES;
+    }
+    if (!exchange->is_answered) {
+        incoming_run(exchange);
+    }
+    if (exchange->is_suspended) {
+        exchange->is_held = true;
+        exchange->port->held_count++;
+        caller_hold(exchange->caller, exchange);
+        return MHD_YES;
+    }
+    return send_answer(exchange);
+}
+
+static void on_completed(void *ctx,
+                         struct MHD_Connection *connection,
+                         void **request_context,
+                         enum MHD_RequestTerminationCode code)
+{
+    struct exchange *exchange = *request_context;
+    (void)ctx;
+    (void)connection;
+    (void)code;
+    if (exchange != NULL) {
+        caller_give_time(exchange->caller, false);
+        exchange->port->held_count -= exchange->is_held;
+        exchange_free(exchange);
+        *request_context = NULL;
+    }
+}
+
+/* The library must not decode paths: a decoded %2F would look like the end of a segment.
+ * incoming.c decodes each segment by itself. */
+static size_t keep_escapes(void *ctx, struct MHD_Connection *connection, char *text)
+{
+    (void)ctx;
+    (void)connection;
+    return strlen(text);
+}
+
+static void on_complaint(void *ctx, const char *format, va_list arguments)
+    __attribute__((format(printf, 2, 0)));
+
+static void on_complaint(void *ctx, const char *format, va_list arguments)
+{
+    struct port *port = ctx;
+    char text[256];
+    vsnprintf(text, sizeof text, format, arguments);
+    struct log_sentence shown;
+    log_limited(&port->complaints, LOG_LEVEL_DEBUG, "%s_complaint text=\"%s\"", port->options.name,
+                log_sentence(&shown, span_from_cstr(text)));
+}
+
+/* ---- The desks of a port ---- */
+
+static void line_up(struct port_source *source)
+{
+    struct desk *desk = (struct desk *)source;
+    if (!desk->is_busy) {
+        desk->is_busy = true;
+        TAILQ_INSERT_TAIL(&desk->port->busy_desks, desk, busy_link);
+        port_wake(desk->port);
+    }
+}
+
+/* Returns NULL if the process has no descriptors left. */
+static struct desk *open_desk(struct port *port)
+{
+    struct desk *desk = malloc(sizeof *desk);
+    ensure(desk != NULL);
+    *desk = (struct desk){.source = {line_up}, .port = port};
+    desk->daemon = MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG | MHD_USE_NO_LISTEN_SOCKET, 0,
+        NULL, NULL, on_request, NULL, MHD_OPTION_EXTERNAL_LOGGER, on_complaint, port,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, port->options.head_bytes, MHD_OPTION_NOTIFY_CONNECTION,
+        on_connection, desk, MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL,
+        MHD_OPTION_URI_LOG_CALLBACK, on_target, NULL, MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes,
+        NULL, MHD_OPTION_END);
+    if (desk->daemon == NULL) {
+        free(desk);
+        return NULL;
+    }
+    int fd = MHD_get_daemon_info(desk->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    port_watch(port, fd, EPOLLIN, &desk->source);
+    SLIST_INSERT_HEAD(&port->desks, desk, link);
+    return desk;
+}
+
+void desk_take(struct port *port, int fd, const struct sockaddr *from, socklen_t from_len)
+{
+    struct desk *desk = SLIST_FIRST(&port->desks);
+    while (desk != NULL && desk->conns_count >= DESK_CONNECTIONS) {
+        desk = SLIST_NEXT(desk, link);
+    }
+    desk = desk != NULL ? desk : open_desk(port);
+    if (desk == NULL) {
+        close(fd);
+    } else if (MHD_add_connection(desk->daemon, fd, from, from_len) == MHD_YES) {
+        line_up(&desk->source);
+    }
+}
+
+bool desk_run_next(struct port *port)
+{
+    MHD_UNSIGNED_LONG_LONG wait_ms;
+    struct desk *desk = TAILQ_FIRST(&port->busy_desks);
+    if (desk == NULL) {
+        return false;
+    }
+    TAILQ_REMOVE(&port->busy_desks, desk, busy_link);
+    desk->is_busy = false;
+    ensure(MHD_run(desk->daemon) == MHD_YES);
+    /* The library has no timeouts of its own, so it names one only if it has more to do now. */
+    if (MHD_get_timeout(desk->daemon, &wait_ms) == MHD_YES) {
+        line_up(&desk->source);
+    }
+    return true;
+}
+
+void desk_close_all(struct port *port)
+{
+    TAILQ_INIT(&port->busy_desks);
+    while (!SLIST_EMPTY(&port->desks)) {
+        struct desk *desk = SLIST_FIRST(&port->desks);
+        SLIST_REMOVE_HEAD(&port->desks, link);
+        MHD_stop_daemon(desk->daemon);
+        free(desk);
+    }
+}

@@ -1,0 +1,184 @@
+#include "server/http/exchange.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/groups/read.h"
+#include "server/http/answer.h"
+#include "server/http/caller.h"
+#include "server/http/limits.h"
+#include "server/http/refusal.h"
+#include "server/server.h"
+#include "server/system/disposal.h"
+#include "server/system/entropy.h"
+
+struct exchange *exchange_new(struct caller *caller, const char *target)
+{
+    struct exchange *exchange = calloc(1, sizeof *exchange);
+    ensure(exchange != NULL);
+    exchange->server = caller->port->server;
+    exchange->port = caller->port;
+    exchange->caller = caller;
+    exchange->connection = caller->connection;
+    address_format(&caller->address, exchange->client_host);
+    arena_init(&exchange->arena, SIZE_MAX);
+    exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));
+    exchange->method = "";
+    exchange->agent = "";
+    exchange->began_ms = driver_now_ms(&exchange->server->driver);
+    return exchange;
+}
+
+void exchange_free(struct exchange *exchange)
+{
+    ensure(!exchange->is_suspended);
+    if (exchange->has_backup) {
+        exchange->server->backups.is_in_transit = false;
+    }
+    if (exchange->ended != NULL) {
+        exchange->ended(exchange);
+    }
+    exchange->port->queued_bytes -= exchange->charged_bytes;
+    buf_close(&exchange->body);
+    buf_close(&exchange->scratch);
+    disposal_arena(&exchange->server->loop, &exchange->arena);
+    disposal_buf(&exchange->server->loop, &exchange->text);
+    free(exchange);
+}
+
+bool exchange_charge(struct exchange *exchange)
+{
+    struct port *port = exchange->port;
+    size_t others = port->queued_bytes - exchange->charged_bytes;
+    size_t bytes = exchange->body.cap + exchange->arena.held + exchange->text.cap;
+    exchange->charged_bytes = bytes > HTTP_PIECE_BYTES ? bytes : 0;
+    port->queued_bytes = others + exchange->charged_bytes;
+    return exchange->charged_bytes == 0 || others < port->options.queued_bytes_max;
+}
+
+/* A backup may take any time, as long as each piece comes in time. */
+void exchange_note_piece(const struct exchange *exchange)
+{
+    if (exchange->has_backup) {
+        caller_give_time(exchange->caller, true);
+    }
+}
+
+const struct state *exchange_state(const struct exchange *exchange)
+{
+    return driver_state(&exchange->server->driver);
+}
+
+void exchange_resume(struct exchange *exchange)
+{
+    ensure(exchange->is_answered);
+    exchange->is_suspended = false;
+    if (exchange->caller->held != NULL) {
+        caller_resume(exchange->caller);
+    }
+}
+
+static void show(void *data, struct pace *pace)
+{
+    struct exchange *exchange = data;
+    exchange->pace = pace;
+    if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone */
+        exchange->view(exchange, exchange->response);
+    }
+}
+
+static void charge(void *data)
+{
+    exchange_charge(data);
+}
+
+static void shown(void *data, bool is_whole)
+{
+    struct exchange *exchange = data;
+    (void)is_whole;
+    if (exchange->has_backup) {
+        return;
+    }
+    if (!exchange->is_answered) {
+        refusal_by_stop(exchange);
+    }
+    exchange_resume(exchange);
+}
+
+void exchange_show_in_slices(struct exchange *exchange,
+                             void (*view)(struct exchange *exchange, const void *response))
+{
+    static const struct chore_kind showing = {show, charge, shown};
+    exchange->view = view;
+    exchange->is_suspended = true;
+    slicer_add(&exchange->server->dispatch.slicer, &showing, exchange);
+}
+
+static void prepared(void *data, bool is_whole)
+{
+    struct exchange *exchange = data;
+    exchange->pace = NULL;
+    if (is_whole && !exchange->is_answered && exchange->server->stop_phase != STOP_CLOSING) {
+        exchange->is_suspended = false;
+        exchange->deferred(exchange);
+        if (exchange->is_suspended) {
+            return;
+        }
+    }
+    shown(exchange, is_whole);
+}
+
+void exchange_defer(struct exchange *exchange,
+                    void (*prepare)(struct exchange *exchange, const void *response),
+                    void (*go_on)(struct exchange *exchange))
+{
+    static const struct chore_kind waiting = {show, charge, prepared};
+    exchange->view = prepare;
+    exchange->deferred = go_on;
+    exchange->is_suspended = true;
+    slicer_add(&exchange->server->dispatch.slicer, &waiting, exchange);
+}
+
+static void on_answered(struct call *call, const void *response)
+{
+    struct exchange *exchange =
+        (struct exchange *)(void *)((char *)call - offsetof(struct exchange, call));
+    const struct read_response *read = response;
+    if (call->api_key == CALL_READ && read->error_code != KAFKA_NONE) {
+        refusal_by_coordinator(exchange, read->error_code, SPAN_NULL);
+    } else if (exchange->route->kind == ROUTE_READ) {
+        exchange->response = response;
+        exchange_show_in_slices(exchange, exchange->route->show);
+        return;
+    } else {
+        exchange->route->show(exchange, response);
+    }
+    exchange_resume(exchange);
+}
+
+struct call exchange_new_call(struct exchange *exchange, int16_t key, const void *request)
+{
+    struct call call = {
+        .api_key = key,
+        .request = request,
+        .client_id = exchange->agent[0] != '\0' ? span_from_cstr(exchange->agent)
+                                                : span_from_cstr(exchange->port->options.name),
+        .client_host = span_from_cstr(exchange->client_host),
+        .arena = &exchange->arena,
+        .is_sliced = true,
+    };
+    entropy_fill(call.entropy, sizeof call.entropy);
+    return call;
+}
+
+void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request)
+{
+    exchange->call = exchange_new_call(exchange, key, request);
+    exchange->call.api_version = version;
+    exchange->call.answered = on_answered;
+    driver_request(&exchange->server->driver, &exchange->call);
+    if (!exchange->is_answered) {
+        exchange->is_suspended = exchange->was_suspended = true;
+    }
+}

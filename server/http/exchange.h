@@ -1,0 +1,113 @@
+/* One HTTP request and its answer.
+ *
+ *   desk ---> incoming ---> begin() of the route ---> exchange_call() ---> coordinator
+ *    ^                                                                         |
+ *    '---- answer <--------- show() of the route <-----------------------------'
+ *
+ * libmicrohttpd suspends the connection while the coordinator works on the call. The coordinator
+ * answers each call exactly once and in limited time, R11 (deadlines), so every exchange ends.
+ *
+ * The show() of a read is a chore (system/slicer.h), and the connection waits for that, too. */
+#ifndef SERVER_HTTP_EXCHANGE_H
+#define SERVER_HTTP_EXCHANGE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/arena.h"
+#include "rpc/buf.h"
+#include "server/core/call/call.h"
+#include "server/http/query.h"
+#include "server/http/route.h"
+#include "server/net/addresses.h"
+
+struct MHD_Connection;
+struct caller;
+struct port;
+struct server;
+struct state;
+
+struct exchange {
+    struct server *server;
+    struct port *port;
+    struct caller *caller;
+    struct MHD_Connection *connection;
+    struct arena arena; /* holds all texts below but the buffers */
+    struct span target; /* path and query as the client sent them */
+    const char *method;
+    const char *agent;
+    const struct route *route;      /* NULL: there is no such route */
+    struct span parts[ROUTE_PARTS]; /* what each {…} of the route stands for, decoded */
+    struct query query;
+    struct buf body;
+    json_t *json; /* the parsed body, in the arena; nobody may change it */
+    int64_t began_ms;
+    bool is_begun;      /* incoming_head() has been called */
+    bool is_held;       /* it counts in port.held_count */
+    bool is_suspended;  /* the coordinator works on the call, or a chore on the answer */
+    bool was_suspended; /* the call may be in the log, even if it failed */
+    bool is_answered;
+    bool has_backup; /* it has set server_backups.is_in_transit; backup.c answers it */
+    struct call call;
+    char client_host[ADDRESS_TEXT_BYTES];
+
+    size_t charged_bytes; /* its part of port.queued_bytes */
+
+    /* For a view that waits for news. Each may be NULL. */
+    void *context;
+    void (*hurry)(struct exchange *exchange); /* the client has hung up: ends the wait */
+    void (*ended)(struct exchange *exchange); /* the exchange is about to be freed */
+
+    /* The chore. */
+    void (*view)(struct exchange *exchange, const void *response);
+    void (*deferred)(struct exchange *exchange);
+    const void *response;
+    struct pace *pace;
+    struct buf scratch; /* for a copy of facts that is needed only for a while */
+
+    /* The answer. */
+    unsigned status;
+    int16_t error; /* Kafka's number, for the log */
+    const char *type;
+    struct buf text;
+    struct span tail;     /* follows the text; many exchanges may share it */
+    const char *location; /* the Location header, or NULL */
+    const char *allow;    /* the Allow header, or NULL */
+    bool retry_later;     /* adds the Retry-After header */
+};
+
+/* [target]: path and query of the request line. */
+struct exchange *exchange_new(struct caller *caller, const char *target);
+void exchange_free(struct exchange *exchange);
+
+/* Counts the memory that a large exchange has now. Returns false if the others have taken all that
+ * the port allows. */
+bool exchange_charge(struct exchange *exchange);
+/* A piece of the body or of the answer has got through. */
+void exchange_note_piece(const struct exchange *exchange);
+
+/* The committed facts, for views. */
+const struct state *exchange_state(const struct exchange *exchange);
+
+/* Makes the exchange's one call to the coordinator. [request] must live in the exchange's arena.
+ * The route's show() gets the response, perhaps before this function returns. */
+void exchange_call(struct exchange *exchange, int16_t key, int16_t version, const void *request);
+
+/* A call in the client's name, for a view that sets answered() and hands it to the driver itself.
+ */
+struct call exchange_new_call(struct exchange *exchange, int16_t key, const void *request);
+
+/* Runs [view] as a chore, which counts its steps in exchange->pace. If the node ends, the view is
+ * not continued. So while it pauses, it may hold no memory but that of the exchange. */
+void exchange_show_in_slices(struct exchange *exchange,
+                             void (*view)(struct exchange *exchange, const void *response));
+/* The same, but if [prepare] has not answered, [go_on] follows on the loop's own stack. That
+ * answers the exchange or suspends it again. */
+void exchange_defer(struct exchange *exchange,
+                    void (*prepare)(struct exchange *exchange, const void *response),
+                    void (*go_on)(struct exchange *exchange));
+/* The exchange has been answered: lets its connection go on, if that was suspended. */
+void exchange_resume(struct exchange *exchange);
+
+#endif

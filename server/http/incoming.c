@@ -1,0 +1,181 @@
+#include "server/http/incoming.h"
+
+#include <microhttpd.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/groups/read.h"
+#include "server/http/answer.h"
+#include "server/http/caller.h"
+#include "server/http/document.h"
+#include "server/http/exchange.h"
+#include "server/http/limits.h"
+#include "server/http/percent.h"
+#include "server/http/refusal.h"
+#include "server/http/route.h"
+#include "server/http/sender.h"
+#include "server/server.h"
+#include "server/system/backup_file.h"
+
+enum { AGENT_BYTES = 255 };
+
+static char *copy_text(struct exchange *exchange, const char *text, size_t most)
+{
+    size_t len = strnlen(text, most);
+    char *copy = arena_alloc(&exchange->arena, len + 1);
+    memcpy(copy, text, len);
+    return copy;
+}
+
+static void look_at_client(struct exchange *exchange)
+{
+    const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+                                                    MHD_HTTP_HEADER_USER_AGENT);
+    if (agent != NULL) {
+        exchange->agent = copy_text(exchange, agent, AGENT_BYTES);
+    }
+}
+
+static bool decode_parts(struct exchange *exchange)
+{
+    for (int i = 0; i < ROUTE_PARTS; i++) {
+        struct span *part = &exchange->parts[i];
+        if (!span_is_null(*part) && !percent_decode(&exchange->arena, *part, false, part)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void find_route(struct exchange *exchange, struct span path)
+{
+    char allowed[64];
+    exchange->route = route_find(exchange->port->options.routes, exchange->method, path,
+                                 exchange->parts, allowed);
+    if (exchange->route == NULL && allowed[0] != '\0') {
+        exchange->allow = copy_text(exchange, allowed, sizeof allowed);
+        answer_error(exchange, MHD_HTTP_METHOD_NOT_ALLOWED, KAFKA_INVALID_REQUEST,
+                     "This path has no method %.20s; it has %s. /openapi.json lists all paths.",
+                     exchange->method, allowed);
+    } else if (exchange->route == NULL) {
+        answer_error(exchange, MHD_HTTP_NOT_FOUND, KAFKA_INVALID_REQUEST,
+                     "There is no such path. /openapi.json lists all paths.");
+    } else if (!decode_parts(exchange)) {
+        answer_error(
+            exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+            "The path has a '%%' without two hexadecimal digits behind it. Write %%25 for the "
+            "character '%%' itself.");
+    }
+}
+
+static void read_query(struct exchange *exchange, struct span text)
+{
+    const char *wrong;
+    struct span name;
+    if (!query_parse(&exchange->query, exchange->route, &exchange->arena, text, &wrong, &name)) {
+        answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                     "The parameter \"%.*s\" %s.", (int)(name.len < 100 ? name.len : 100),
+                     (const char *)name.data, wrong);
+    }
+}
+
+static size_t body_bytes_max(const struct exchange *exchange)
+{
+    return exchange->has_backup ? BACKUP_FILE_BYTES_MAX : exchange->port->options.body_bytes_max;
+}
+
+static void refuse_body(struct exchange *exchange)
+{
+    answer_error(exchange, MHD_HTTP_CONTENT_TOO_LARGE, KAFKA_INVALID_REQUEST,
+                 "The body is longer than %zu bytes (%s%s).", body_bytes_max(exchange),
+                 exchange->has_backup ? "" : exchange->port->options.name,
+                 exchange->has_backup ? "the largest backup" : ".request.max.bytes");
+}
+
+void incoming_head(struct exchange *exchange, const char *method)
+{
+    exchange->is_begun = true;
+    exchange->method = copy_text(exchange, method, 64);
+    look_at_client(exchange);
+    const uint8_t *mark = memchr(exchange->target.data, '?', exchange->target.len);
+    size_t len = mark == NULL ? exchange->target.len : (size_t)(mark - exchange->target.data);
+    struct span path = span_of(exchange->target.data, len);
+    find_route(exchange, path);
+    if (!exchange->is_answered && exchange->caller->is_excess) {
+        refusal_by_address(exchange);
+    }
+    if (!exchange->is_answered && strcmp(exchange->route->method, "GET") != 0 &&
+        sender_is_refused(exchange)) {
+        return;
+    }
+    if (!exchange->is_answered) {
+        size_t skip = mark == NULL ? len : len + 1;
+        read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
+    }
+    if (!exchange->is_answered && exchange->route->kind == ROUTE_UPLOAD) {
+        exchange->route->begin(exchange);
+    }
+    const char *length = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+                                                     MHD_HTTP_HEADER_CONTENT_LENGTH);
+    if (!exchange->is_answered && length != NULL &&
+        strtoull(length, NULL, 10) > body_bytes_max(exchange)) {
+        refuse_body(exchange);
+    }
+}
+
+void incoming_body(struct exchange *exchange, const char *data, size_t len)
+{
+    if (exchange->is_answered) { /* the rest of the body is read and dropped */
+        return;
+    }
+    if (len > body_bytes_max(exchange) - exchange->body.len) {
+        refuse_body(exchange);
+        return;
+    }
+    buf_append(&exchange->body, data, len);
+    if (!exchange_charge(exchange)) {
+        refusal_by_memory(exchange);
+    }
+}
+
+static void read_json(struct exchange *exchange, const void *response)
+{
+    json_error_t error;
+    struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
+    (void)response;
+    exchange->json = document_parse(text, &exchange->arena, exchange->pace, &error);
+    if (!json_is_object(exchange->json)) {
+        answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                     "The body is not a JSON object%s%s.", exchange->json == NULL ? ": " : "",
+                     exchange->json == NULL ? error.text : "");
+    } else if (!exchange_charge(exchange)) {
+        refusal_by_memory(exchange);
+    }
+}
+
+void incoming_run(struct exchange *exchange)
+{
+    const struct route *route = exchange->route;
+    if (exchange->body.len > 0 && !route_has_body(route)) {
+        answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                     "A request with the method %s must not have a body here.", route->method);
+    } else if (exchange->server->driver.log == NULL) {
+        refusal_by_stop(exchange);
+    } else if (route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD) {
+        route->show(exchange, NULL);
+    } else if (refusal_by_follower(exchange)) {
+        return;
+    } else if (route->begin == NULL) {
+        exchange_call(exchange, CALL_READ, 0, NULL);
+    } else if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {
+        exchange_defer(exchange, read_json, route->begin);
+    } else {
+        read_json(exchange, NULL);
+        if (!exchange->is_answered) {
+            route->begin(exchange);
+        }
+    }
+    ensure(exchange->is_answered || exchange->is_suspended);
+}

@@ -1,0 +1,17 @@
+/* The request's way in: finds its route, reads parameters and body, and hands the exchange to the
+ * route's view. desk.c calls these functions in their order. */
+#ifndef SERVER_HTTP_INCOMING_H
+#define SERVER_HTTP_INCOMING_H
+
+#include <stddef.h>
+
+struct exchange;
+
+/* The request line and the headers are there. If this answers, the body is not read. */
+void incoming_head(struct exchange *exchange, const char *method);
+/* A piece of the body. */
+void incoming_body(struct exchange *exchange, const char *data, size_t len);
+/* The request is complete. Afterwards the exchange is answered, or the coordinator has its call. */
+void incoming_run(struct exchange *exchange);
+
+#endif

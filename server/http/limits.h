@@ -1,0 +1,22 @@
+/* Fixed limits of both HTTP ports. Other limits are configuration keys (admin.*, workers.*). */
+#ifndef SERVER_HTTP_LIMITS_H
+#define SERVER_HTTP_LIMITS_H
+
+enum {
+    /* Items on a page, and offsets that one request sets. More are answered with status 400. */
+    HTTP_PAGE_ITEMS = 500,
+    /* A longer answer leaves in pieces of this size. A request or an answer that takes more memory
+     * is large, and counts for workers.queued.max.bytes. */
+    HTTP_PIECE_BYTES = 32 << 10,
+    /* A longer body is parsed by a chore. */
+    HTTP_SHORT_BODY_BYTES = 1024,
+    /* Lists and objects of a body that lie within each other. More are answered with status 400. */
+    HTTP_JSON_DEPTH = 16,
+    /* While all connections of a port are in use, one whose request has not arrived is closed after
+     * this time. The request of a health probe arrives at once. */
+    HTTP_SILENT_MS = 100,
+    /* Bytes of a request's path in the log. The rest is cut off. */
+    HTTP_LINE_BYTES = 1024,
+};
+
+#endif

@@ -1,0 +1,72 @@
+#include "server/http/page.h"
+
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/shape.h"
+
+/* To make and write so many bytes of JSON takes about as long as other steps. */
+enum { STEP_BYTES = 4 };
+
+static void separate(struct buf *text)
+{
+    uint8_t last = text->len == 0 ? '[' : text->data[text->len - 1];
+    if (last != '[' && last != '{' && last != ':') {
+        buf_put_u8(text, ',');
+    }
+}
+
+static void put(struct exchange *exchange, json_t *value)
+{
+    size_t before = exchange->text.len;
+    separate(&exchange->text);
+    shape_write(&exchange->text, value);
+    exchange->pace->steps += (int64_t)(exchange->text.len - before) / STEP_BYTES;
+}
+
+static void put_name(struct exchange *exchange, const char *name)
+{
+    put(exchange, json_string(name));
+    buf_put_u8(&exchange->text, ':');
+}
+
+void page_begin_object(struct exchange *exchange, json_t *head)
+{
+    put(exchange, head);
+    exchange->text.len--; /* its closing brace */
+}
+
+void page_end_object(struct exchange *exchange)
+{
+    buf_put_u8(&exchange->text, '}');
+}
+
+void page_set(struct exchange *exchange, const char *name, json_t *value)
+{
+    put_name(exchange, name);
+    put(exchange, value);
+}
+
+void page_begin_list(struct exchange *exchange, const char *name)
+{
+    put_name(exchange, name);
+    buf_put_u8(&exchange->text, '[');
+}
+
+void page_end_list(struct exchange *exchange)
+{
+    buf_put_u8(&exchange->text, ']');
+}
+
+void page_add(struct exchange *exchange, json_t *item)
+{
+    put(exchange, item);
+    pace_steps(exchange->pace, 1);
+}
+
+void page_answer(struct exchange *exchange, bool any, uint64_t major, uint64_t minor)
+{
+    page_end_list(exchange);
+    page_set(exchange, "next", shape_next(any, major, minor));
+    page_end_object(exchange);
+    answer_written(exchange, 200, "application/json");
+}

@@ -1,0 +1,190 @@
+#include "server/http/port.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "rpc/ensure.h"
+#include "server/http/caller.h"
+#include "server/http/desk.h"
+#include "server/http/limits.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+enum {
+    TURN_US = 1000, /* after this time a turn lets no further desk work */
+    EVENTS_AT_ONCE = 64,
+    ACCEPTS_AT_ONCE = 32,
+    CLOSES_AT_ONCE = 64,
+};
+
+static int64_t now_of(const struct port *port)
+{
+    return (int64_t)uv_now(&port->server->loop);
+}
+
+void port_watch(struct port *port, int fd, uint32_t events, struct port_source *source)
+{
+    struct epoll_event event = {.events = events, .data.ptr = source};
+    ensure(epoll_ctl(port->poll_set, EPOLL_CTL_ADD, fd, &event) == 0);
+}
+
+void port_note_limit(struct port *port, uint64_t *counter, const char *key, size_t limit)
+{
+    ++*counter;
+    log_limited(&port->limits, LOG_LEVEL_WARN, "limit key=%s.%s limit=%zu", port->options.name, key,
+                limit);
+}
+
+/* ---- Connections come and go ---- */
+
+static bool is_full(const struct port *port)
+{
+    return port->conns_count >= port->options.connections_max;
+}
+
+static void start_accepting(struct port *port)
+{
+    if (!port->is_accepting && !is_full(port)) {
+        port->is_accepting = true;
+        port_watch(port, port->fd, EPOLLIN, &port->source);
+    }
+}
+
+/* Further connections wait in the kernel. */
+static void stop_accepting(struct port *port)
+{
+    port->is_accepting = false;
+    ensure(epoll_ctl(port->poll_set, EPOLL_CTL_DEL, port->fd, NULL) == 0);
+    port_note_limit(port, &port->counters.limit_connections, "max.connections", port->conns_count);
+}
+
+static void accept_some(struct port_source *source)
+{
+    struct port *port = (struct port *)source;
+    for (int i = 0; i < ACCEPTS_AT_ONCE && port->is_accepting; i++) {
+        struct sockaddr_storage from;
+        socklen_t len = sizeof from;
+        int fd = accept4(port->fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd >= 0) {
+            desk_take(port, fd, (struct sockaddr *)&from, len);
+        } else if (errno == EAGAIN || errno == ECONNABORTED) {
+            return;
+        }
+        if (fd < 0 || is_full(port)) {
+            stop_accepting(port);
+        }
+    }
+}
+
+/* Silent connections must not keep a health probe out. So while all are in use, those whose request
+ * has not arrived have only HTTP_SILENT_MS. */
+static void end_late(struct port *port)
+{
+    struct caller *next = TAILQ_FIRST(&port->timed);
+    for (int closed = 0; next != NULL && closed < CLOSES_AT_ONCE;) {
+        struct caller *caller = next;
+        int64_t age_ms = now_of(port) - caller->since_ms;
+        bool is_late = age_ms >= port->options.timeout_ms;
+        if (!is_late && (!is_full(port) || age_ms < HTTP_SILENT_MS)) {
+            return;
+        }
+        next = TAILQ_NEXT(caller, link);
+        if (is_late || !caller->is_served) {
+            ++*(is_late ? &port->counters.limit_time : &port->counters.limit_silent);
+            caller_end(caller);
+            closed++;
+        }
+    }
+}
+
+/* ---- In the loop ---- */
+
+static void set_alarm(struct port *port)
+{
+    if (!TAILQ_EMPTY(&port->timed)) {
+        int64_t due_ms = TAILQ_FIRST(&port->timed)->since_ms + port->options.timeout_ms;
+        alarm_ask(&port->alarm, due_ms > now_of(port) ? due_ms : now_of(port) + 1);
+    }
+    if (!port->is_accepting) {
+        alarm_ask(&port->alarm, now_of(port) + HTTP_SILENT_MS);
+    }
+}
+
+static void on_alarm(void *ctx)
+{
+    end_late(ctx);
+    start_accepting(ctx);
+    set_alarm(ctx);
+}
+
+static void run_desks(uv_idle_t *idle)
+{
+    struct port *port = idle->data;
+    size_t before = port->conns_count;
+    int64_t end_us = clock_monotonic_us() + TURN_US;
+    while (desk_run_next(port) && clock_monotonic_us() < end_us) {
+    }
+    if (TAILQ_EMPTY(&port->busy_desks)) {
+        uv_idle_stop(idle);
+    }
+    if (port->conns_count < before) {
+        start_accepting(port);
+    }
+    set_alarm(port);
+}
+
+void port_wake(struct port *port)
+{
+    ensure(uv_idle_start(&port->idle, run_desks) == 0);
+}
+
+/* No desk works here, so no connection ends while its event is in the list. */
+static void on_readable(uv_poll_t *poll, int status, int flags)
+{
+    struct port *port = poll->data;
+    struct epoll_event events[EVENTS_AT_ONCE];
+    (void)status;
+    (void)flags;
+    for (int i = 0, count = epoll_wait(port->poll_set, events, EVENTS_AT_ONCE, 0); i < count; i++) {
+        struct port_source *source = events[i].data.ptr;
+        source->ready(source);
+    }
+    set_alarm(port);
+}
+
+void port_open(struct port *port, struct server *server, const struct port_options *options, int fd)
+{
+    *port = (struct port){.source = {accept_some}, .server = server, .options = *options, .fd = fd};
+    TAILQ_INIT(&port->busy_desks);
+    TAILQ_INIT(&port->timed);
+    addresses_init(&port->addresses);
+    port->poll_set = epoll_create1(EPOLL_CLOEXEC);
+    ensure(uv_poll_init(&server->loop, &port->poll, port->poll_set) == 0);
+    ensure(uv_idle_init(&server->loop, &port->idle) == 0);
+    port->poll.data = port->idle.data = port;
+    ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
+    alarm_init(&port->alarm, &server->loop, on_alarm, port);
+    start_accepting(port);
+    log_event(LOG_LEVEL_INFO, "listening listener=%s host=%s port=%u advertised=%s:%u",
+              options->name, options->at->host[0] == '\0' ? "*" : options->at->host,
+              options->at->port, options->advertised->host, options->advertised->port);
+}
+
+void port_close(struct port *port)
+{
+    close(port->fd);
+    desk_close_all(port);
+    ensure(port->conns_count == 0 && port->queued_bytes == 0);
+    addresses_close(&port->addresses);
+    uv_close((uv_handle_t *)&port->poll, NULL);
+    uv_close((uv_handle_t *)&port->idle, NULL);
+    alarm_close(&port->alarm);
+    close(port->poll_set);
+}
+
+bool port_is_busy(const struct port *port)
+{
+    return port->held_count > 0 || !TAILQ_EMPTY(&port->busy_desks);
+}

@@ -1,0 +1,111 @@
+/* A port that serves HTTP and JSON on the node's own event loop. A node has two: one for operators
+ * (admin/) and one for workers (workers/). They differ in their routes and limits.
+ *
+ * The port accepts connections and gives each to a desk, where libmicrohttpd speaks HTTP. The
+ * listening socket and all desks are in one poll set, which the loop watches. Desks that have work
+ * take turns, for about a millisecond in each turn of the loop.
+ *
+ * A port asks for no password, just as the clients' port does not. */
+#ifndef SERVER_HTTP_PORT_H
+#define SERVER_HTTP_PORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+#include "server/config/endpoint.h"
+#include "server/core/facts/node.h"
+#include "server/net/addresses.h"
+#include "server/system/alarm.h"
+#include "server/system/log.h"
+
+struct route;
+struct server;
+
+/* X(name, help): counters for admin/metrics/. */
+#define PORT_COUNTERS(X)                                                                       \
+    X(connections, "connections accepted")                                                     \
+    X(requests, "requests answered")                                                           \
+    X(redirected, "requests sent to the leader")                                               \
+    X(unavailable, "requests refused because there is no leader or no majority")               \
+    X(limit_connections, "times that all connections were in use: the port's max.connections") \
+    X(limit_silent, "silent connections closed to let others in: the port's max.connections")  \
+    X(limit_time, "connections closed: the port's request.timeout.ms")                         \
+    X(limit_body_bytes, "requests refused: the port's request.max.bytes")
+/* Only the workers' port has these limits. */
+#define PORT_SHARE_COUNTERS(X)                                                      \
+    X(limit_connections_per_ip, "requests refused: workers.max.connections.per.ip") \
+    X(limit_queued_bytes, "requests refused: workers.queued.max.bytes")
+
+struct port_counters {
+#define X(name, help) uint64_t name;
+    PORT_COUNTERS(X)
+    PORT_SHARE_COUNTERS(X)
+#undef X
+};
+
+struct port_options {
+    const char *name;           /* its configuration keys begin with this */
+    const struct route *routes; /* the last one has no method */
+    void *owner;                /* for the views */
+    const struct endpoint *at;
+    const struct endpoint *advertised;
+    /* Where another node has this port; the host is null if it has none. */
+    struct node_listener (*of_node)(const struct node *node);
+    size_t connections_max;
+    size_t connections_per_ip_max;
+    size_t head_bytes; /* a connection's memory for the request line and the headers */
+    size_t body_bytes_max;
+    size_t queued_bytes_max;
+    int64_t timeout_ms;
+};
+
+/* The first field of all that is in the poll set. */
+struct port_source {
+    void (*ready)(struct port_source *source);
+};
+
+struct port {
+    struct port_source source; /* of the listening socket */
+    struct server *server;
+    struct port_options options;
+    int fd;
+    int poll_set;
+    bool is_accepting;
+    uv_poll_t poll;
+    uv_idle_t idle; /* keeps the loop from waiting while desks have work */
+    struct alarm alarm;
+    SLIST_HEAD(, desk) desks;
+    TAILQ_HEAD(, desk) busy_desks;
+    TAILQ_HEAD(, caller) timed; /* in the order in which their time ends */
+    struct addresses addresses;
+    size_t conns_count;
+    size_t held_count;   /* requests that had to wait, until their answer has left */
+    size_t queued_bytes; /* of large requests and answers */
+    struct port_counters counters;
+    struct log_rate complaints; /* limits the lines that pass on the library's complaints */
+    struct log_rate limits;
+};
+
+/* Takes over [fd], which listen_open() has given. [port] must live until the loop has ended. */
+void port_open(struct port *port,
+               struct server *server,
+               const struct port_options *options,
+               int fd);
+/* Every exchange that waited must have been answered. */
+void port_close(struct port *port);
+/* Whether a request waits for its answer, or an answer for its desk. */
+bool port_is_busy(const struct port *port);
+
+/* ---- For this folder ---- */
+
+/* Adds [fd] to the poll set until it is closed. */
+void port_watch(struct port *port, int fd, uint32_t events, struct port_source *source);
+/* A desk has become busy. */
+void port_wake(struct port *port);
+/* Counts that the limit [key] was reached, and says so in the log now and then. */
+void port_note_limit(struct port *port, uint64_t *counter, const char *key, size_t limit);
+
+#endif

@@ -1,0 +1,35 @@
+/* The parameters of a request: "limit=100&after=…&prefix=…". */
+#ifndef SERVER_HTTP_QUERY_H
+#define SERVER_HTTP_QUERY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/arena.h"
+#include "rpc/span.h"
+
+struct route;
+
+struct query {
+    int32_t limit;      /* items of the page */
+    uint64_t after[2];  /* `next` of the page before; zeros: the first page */
+    struct span prefix; /* null if not given, like the others */
+    struct span state;
+    struct span type;
+    struct span topic;
+    int64_t at_ms; /* since 1970; -1: not given, like those below */
+    int64_t version;
+    int32_t wait_ms;
+    int32_t back_ms;
+};
+
+/* [text]: what follows the '?'. Returns false if a parameter is wrong; [*name] is then its name,
+ * and [*wrong] says why. */
+bool query_parse(struct query *query,
+                 const struct route *route,
+                 struct arena *arena,
+                 struct span text,
+                 const char **wrong,
+                 struct span *name);
+
+#endif

@@ -1,0 +1,183 @@
+#include "server/http/refusal.h"
+
+#include <microhttpd.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/errors.h"
+#include "server/core/facts/state.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/port.h"
+#include "server/server.h"
+#include "server/system/disposal.h"
+
+/* ---- This node does not lead ---- */
+
+static void redirect(struct exchange *exchange, const struct node *leader)
+{
+    struct node_listener at = exchange->port->options.of_node(leader);
+    size_t size = exchange->target.len + at.host.len + 32;
+    char *location = arena_alloc(&exchange->arena, size);
+    bool is_v6 = memchr(at.host.data, ':', at.host.len) != NULL;
+    snprintf(location, size, "http://%s%.*s%s:%d%.*s", is_v6 ? "[" : "", (int)at.host.len,
+             (const char *)at.host.data, is_v6 ? "]" : "", at.port, (int)exchange->target.len,
+             (const char *)exchange->target.data);
+    exchange->location = location;
+    answer_error(exchange, MHD_HTTP_TEMPORARY_REDIRECT, KAFKA_NOT_CONTROLLER,
+                 "Node %llu leads; follow the Location header.", (unsigned long long)leader->id);
+}
+
+/* Nodes on different machines have the same address if each listens on its own loopback. */
+static bool has_our_address(const struct port_options *port, const struct node *node)
+{
+    struct node_listener at = port->of_node(node);
+    return at.port == port->advertised->port &&
+           span_equal(at.host, span_from_cstr(port->advertised->host));
+}
+
+static void refuse_to_loop(struct exchange *exchange, const struct node *leader)
+{
+    const struct port_options *port = &exchange->port->options;
+    const char *machine = "";
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    const struct raftlog *log = exchange->server->driver.log; /* NULL: the node is about to end */
+    for (size_t i = 0, count = log != NULL ? raftlog_nodes(log, nodes) : 0; i < count; i++) {
+        machine = nodes[i].id == leader->id ? nodes[i].host : machine;
+    }
+    answer_error(
+        exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,
+        "Node %llu leads, but from here its %s address %s:%d leads back to this node. Ask on "
+        "its machine (%s), or set %s.listen of each node to an address that other machines "
+        "reach, such as :%d.",
+        (unsigned long long)leader->id, port->name, port->advertised->host, port->advertised->port,
+        machine, port->name, port->advertised->port);
+}
+
+bool refusal_by_follower(struct exchange *exchange)
+{
+    const struct driver *driver = &exchange->server->driver;
+    if (driver->leader_id == driver->node_id && exchange->server->stop_phase == STOP_RUNNING) {
+        return false;
+    }
+    const struct node *leader = driver->leader_id == driver->node_id
+                                    ? NULL
+                                    : state_node(driver_state(driver), driver->leader_id);
+    const struct port_options *port = &exchange->port->options;
+    if (leader != NULL && has_our_address(port, leader)) {
+        refuse_to_loop(exchange, leader);
+    } else if (leader != NULL && !span_is_null(port->of_node(leader).host)) {
+        redirect(exchange, leader);
+    } else if (leader != NULL) {
+        answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_NOT_CONTROLLER,
+                     "Node %llu leads, and has no %s port: set its %s.listen.",
+                     (unsigned long long)leader->id, port->name, port->name);
+    } else {
+        exchange->retry_later = true;
+        answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                     "This node knows of no leader now. Try again. If this does not pass, check "
+                     "that most nodes run and reach each other.");
+    }
+    return true;
+}
+
+/* ---- This node cannot take the request now ---- */
+
+void refusal_by_stop(struct exchange *exchange)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                 "This node is about to stop. Ask another one.");
+}
+
+static void refuse_at_limit(struct exchange *exchange,
+                            uint64_t *counter,
+                            const char *key,
+                            size_t limit,
+                            const char *what)
+{
+    port_note_limit(exchange->port, counter, key, limit);
+    exchange->retry_later = true;
+    answer_error(exchange, MHD_HTTP_TOO_MANY_REQUESTS, KAFKA_POLICY_VIOLATION,
+                 "%s. Try again later, or raise %s.%s, which is %zu.", what,
+                 exchange->port->options.name, key, limit);
+}
+
+void refusal_by_address(struct exchange *exchange)
+{
+    struct port *port = exchange->port;
+    refuse_at_limit(exchange, &port->counters.limit_connections_per_ip, "max.connections.per.ip",
+                    port->options.connections_per_ip_max,
+                    "Your address has too many connections to this node");
+}
+
+void refusal_by_memory(struct exchange *exchange)
+{
+    struct port *port = exchange->port;
+    buf_close(&exchange->body);
+    disposal_buf(&exchange->server->loop, &exchange->text);
+    exchange_charge(exchange);
+    refuse_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
+                    port->options.queued_bytes_max,
+                    "This node has no memory left for large requests and answers");
+}
+
+/* ---- The coordinator refuses ---- */
+
+static unsigned status_of(int16_t code)
+{
+    switch (code) {
+        case KAFKA_GROUP_ID_NOT_FOUND:
+        case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+        case KAFKA_UNKNOWN_TOPIC_ID:
+            return MHD_HTTP_NOT_FOUND;
+        case KAFKA_NON_EMPTY_GROUP:
+        case KAFKA_TOPIC_ALREADY_EXISTS:
+        case KAFKA_POLICY_VIOLATION:
+            return MHD_HTTP_CONFLICT;
+        case KAFKA_UNKNOWN_SERVER_ERROR:
+            return MHD_HTTP_INTERNAL_SERVER_ERROR;
+        default:
+            return MHD_HTTP_BAD_REQUEST;
+    }
+}
+
+/* No majority has confirmed the call in time. */
+static void time_is_up(struct exchange *exchange, int16_t code)
+{
+    if (exchange->route->kind == ROUTE_WRITE) {
+        answer_error(exchange, MHD_HTTP_GATEWAY_TIMEOUT, code,
+                     "The cluster lost its leader or its majority before this change was "
+                     "confirmed. It may have happened: look before you repeat it.");
+    } else {
+        exchange->retry_later = true;
+        answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, code,
+                     "No majority of the nodes has confirmed that this node still leads. Try "
+                     "again. If this does not pass, check that most nodes run and reach each "
+                     "other.");
+    }
+}
+
+void refusal_by_coordinator(struct exchange *exchange, int16_t code, struct span message)
+{
+    switch (code) {
+        case KAFKA_NOT_COORDINATOR:
+        case KAFKA_NOT_CONTROLLER:
+        case KAFKA_COORDINATOR_NOT_AVAILABLE:
+        case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+        case KAFKA_REQUEST_TIMED_OUT:
+            if (exchange->route->kind == ROUTE_WRITE && exchange->was_suspended) {
+                time_is_up(exchange, KAFKA_REQUEST_TIMED_OUT);
+            } else if (!refusal_by_follower(exchange)) {
+                time_is_up(exchange, code);
+            }
+            break;
+        default:
+            if (span_is_empty(message)) {
+                message = SPAN_LITERAL("The request was refused; \"error\" says why.");
+            }
+            answer_error(exchange, status_of(code), code, "%.*s", (int)message.len,
+                         (const char *)message.data);
+            break;
+    }
+}

@@ -1,0 +1,28 @@
+/* What a port answers when this node, or the coordinator, refuses a request. */
+#ifndef SERVER_HTTP_REFUSAL_H
+#define SERVER_HTTP_REFUSAL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "rpc/span.h"
+
+struct exchange;
+
+/* If another node leads, answers 307 with the address of the same port there. If no leader is
+ * known, or the leader has no such port that can be reached from here, answers 503. Returns false
+ * if this node leads or is about to; then the exchange goes on. */
+bool refusal_by_follower(struct exchange *exchange);
+
+/* Answers 503, because this node is about to stop. */
+void refusal_by_stop(struct exchange *exchange);
+/* These answer 429 and name the limit: max.connections.per.ip, or queued.max.bytes. */
+void refusal_by_address(struct exchange *exchange);
+void refusal_by_memory(struct exchange *exchange);
+
+/* Answers with an error that the coordinator has given. If this node has lost leadership or its
+ * majority, the client is sent to the leader or told to try again. Any other error gets the HTTP
+ * status that fits it. A null [message] is replaced by a general one. */
+void refusal_by_coordinator(struct exchange *exchange, int16_t code, struct span message);
+
+#endif

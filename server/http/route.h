@@ -1,0 +1,48 @@
+/* A row of a routes.def, and the search for the route of a request. */
+#ifndef SERVER_HTTP_ROUTE_H
+#define SERVER_HTTP_ROUTE_H
+
+#include <stdbool.h>
+
+#include "rpc/arena.h"
+#include "rpc/span.h"
+
+struct exchange;
+
+enum { ROUTE_PARTS = 3 };
+
+enum route_kind {
+    ROUTE_LOCAL,  /* any node answers from its own data, in show() */
+    ROUTE_READ,   /* the leader answers in show(), after a majority has confirmed that it leads */
+    ROUTE_UPLOAD, /* any node takes a file: begin() may refuse it unread, show() gets it */
+    ROUTE_BEAT,   /* like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited */
+    ROUTE_WRITE   /* the leader changes something: begin() makes the call, show() its answer */
+};
+
+struct route {
+    const char *method; /* "GET" also serves HEAD */
+    const char *path;   /* {…} matches one segment */
+    enum route_kind kind;
+    const char *query; /* the names of its parameters, separated by commas */
+    /* Makes the exchange's call to the coordinator, or answers with an error. NULL: there is
+     * nothing to check; the exchange just reads the facts. */
+    void (*begin)(struct exchange *exchange);
+    /* Answers. [response]: the coordinator's, or NULL if there was no call. */
+    void (*show)(struct exchange *exchange, const void *response);
+};
+
+/* Returns NULL if there is no such route. [allowed] then lists the methods of the path,
+ * separated by ", "; it is empty if no route has this path. [parts] get the segments that {…}
+ * has matched, still encoded, or null. */
+const struct route *route_find(const struct route *routes,
+                               const char *method,
+                               struct span path,
+                               struct span parts[ROUTE_PARTS],
+                               char allowed[64]);
+
+/* Whether requests to this route have a JSON body. */
+bool route_has_body(const struct route *route);
+
+bool route_has_parameter(const struct route *route, struct span name);
+
+#endif

@@ -1,0 +1,96 @@
+#include "server/workers/workers.h"
+
+#include <stdio.h>
+
+#include "server/http/desk.h"
+#include "server/http/listen.h"
+#include "server/http/route_rows.h"
+#include "server/server.h"
+#include "server/workers/limits.h"
+#include "server/workers/views.h"
+
+static const struct route routes[] = {
+#include "server/workers/routes.def"
+    {0}};
+
+static struct node_listener of_node(const struct node *node)
+{
+    return (struct node_listener){.host = node->workers_host, .port = node->workers_port};
+}
+
+/* Workers get the open files that are left, so a limit that was enough without them still is. */
+static int64_t connections_max(const struct config *config)
+{
+    int64_t desks = server_spare_descriptors(config) / (DESK_CONNECTIONS + DESK_DESCRIPTORS);
+    int64_t most = desks * DESK_CONNECTIONS;
+    return most < config->workers_connections_max ? most : config->workers_connections_max;
+}
+
+bool workers_listen(struct workers *workers,
+                    struct config *config,
+                    char *message,
+                    size_t message_len)
+{
+    *workers = (struct workers){.fd = -1};
+    if (!config->has_workers) {
+        snprintf(
+            message, message_len,
+            "this node does not have the usual ports, or shares its machine; set workers.listen");
+    } else if (connections_max(config) < 1) {
+        snprintf(message, message_len,
+                 "workers.listen: the limit on open files leaves none for workers; raise it, or "
+                 "lower max.connections");
+    } else {
+        workers->fd = listen_open("workers.listen", &config->workers, message, message_len);
+    }
+    if (workers->fd < 0 && config->is_workers_auto) {
+        log_event(LOG_LEVEL_INFO, "no_workers_port reason=\"%s\"", message);
+        config->has_workers = false;
+    }
+    return workers->fd >= 0 || !config->has_workers;
+}
+
+static bool is_busy(void *ctx)
+{
+    const struct workers *workers = ctx;
+    return port_is_busy(&workers->port);
+}
+
+static void close_port(void *ctx)
+{
+    struct workers *workers = ctx;
+    port_close(&workers->port);
+}
+
+void workers_open(struct workers *workers, struct server *server)
+{
+    const struct config *config = server->config;
+    if (!config->has_workers) {
+        return;
+    }
+    int64_t most = connections_max(config);
+    if (most < config->workers_connections_max) {
+        log_event(LOG_LEVEL_INFO,
+                  "limit_lowered key=workers.max.connections limit=%lld reason=\"the limit on open "
+                  "files leaves no more beside max.connections\"",
+                  (long long)most);
+    }
+    int64_t per_ip = config->workers_connections_per_ip_max;
+    const struct port_options options = {
+        .name = "workers",
+        .routes = routes,
+        .owner = workers,
+        .at = &config->workers,
+        .advertised = &config->workers_redirect,
+        .of_node = of_node,
+        .connections_max = (size_t)most,
+        .connections_per_ip_max =
+            (size_t)(per_ip != 0 ? per_ip : limits_percent(most, config->percent_per_ip_max)),
+        .head_bytes = WORKERS_HEAD_BYTES,
+        .body_bytes_max = (size_t)config->workers_body_bytes_max,
+        .queued_bytes_max = (size_t)config->workers_queued_bytes_max,
+        .timeout_ms = config->workers_timeout_ms,
+    };
+    port_open(&workers->port, server, &options, workers->fd);
+    server->workers = (struct server_part){.close = close_port, .is_busy = is_busy, .ctx = workers};
+}
