@@ -12,6 +12,7 @@ add_library(admin STATIC
     feature_level.c
     group.c
     group_delete.c
+    group_history.c
     group_offsets.c
     group_owners.c
     group_seek.c

@@ -26,6 +26,7 @@ view group_show;
 view group_offsets_show;
 view group_seek_show;
 view group_owners_show;
+view group_history_show;
 view group_start_show;
 view group_delete_show;
 view topics_show;

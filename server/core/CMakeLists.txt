@@ -22,6 +22,9 @@ add_library(core STATIC
     apply/apply_shards_group.c
     apply/apply_staged.c
     apply/apply_topic.c
+    apply/chronicle.c
+    apply/draft.c
+    apply/shares.c
     apply/state_apply.c
     apply/state_fence.c
     call/audit.c
@@ -101,6 +104,7 @@ add_library(core STATIC
     facts/state.c
     facts/state_check.c
     facts/state_offsets.c
+    facts/timeline.c
     facts/topic.c
     facts/usage.c
     facts/weight.c

@@ -10,6 +10,7 @@ add_executable(rosterctl
     group_delete.c
     group_describe.c
     group_export.c
+    group_history.c
     group_import.c
     group_rows.c
     group_seek.c

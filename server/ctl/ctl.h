@@ -45,6 +45,7 @@ ctl_command group_delete_run;
 ctl_command group_seek_run;
 ctl_command group_export_run;
 ctl_command group_import_run;
+ctl_command group_history_run;
 ctl_command group_start_run;
 ctl_command topics_run;
 ctl_command topic_create_run;

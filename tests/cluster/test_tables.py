@@ -57,8 +57,8 @@ class Records(unittest.TestCase):
         defined = (defined_rows(folder / "records.def", "RECORD") +
                    defined_rows(folder / "snapshot.def", "SNAPSHOT"))
         self.assertGreater(len(defined), 25)
-        documented = [row for row in documented_rows() if re.search(r"\b(uvarint|string)\b|int",
-                                                                    row[2])]
+        documented = [row for row in documented_rows()
+                      if re.search(r"\b(uvarint|string)\b|int|^body bytes$", row[2])]
         self.assertEqual(documented, defined)
 
 

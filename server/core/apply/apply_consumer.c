@@ -1,6 +1,7 @@
 #include "server/core/apply/apply_consumer.h"
 
 #include "rpc/errors.h"
+#include "server/core/apply/chronicle.h"
 
 bool apply_consumer_can_raise(struct apply *apply,
                               const struct group *group,
@@ -18,6 +19,9 @@ bool apply_consumer_can_raise(struct apply *apply,
 void apply_consumer_raise(struct apply *apply, struct group *group, int32_t epoch)
 {
     if (epoch > group->generation) {
+        if (group->members_count > 0) { /* a record with another cause has named it before */
+            chronicle_cause(apply->state, group, CAUSE_TOPICS, NULL);
+        }
         group->generation = epoch;
         apply->group_raised = group->id;
     }

@@ -5,6 +5,7 @@
 
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/facts/shard_names.h"
@@ -239,6 +240,7 @@ void apply_consumer_begun(struct apply *apply, const void *body)
         struct group *group = state_edit_group(state, slot);
         state_drop_staged(state, group->id);
         begin(apply, group, record->epoch, brought, &arena);
+        chronicle_progress(apply->state, group);
         state_update_group(state, group, group->members_count);
     }
     arena_close(&arena);

@@ -4,6 +4,7 @@
 
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/shard_names.h"
 
@@ -183,7 +184,9 @@ static void step(struct giving *giving,
     if (giving->has_new) {
         group->consumer->last_position = giving->position;
     }
+    chronicle_step(state, group, giving->member, &next);
     consumer_step_member(&state->editions, group, giving->member, &next);
+    chronicle_progress(state, group);
     state_account_group(state, group, group->members_count);
 }
 

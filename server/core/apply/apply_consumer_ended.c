@@ -1,6 +1,7 @@
 /* Record 39: a server-assigned group becomes a classic one, with its members. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_assignment.h"
 #include "server/core/facts/consumer_protocol.h"
 
@@ -64,5 +65,6 @@ void apply_consumer_ended(struct apply *apply, const void *body)
     }
     struct group *group = state_edit_group(state, slot);
     end(apply, group, record);
+    chronicle_progress(apply->state, group);
     state_update_group(state, group, group->members_count);
 }

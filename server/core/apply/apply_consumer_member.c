@@ -1,6 +1,7 @@
 /* Records 33, 34 and 40: members of a server-assigned group join, change and leave. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/store/names.h"
 
 static bool ids_are_fine(const struct group *group,
@@ -58,6 +59,12 @@ static void put(struct apply *apply,
     facts.id = old == NULL || record->is_reborn ? state->next_id++ : old->id;
     apply->verdict.id = facts.id;
     apply->member_put = facts.id;
+    if (record->epoch > group->generation) {
+        chronicle_cause(state, group, record->cause, &facts);
+    }
+    if (old != NULL && !span_equal(old->member_id, facts.member_id)) {
+        chronicle_step(state, group, old, &(struct consumer_step){0}); /* its partitions are free */
+    }
     if (old != NULL) {
         consumer_replace_member(editions, group, old, &facts, record->is_reborn);
         return;
@@ -136,6 +143,7 @@ void apply_consumer_dismissed(struct apply *apply, const void *body)
         if (old == NULL) {
             continue;
         }
+        chronicle_cause(apply->state, group, CAUSE_OPERATOR, old);
         struct member facts = *old;
         facts.instance_id = SPAN_NULL;
         facts.protocols_count = 0;
@@ -156,10 +164,12 @@ void apply_consumer_removed(struct apply *apply, const void *body)
         return;
     }
     int32_t before = group->members_count;
+    chronicle_removal(state, group, record->cause, record->members, record->members_count);
     consumer_remove_members(&state->editions, group, record->members, record->members_count);
     if (group->members_count == 0) {
         group->empty_since_ms = state->totals.stamp_ms;
     }
     apply_consumer_raise(apply, group, record->epoch);
+    chronicle_progress(state, group);
     state_update_group(state, group, before);
 }

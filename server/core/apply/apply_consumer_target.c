@@ -1,6 +1,7 @@
 /* Records 35 and 36: a target, whole or in chunks, R8 (large decisions), R14 (computed results). */
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/limits.h"
 
 struct shares {
@@ -81,6 +82,7 @@ void apply_consumer_target(struct apply *apply, const void *body)
         drop_other(state, group, record->epoch);
         stage_shares(apply, group, record->epoch, &shares);
         consumer_close_target(group, record->epoch);
+        chronicle_progress(state, group);
         group_set_text(&state->editions, &consumer->assignor, record->assignor);
         if (record->topics_version > consumer->topics_version) {
             consumer->topics_version = record->topics_version;

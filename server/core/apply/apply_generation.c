@@ -3,6 +3,7 @@
 
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/apply/chronicle.h"
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
  * members of the old one. */
@@ -95,8 +96,10 @@ void apply_generation(struct apply *apply, const void *body)
         add_members(apply, group, &next, chunk->members, chunk->members_count);
     }
     add_members(apply, group, &next, record->members, record->members_count);
+    chronicle_generation(state, group, &next, record);
     take_members(&state->editions, group, &next);
     begin_generation(apply, group, record, before);
+    chronicle_progress(state, group);
     state_update_group(state, group, before);
     state_drop_staged(state, id);
     arena_close(&chunks);
@@ -139,6 +142,7 @@ static void assign(struct state *state,
         group_replace_member(&state->editions, group, old, member);
     }
     group->has_assignment = true;
+    chronicle_progress(state, group);
     state_update_group(state, group, group->members_count);
 }
 

@@ -1,6 +1,7 @@
 /* Records about a group or single members of it. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/apply/chronicle.h"
 
 void apply_group_created(struct apply *apply, const void *body)
 {
@@ -72,6 +73,7 @@ void apply_members_removed(struct apply *apply, const void *body)
     }
     struct group *group = state_edit_group(state, slot);
     int32_t before = group->members_count;
+    chronicle_removal(state, group, record->cause, record->members, record->members_count);
     int32_t removed =
         group_remove_members(&state->editions, group, record->members, record->members_count);
     if (removed == 0) {
@@ -86,6 +88,7 @@ void apply_members_removed(struct apply *apply, const void *body)
             group->leader = 0;
         }
     }
+    chronicle_progress(state, group);
     state_update_group(state, group, before);
 }
 

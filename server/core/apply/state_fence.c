@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/apply/apply.h"
+#include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/fence.h"
 
@@ -32,6 +33,7 @@ static void fence_group(struct state *state, struct group *group, int32_t leap)
                              group->pending[group->pending_count - 1].member_id);
     }
     apply_empty(&(struct apply){.state = state}, group, before);
+    chronicle_progress(state, group);
     state_update_group(state, group, before);
 }
 

@@ -164,6 +164,7 @@ static void propose(struct coordinator *c, struct live_group *live, const struct
         .protocol_type = protocols_type(live),
         .cause = (int8_t)live->cause,
     };
+    cause_tell(c, live, &record);
     if (!is_empty) {
         record.leader = lineup->views[lineup->leader].member_id;
         record.protocol_name = protocols_elect(lineup->views, lineup->count);

@@ -89,6 +89,10 @@ void removal_propose(struct coordinator *c, struct live_group *live)
             .protocol_type = group->protocol_type,
             .cause = (int8_t)cause,
         };
+        cause_tell(c, live, &empty);
+        if (empty.cause_member.len > 0) { /* it must be the one whose cause the record has */
+            empty.cause_member = seat_id(live->removals);
+        }
         record_append(&records, RECORD_GENERATION, &empty);
     } else if (members.members_count > 0) {
         members.cause = (int8_t)cause;

@@ -86,6 +86,7 @@ struct group {
     struct offsets offsets;
     struct group_shards *shards;     /* group_shards.h; NULL: nothing */
     struct consumer_group *consumer; /* NULL: a classic group */
+    struct timeline *timeline;       /* timeline.h; NULL: no rebalance is remembered */
 
     /* Bookkeeping, not facts. */
     uint64_t hash;  /* of the row without its offsets; a part of the state's hash */

@@ -10,6 +10,7 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/timeline.h"
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "server/core/store/hash.h"
@@ -34,11 +35,13 @@ static void clear_groups(struct state *state, struct editions *editions)
         }
         struct offsets offsets = slot->facts->offsets;
         offsets_drop(editions, &offsets, slot->facts->made, UINT32_MAX);
+        timeline_drop(state, editions, slot->facts);
         group_drop(editions, (struct group *)(uintptr_t)slot->facts);
         free(slot);
     }
     state_sweep_offsets(state, editions, UINT32_MAX);
     roll_close(&state->groups);
+    deadlines_close(&state->timelines);
     shelf_drop(editions, &state->group_facts);
     table_close(&state->groups_by_name);
 }
@@ -220,6 +223,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     }
     state_drop_staged(state, group->id);
     state_remove_offsets(state, group);
+    timeline_drop(state, &state->editions, group);
     state->rows_hash -= group->hash;
     state->totals.members -= (uint64_t)group->members_count;
     state_count_usage(state, group->creator, usage_of_group(group), -1);

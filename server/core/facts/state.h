@@ -56,8 +56,9 @@ struct state_totals {
      * do, because the leader decides between two proposals of one batch. */
     uint64_t topics_version;
     /* The size of the facts is the sum of these two (weight.h). */
-    int64_t stored_weight;  /* topics, groups and offsets */
-    int64_t members_weight; /* what groups know of their members, and staged chunks */
+    int64_t stored_weight;    /* topics, groups and offsets */
+    int64_t members_weight;   /* what groups know of their members, and staged chunks */
+    uint64_t timelines_bytes; /* the last rebalances, which have no weight (timeline.h) */
     uint64_t hash;
 };
 const struct state_totals *state_totals(const struct state *state);

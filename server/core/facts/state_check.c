@@ -4,6 +4,7 @@
 #include "server/core/facts/offsets_table.h"
 #include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/timeline.h"
 #include "server/core/facts/weight.h"
 
 static void check_groups(const struct state *state, struct state_totals *found, uint64_t *hash)
@@ -93,7 +94,7 @@ void state_check(const struct state *state)
 {
     const struct state_totals *totals = &state->totals;
     struct state_totals found = {0};
-    uint64_t hash = 0;
+    uint64_t hash = timeline_check(state);
     check_groups(state, &found, &hash);
     check_topics(state, &found, &hash);
     check_rest(state, &found, &hash);

@@ -6,6 +6,7 @@
 #include "rpc/arena.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
+#include "server/core/store/deadline.h"
 #include "server/core/store/editions.h"
 #include "server/core/store/roll.h"
 #include "server/core/store/shelf.h"
@@ -41,7 +42,8 @@ struct state {
     struct roll nodes; /* struct node */
     struct staged *staged;
     struct staged **staged_last;
-    struct remains *remains; /* for state_sweep_offsets() */
+    struct remains *remains;    /* for state_sweep_offsets() */
+    struct deadlines timelines; /* the one with the oldest rebalance comes first */
 
     struct editions editions;
     struct state_events events;

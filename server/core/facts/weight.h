@@ -3,7 +3,7 @@
  * A row weighs a fixed number of bytes, and the length of its texts. That is more than it takes in
  * a snapshot, whatever its numbers are, and about what it takes in the leader's memory. Weights
  * follow from the facts alone, so they are equal on all nodes, and after a restart. The registry of
- * nodes has no weight, because LIMIT_NODES keeps it small. */
+ * nodes has no weight, because LIMIT_NODES keeps it small. Nor have timelines (TIMELINE_BYTES). */
 #ifndef SERVER_CORE_FACTS_WEIGHT_H
 #define SERVER_CORE_FACTS_WEIGHT_H
 

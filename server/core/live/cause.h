@@ -13,6 +13,10 @@ void cause_blame(struct live_group *live,
                  struct span member_id,
                  struct span client_id);
 void cause_forgive(struct live_group *live);
+/* Adds to the record what only the leader knows of the rebalance, for the group's timeline. */
+void cause_tell(const struct coordinator *c,
+                const struct live_group *live,
+                struct record_generation *record);
 /* Logs that the last member of the group has gone, and why. */
 void cause_log_empty(struct coordinator *c, struct live_group *live);
 

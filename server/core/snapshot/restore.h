@@ -26,7 +26,7 @@ bool restore_has_new_id(struct restoring *r, uint64_t id);
 
 typedef bool restore_fn(struct restoring *r, const void *body);
 restore_fn restore_group, restore_member, restore_pending, restore_offsets, restore_consumer_group,
-    restore_consumer_pattern, restore_consumer_member;
+    restore_consumer_pattern, restore_consumer_member, restore_rebalance;
 /* Checks the group after its last row. What group_check() would abort for is refused. */
 bool restore_finish_group(struct restoring *r);
 

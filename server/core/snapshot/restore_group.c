@@ -1,5 +1,6 @@
 #include <stdlib.h>
 
+#include "server/core/facts/timeline.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/restore.h"
 
@@ -138,6 +139,14 @@ bool restore_pending(struct restoring *r, const void *body)
     }
     group_add_pending(&r->state->editions, r->group, row->member_id, row->session_timeout_ms);
     return true;
+}
+
+bool restore_rebalance(struct restoring *r, const void *body)
+{
+    const struct snapshot_rebalance *row = body;
+    struct rebalance rebalance;
+    return timeline_decode(row->body, &r->state->arena, &rebalance) &&
+           rebalance.id < r->state->next_id && timeline_put(r->state, r->group, &rebalance);
 }
 
 static bool restore_offset(struct restoring *r,

@@ -7,6 +7,7 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/timeline.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/snapshot.h"
 #include "server/core/store/hash.h"
@@ -216,6 +217,9 @@ static void put_group(struct encoding *e, const struct group *group)
             .session_timeout_ms = group->pending[i].session_timeout_ms,
         };
         put(e, SNAPSHOT_PENDING, &pending);
+    }
+    for (int32_t i = 0; i < timeline_count(group); i++) {
+        put(e, SNAPSHOT_REBALANCE, &(struct snapshot_rebalance){timeline_bytes(group, i)});
     }
     const struct offset_row **sorted = offsets_sorted(&group->offsets, &e->arena);
     for (uint32_t i = 0; i < group->offsets.count;) {

@@ -164,8 +164,9 @@ static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
     [SNAPSHOT_TOPIC] = 3,          [SNAPSHOT_GROUP] = 4,
     [SNAPSHOT_CONSUMER_GROUP] = 5, [SNAPSHOT_CONSUMER_PATTERN] = 6,
     [SNAPSHOT_MEMBER] = 7,         [SNAPSHOT_CONSUMER_MEMBER] = 7,
-    [SNAPSHOT_PENDING] = 8,        [SNAPSHOT_OFFSETS] = 9,
-    [SNAPSHOT_STAGED] = 10,        [SNAPSHOT_END] = 11,
+    [SNAPSHOT_PENDING] = 8,        [SNAPSHOT_REBALANCE] = 8,
+    [SNAPSHOT_OFFSETS] = 9,        [SNAPSHOT_STAGED] = 10,
+    [SNAPSHOT_END] = 11,
 };
 
 static bool is_of_group(unsigned row)
@@ -196,6 +197,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_GROUP] = restore_group,
         [SNAPSHOT_MEMBER] = restore_member,
         [SNAPSHOT_PENDING] = restore_pending,
+        [SNAPSHOT_REBALANCE] = restore_rebalance,
         [SNAPSHOT_OFFSETS] = restore_offsets,
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_END] = restore_end,

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "server/core/facts/lineage.h"
+#include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
 #include "tests/core/apply/history_consumer.h"
 
@@ -443,6 +444,10 @@ void history_next(struct history *history, const struct state *state, struct buf
     history->index += 1;
     history->stamp_ms += (int64_t)history_random(history, 50);
     history->term += history_random(history, 20) == 0;
+    if (history->index == 30) { /* from here on, groups have timelines */
+        record_append(records, RECORD_FEATURE_LEVEL,
+                      &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
+    }
     for (uint64_t n = history_random(history, 4); n > 0; n--) {
         put_one(history, state, records);
     }

@@ -332,9 +332,16 @@ static void measure_migration(void)
         list[i].protocols = &protocol;
         list[i].protocols_count = 1;
     }
-    struct record_generation generation = {
-        group, 1,      SPAN_LITERAL("consumer"), SPAN_LITERAL("range"), list[0].member_id, 0,
-        list,  members};
+    struct record_generation generation = {group,
+                                           1,
+                                           SPAN_LITERAL("consumer"),
+                                           SPAN_LITERAL("range"),
+                                           list[0].member_id,
+                                           0,
+                                           list,
+                                           members,
+                                           SPAN_NULL,
+                                           0};
     apply(&other, RECORD_GENERATION, &generation);
     for (int32_t i = 0; i < members; i++) {
         assigned[i].member = facts_of(group)->members[i]->id;

@@ -201,7 +201,9 @@ static void measure_group(struct state *state, uint64_t n, int32_t count, bool d
                                       members[0].member_id,
                                       0,
                                       members + staged,
-                                      count - staged};
+                                      count - staged,
+                                      SPAN_NULL,
+                                      0};
     double closing = now_s();
     apply(state, RECORD_GENERATION, &begun);
     double begun_at = now_s();

@@ -95,8 +95,8 @@ Test(group, kept_members_keep_their_facts_and_lose_their_assignment)
         {.id = 999, .is_kept = true},
         {.member_id = text("c"), .instance_id = text("i")},
     };
-    struct record_generation record = {g,         2, text("consumer"), text("range"),
-                                       text("b"), 0, members,          4};
+    struct record_generation record = {
+        g, 2, text("consumer"), text("range"), text("b"), 0, members, 4, SPAN_NULL, 0};
     struct verdict verdict = trial_put(&t, RECORD_GENERATION, &record);
     const struct group *group = trial_facts(&t, g);
     cr_assert_eq(group->members_count, 3, "a dead id is skipped");
@@ -125,8 +125,8 @@ Test(group, a_dead_id_is_no_member_again)
         {.id = a, .is_kept = true},
         {.id = dead, .member_id = text("b"), .session_timeout_ms = 77},
     };
-    struct record_generation record = {g,         2, text("consumer"), text("range"),
-                                       text("a"), 0, members,          2};
+    struct record_generation record = {
+        g, 2, text("consumer"), text("range"), text("a"), 0, members, 2, SPAN_NULL, 0};
     cr_assert_eq(trial_put(&t, RECORD_GENERATION, &record).error, 0);
     cr_assert_eq(trial_facts(&t, g)->members_count, 1);
     cr_assert_null(group_find_member(trial_facts(&t, g), text("b")));
@@ -142,7 +142,8 @@ Test(group, members_of_one_generation_are_distinct)
         {.member_id = text("")},
         {.is_kept = true},
     };
-    struct record_generation record = {g, 1, text("x"), text("y"), text("a"), 0, members, 5};
+    struct record_generation record = {g, 1,       text("x"), text("y"), text("a"),
+                                       0, members, 5,         SPAN_NULL, 0};
     cr_assert_eq(trial_put(&t, RECORD_GENERATION, &record).error, 0);
     cr_assert_eq(trial_facts(&t, g)->members_count, 1);
 }
@@ -243,8 +244,8 @@ Test(group, a_new_incarnation_takes_place_assignment_and_leadership)
         {.member_id = text("i-1"), .instance_id = text("i")},
         {.member_id = text("b")},
     };
-    struct record_generation begun = {g,           1, text("consumer"), text("range"),
-                                      text("i-1"), 0, members,          2};
+    struct record_generation begun = {
+        g, 1, text("consumer"), text("range"), text("i-1"), 0, members, 2, SPAN_NULL, 0};
     trial_put(&t, RECORD_GENERATION, &begun);
     trial_assign(&t, g, 1);
     uint64_t old = trial_member(&t, g, "i-1")->id;
@@ -359,8 +360,8 @@ Test(group, large_groups_find_their_members)
         }
     }
     cr_assert_eq(trial_facts(&t, g)->pending_count, N);
-    struct record_generation begun = {g,          1, text("consumer"), text("range"),
-                                      text("m9"), 0, members,          N};
+    struct record_generation begun = {
+        g, 1, text("consumer"), text("range"), text("m9"), 0, members, N, SPAN_NULL, 0};
     trial_put(&t, RECORD_GENERATION, &begun);
     cr_assert_eq(trial_facts(&t, g)->pending_count, 0);
     cr_assert_eq(trial_facts(&t, g)->members_count, N);
@@ -394,7 +395,7 @@ static bool subscribes(const char *type, struct span metadata, const char *topic
     struct record_member member = {
         .member_id = text("m"), .protocols = &protocol, .protocols_count = 1};
     struct record_generation record = {g, ++generation, text(type), text("range"), text("m"),
-                                       0, &member,      1};
+                                       0, &member,      1,          SPAN_NULL,     0};
     trial_put(&t, RECORD_GENERATION, &record);
     struct topic asked = {.name = text(topic)};
     return group_subscribes(trial_facts(&t, g), &asked);

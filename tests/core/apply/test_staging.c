@@ -32,7 +32,8 @@ static struct verdict close_generation(uint64_t group, int32_t generation, const
 {
     struct record_member member = {.member_id = text(member_id)};
     struct record_generation record = {group,           generation, text("consumer"), text("range"),
-                                       text(member_id), 0,          &member,          1};
+                                       text(member_id), 0,          &member,          1,
+                                       SPAN_NULL,       0};
     return trial_put(&t, RECORD_GENERATION, &record);
 }
 

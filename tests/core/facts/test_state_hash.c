@@ -179,8 +179,8 @@ Test(state_hash, differs_in_the_order_of_members)
         struct record_member members[2] = {{.is_kept = true}, {.is_kept = true}};
         members[n].id = trial_member(&t, g, "a")->id;
         members[1 - n].id = trial_member(&t, g, "b")->id;
-        struct record_generation record = {g,         2, text("consumer"), text("range"),
-                                           text("a"), 0, members,          2};
+        struct record_generation record = {
+            g, 2, text("consumer"), text("range"), text("a"), 0, members, 2, SPAN_NULL, 0};
         trial_put(&t, RECORD_GENERATION, &record);
         hashes[n] = state_totals(t.state)->hash;
         trial_close(&t);

@@ -23,7 +23,8 @@ static struct buf encode(struct state *state)
     state_release(state, frozen);
     /* The weight of the facts bounds their snapshot. The rest is header, end and nodes. */
     const struct state_totals *totals = state_totals(state);
-    cr_assert_leq((int64_t)bytes.len, totals->stored_weight + totals->members_weight + 300);
+    cr_assert_leq((int64_t)bytes.len, totals->stored_weight + totals->members_weight +
+                                          (int64_t)totals->timelines_bytes + 300);
     return bytes;
 }
 
@@ -444,8 +445,8 @@ Test(snapshot, carries_every_field)
         .protocols = &protocol,
         .protocols_count = 1,
     };
-    struct record_generation record = {g,         3, text("consumer"), text("range"),
-                                       text("m"), 0, &member,          1};
+    struct record_generation record = {
+        g, 3, text("consumer"), text("range"), text("m"), 0, &member, 1, SPAN_NULL, 0};
     trial_put(&t, RECORD_GENERATION, &record);
     trial_assign(&t, g, 3);
     struct buf bytes = trial_snapshot(&t);

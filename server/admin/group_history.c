@@ -1,0 +1,146 @@
+/* GET /v1/groups/{group}/history: the group's last rebalances, the newest first. */
+#include "rpc/codec.h"
+#include "server/admin/exchange.h"
+#include "server/admin/group_head.h"
+#include "server/admin/page.h"
+#include "server/admin/shape.h"
+#include "server/admin/views.h"
+#include "server/core/facts/timeline.h"
+#include "server/core/live/cause.h"
+#include "server/core/records/feature_level.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+/* Adds the phase that lasts from [*at_ms] to [end_ms], unless there was none (-1). The clock of a
+ * new leader may be behind that of the old one, and then a phase takes no time. */
+static void add_phase(json_t *phases, const char *name, int64_t *at_ms, int64_t end_ms)
+{
+    if (end_ms < 0) {
+        return;
+    }
+    int64_t took_ms = end_ms > *at_ms ? end_ms - *at_ms : 0;
+    json_t *json = shape_object();
+    shape_set(json, "phase", json_string(name));
+    shape_set(json, "took_ms", json_integer(took_ms));
+    shape_add(phases, json);
+    *at_ms += took_ms;
+}
+
+static void set_times(json_t *json, const struct rebalance *r, int64_t now_ms)
+{
+    json_t *phases = shape_array();
+    int64_t began_ms = r->began_ms > 0 ? r->began_ms : 0;
+    int64_t end_ms = r->ended_ms >= 0 ? r->ended_ms : now_ms;
+    int64_t at_ms = began_ms;
+    bool has_plan = r->planned_ms >= 0;
+    add_phase(phases, r->is_classic ? "join" : "plan", &at_ms, has_plan ? r->planned_ms : end_ms);
+    if (has_plan) {
+        add_phase(phases, "release", &at_ms, r->released_ms > at_ms ? r->released_ms : -1);
+        add_phase(phases, "take", &at_ms, r->given_ms);
+        add_phase(phases, r->is_classic ? "sync" : "settle", &at_ms, end_ms);
+    }
+    shape_set(json, "began_at", shape_time(began_ms));
+    shape_set(json, "took_ms", json_integer(at_ms - began_ms));
+    shape_set(json, "phases", phases);
+}
+
+static json_t *show_member(const struct rebalance *r)
+{
+    if (r->member_id.len == 0) {
+        return json_null();
+    }
+    json_t *json = shape_object();
+    shape_set(json, "member_id", shape_text(r->member_id));
+    shape_set(json, "instance_id", shape_text(r->instance_id));
+    shape_set(json, "client_id", shape_text(r->client_id));
+    shape_set(json, "host", shape_text(r->client_host));
+    shape_set(json, "session_timeout_ms", shape_known(r->session_timeout_ms));
+    return json;
+}
+
+static json_t *show_move(const struct state *state, const struct rebalance_move *move)
+{
+    const struct topic *topic = state_topic_by_id(state, move->topic);
+    json_t *json = shape_object();
+    shape_set(json, "topic", shape_text(topic == NULL ? SPAN_NULL : topic->name));
+    shape_set(json, "partition", json_integer(move->first));
+    shape_set(json, "count", json_integer(move->count));
+    shape_set(json, "name", shape_text(move->name));
+    shape_set(json, "from", shape_text(move->from));
+    shape_set(json, "to", shape_text(move->to));
+    return json;
+}
+
+static void add_rebalance(struct exchange *exchange, const struct rebalance *r, int64_t now_ms)
+{
+    static const char *const outcomes[PROGRESSES] = {"running", "running", "done", "overtaken"};
+    json_t *json = shape_object();
+    shape_set(json, "epoch", json_integer(r->epoch));
+    shape_set(json, "type", json_string(r->is_classic ? "classic" : "consumer"));
+    shape_set(json, "outcome", json_string(outcomes[r->progress]));
+    shape_set(json, "cause", json_string(cause_name((enum rebalance_cause)r->cause)));
+    shape_set(json, "member", show_member(r));
+    shape_set(json, "members_before", json_integer(r->members_before));
+    shape_set(json, "members_after", json_integer(r->members));
+    set_times(json, r, now_ms);
+    shape_set(json, "moved", shape_known(r->is_opaque ? -1 : (int64_t)r->moved));
+    shape_set(json, "has_more_moves", json_boolean(r->has_more));
+    page_begin_object(exchange, json);
+    page_begin_list(exchange, "moves");
+    for (int32_t i = 0; i < r->moves_count; i++) {
+        page_add(exchange, show_move(exchange_state(exchange), &r->moves[i]));
+    }
+    page_end_list(exchange);
+    page_end_object(exchange);
+}
+
+/* A classic rebalance that begins with a join has no record until it has its generation. That can
+ * take minutes, so the leader tells what it knows. False: there is no such rebalance. */
+static bool copy_unwritten(struct exchange *exchange,
+                           const struct group_slot *slot,
+                           struct rebalance *r)
+{
+    const struct group *group = slot->facts;
+    struct arena *arena = &exchange->arena;
+    const struct live_group *live = slot->live;
+    if (live == NULL || group->consumer != NULL || live->stage == REBALANCE_IDLE ||
+        timeline_progress(group) == PROGRESS_BEGUN) {
+        return false;
+    }
+    codec_set_defaults(rebalance_schema(), r);
+    r->is_classic = true;
+    r->epoch = live_next_generation(live);
+    r->cause = (int8_t)live->cause;
+    r->member_id = arena_copy(arena, buf_span(&live->cause_member));
+    r->client_id = arena_copy(arena, buf_span(&live->cause_client));
+    r->members = r->members_before = group->members_count;
+    r->began_ms = clock_wall_ms() - (driver_now_ms(&exchange->server->driver) - live->started_ms);
+    return true;
+}
+
+void group_history_show(struct exchange *exchange, const void *response)
+{
+    const struct group_slot *slot = group_head_find(exchange);
+    struct arena *arena = &exchange->arena;
+    (void)response;
+    if (slot == NULL) {
+        return;
+    }
+    struct rebalance *copies = arena_alloc(arena, (TIMELINE_REBALANCES + 1) * sizeof *copies);
+    int32_t count = copy_unwritten(exchange, slot, copies);
+    for (int32_t at = timeline_count(slot->facts) - 1; at >= 0; at--) {
+        struct span bytes = arena_copy(arena, timeline_bytes(slot->facts, at));
+        count += timeline_decode(bytes, arena, &copies[count]);
+    }
+    int64_t now_ms = clock_wall_ms();
+    page_begin_object(exchange, shape_object());
+    page_set(exchange, "group", shape_text(slot->facts->name));
+    page_set(exchange, "is_kept",
+             json_boolean(state_totals(exchange_state(exchange))->feature_level >=
+                          FEATURE_LEVEL_WORKERS));
+    page_begin_list(exchange, "rebalances");
+    for (int32_t i = 0; i < count; i++) {
+        add_rebalance(exchange, &copies[i], now_ms);
+    }
+    page_answer(exchange, false, 0, 0);
+}
