@@ -1,13 +1,13 @@
 /* GET /v1/groups/{group}/history: the group's last rebalances, the newest first. */
 #include "rpc/codec.h"
-#include "server/admin/exchange.h"
 #include "server/admin/group_head.h"
-#include "server/admin/page.h"
-#include "server/admin/shape.h"
 #include "server/admin/views.h"
 #include "server/core/facts/timeline.h"
 #include "server/core/live/cause.h"
 #include "server/core/records/feature_level.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/shape.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
