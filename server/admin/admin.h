@@ -9,6 +9,7 @@
 struct admin {
     struct server *server;
     int64_t started_ms; /* by the wall clock */
+    int scrapes;        /* up to ADMIN_SCRAPES */
     struct port port;
     const struct port *workers; /* for its figures */
 };

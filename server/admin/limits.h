@@ -12,6 +12,9 @@ enum {
     /* A page of members or offsets shows one moment, so its facts are copied without a pause. The
      * page ends with the item that makes the copy larger than this. */
     ADMIN_PAGE_BYTES = 512 << 10,
+    /* Scrapes that wait or are being made. A further one gets status 503, because each of them
+     * keeps other long reads waiting. */
+    ADMIN_SCRAPES = 4,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
 };

@@ -4,6 +4,8 @@ what it has. BLESS=1 writes the tables of docs/METRICS.md anew.
 
 import os
 import re
+import signal
+import socket
 import time
 import unittest
 
@@ -63,6 +65,23 @@ class Alone(ask.AloneTest):
             self.assertTrue(f"`{counter}`" in operating.read_text(), counter)
         self.assertEqual(re.findall(r"alert: (\w+)", (MONITORING / "alerts.yml").read_text()),
                          re.findall(r"^\| `(Roster\w+)`", operating.read_text(), re.M))
+
+    def test_four_scrapes_at_once(self):
+        def statuses(count):
+            os.kill(self.cluster.pid(1), signal.SIGSTOP)  # so that the requests arrive together
+            clients = [socket.create_connection(("127.0.0.1", self.cluster.admin_ports[1]))
+                       for _ in range(count)]
+            for client in clients:
+                client.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+            os.kill(self.cluster.pid(1), signal.SIGCONT)
+            found = sorted(int(client.recv(12, socket.MSG_WAITALL)[9:]) for client in clients)
+            for client in clients:
+                client.close()
+            return found
+
+        self.begin()
+        self.wait(lambda: statuses(5) == [200] * 4 + [503], 10, "a fifth scrape is not refused")
+        self.assertEqual(statuses(4), [200] * 4)
 
     def test_lag_and_age(self):
         self.begin()

@@ -149,8 +149,9 @@ class Conformance(ask.AdminTest):
                      for status in o["responses"]}
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
-    # (method, path, status) that a test cannot cause with this cluster; see test_backup.py.
-    NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503),
+    # (method, path, status) that a test cannot cause with this cluster. test_backup.py and
+    # test_metrics.py cause them.
+    NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503), ("GET", "/metrics", 503),
                          *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
 
     def changes(self, cluster, leader, follower):

@@ -2,6 +2,8 @@
  * without a leader, and a scrape writes nothing to the log. */
 #include <ctype.h>
 
+#include "rpc/errors.h"
+#include "server/admin/limits.h"
 #include "server/admin/metrics/family.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
@@ -60,15 +62,26 @@ static void scrape(struct exchange *exchange, const void *response)
 {
     struct exposition out = {&exchange->text, &exchange->arena, exchange->pace, NULL};
     const struct survey *survey = survey_make(exchange);
+    struct admin *admin = exchange->port->options.owner;
     (void)response;
     if (exchange->server->stop_phase != STOP_CLOSING) { /* else the log may be gone by now */
-        put_figures(&out, exchange->port->options.owner, survey);
+        put_figures(&out, admin, survey);
         answer_written(exchange, 200, "text/plain; version=0.0.4; charset=utf-8");
     }
+    admin->scrapes--;
 }
 
 void metrics_show(struct exchange *exchange, const void *response)
 {
+    struct admin *admin = exchange->port->options.owner;
     (void)response;
+    if (admin->scrapes == ADMIN_SCRAPES) {
+        exchange->retry_later = true;
+        answer_error(exchange, 503, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                     "This node is busy with %d other scrapes. Scrape it less often.",
+                     ADMIN_SCRAPES);
+        return;
+    }
+    admin->scrapes++;
     exchange_show_in_slices(exchange, scrape);
 }
