@@ -1,6 +1,6 @@
 /* POST /v1/groups/{group}/offsets, with the body {"offsets": [{"topic": "jobs", "partition": 3,
  * "offset": 1700}, …], "dry_run": true}: sets offsets of a group without members, which need not
- * exist yet.
+ * exist yet, or of one whose members are all workers.
  *
  * The change is an OffsetCommit. That would store the good partitions beside bad ones, so a request
  * with a bad one only reads, as a dry run does, and is refused when the facts are known to be
@@ -11,6 +11,7 @@
 #include "rpc/schema.h"
 #include "server/admin/limits.h"
 #include "server/admin/views.h"
+#include "server/core/facts/consumer_group.h"
 #include "server/core/facts/state.h"
 #include "server/core/groups/read.h"
 #include "server/core/limits.h"
@@ -170,7 +171,8 @@ static void show_read(struct exchange *exchange, const struct offset_commit_requ
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
     if (unknown != NULL) {
         refuse_unknown(exchange, unknown);
-    } else if (slot != NULL && slot->facts->members_count > 0) {
+    } else if (slot != NULL && slot->facts->members_count > 0 &&
+               !consumer_has_only_workers(slot->facts)) {
         refuse_for_members(exchange);
     } else if (is_dry_run(exchange)) {
         show_present(exchange, request, slot);

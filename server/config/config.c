@@ -230,6 +230,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .consumer_heartbeat_interval_ms = (int32_t)c->consumer_heartbeat_interval_ms,
         .consumer_group_size_max = (int32_t)c->consumer_group_size_max,
         .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,
+        .worker_session_min_ms = (int32_t)c->worker_session_min_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},
         .consumer_assignors_count = c->assignors_count,
         .refuses_rewinds = c->refuses_rewinds,

@@ -22,11 +22,13 @@ add_library(core STATIC
     apply/apply_shards_group.c
     apply/apply_staged.c
     apply/apply_topic.c
+    apply/apply_worker.c
     apply/chronicle.c
     apply/draft.c
     apply/shares.c
     apply/state_apply.c
     apply/state_fence.c
+    apply/worker_step.c
     call/audit.c
     call/call.c
     call/confirm.c
@@ -50,6 +52,7 @@ add_library(core STATIC
     classic/rebalance_turn.c
     classic/removal.c
     classic/sync_group.c
+    consumer/applicant.c
     consumer/batch.c
     consumer/catalog.c
     consumer/census.c
@@ -65,9 +68,11 @@ add_library(core STATIC
     consumer/consumer_seat.c
     consumer/consumer_shards.c
     consumer/dismissal.c
+    consumer/hold.c
     consumer/job.c
     consumer/job_assign.c
     consumer/job_subscriptions.c
+    consumer/lost_topic.c
     consumer/patterns.c
     consumer/reconcile.c
     consumer/target.c
@@ -180,6 +185,18 @@ add_library(core STATIC
     topics/shard_seal.c
     topics/shard_start.c
     topics/topics.c
-    worker/worker_calls.c)
+    worker/beat_answer.c
+    worker/beat_check.c
+    worker/beat_join.c
+    worker/beat_pace.c
+    worker/beat_progress.c
+    worker/beat_step.c
+    worker/departed.c
+    worker/position.c
+    worker/release.c
+    worker/shard_id.c
+    worker/worker_beat.c
+    worker/worker_calls.c
+    worker/worker_leave.c)
 target_link_libraries(core PUBLIC rpc)
 add_subdirectory(assignor)

@@ -5,6 +5,7 @@
 #include "server/core/groups/read.h"
 #include "server/core/raise_level.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/core/worker/worker_calls.h"
 
 const struct call_kind *calls_find(int16_t api_key)
 {

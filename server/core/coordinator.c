@@ -9,6 +9,7 @@
 #include "server/core/calls.h"
 #include "server/core/consumer/consumer_compute.h"
 #include "server/core/consumer/consumer_live.h"
+#include "server/core/consumer/hold.h"
 #include "server/core/leadership.h"
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
@@ -73,6 +74,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     reclaim_init(c);
     nodes_init(c);
     throttle_init(c);
+    hold_init(c);
     return c;
 }
 
@@ -88,6 +90,8 @@ void coordinator_free(struct coordinator *c)
     reclaim_close(c);
     nodes_close(c);
     throttle_close(c);
+    hold_close(c);
+    free(c->departed);
     deadlines_close(&c->deadlines);
     effects_close(&c->effects);
     usage_ledger_close(&c->promises.by_creator);
@@ -124,6 +128,13 @@ void coordinator_gone(struct coordinator *c, struct call *call, int64_t now_ms)
     if (call->seat != NULL) {
         seat_disconnected(c, call->seat, call);
     }
+    coordinator_hurry(c, call, now_ms);
+}
+
+void coordinator_hurry(struct coordinator *c, struct call *call, int64_t now_ms)
+{
+    c->now_ms = now_ms;
+    hold_hurry(c, call);
     live_turn(c);
 }
 
@@ -175,6 +186,7 @@ void coordinator_apply(struct coordinator *c, const struct applied *applied, int
         proposals_applied(c, applied->number, c->verdicts, count);
     }
     adopt_orphans(c);
+    hold_look_at_topics(c);
     live_turn(c);
 }
 

@@ -63,6 +63,10 @@ void coordinator_request(struct coordinator *c, struct call *call, int64_t now_m
  * member ids). */
 void coordinator_gone(struct coordinator *c, struct call *call, int64_t now_ms);
 
+/* A beat that is not answered yet shall wait for no news: it is answered as soon as it is stored.
+ */
+void coordinator_hurry(struct coordinator *c, struct call *call, int64_t now_ms);
+
 /* Makes the response of an EFFECT_MAKE. Other inputs may come while it pauses. */
 const void *coordinator_make(struct coordinator *c, struct call *call, struct pace *pace);
 /* Answers the call with that response, whether this node still leads or not: it did after the call

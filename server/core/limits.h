@@ -112,6 +112,19 @@ enum {
     /* A new member whose first JoinGroup waits longer than this is removed. */
     LIMIT_NEW_MEMBER_JOIN_MS = 300000,
 
+    /* Workers (docs/WORKERS.md). */
+    LIMIT_BEAT_SHARDS = 5000,   /* in each list of a beat: INVALID_REQUEST; and of its answer */
+    LIMIT_WORKER_TOPICS = 1000, /* INVALID_REQUEST */
+    LIMIT_ADDRESS_BYTES = 1024, /* INVALID_REQUEST */
+    LIMIT_CAPACITY = 10000,     /* INVALID_REQUEST */
+    LIMIT_HOLD_MS = 25000,      /* the longest that a beat waits for news */
+    LIMIT_ASK_FIRST_MS = 10,    /* the first wait of a worker that has something to release */
+    LIMIT_ASK_LONGEST_MS = 250,
+    LIMIT_RETELL_MS = 100,     /* the wait of a worker that has not taken up its version */
+    LIMIT_IDLE_BEATS = 20,     /* per second and worker, that neither store nor hear anything */
+    LIMIT_DEPARTED = 4096,     /* none: the ids of so many workers that have left are kept, ... */
+    LIMIT_DEPARTED_MS = 60000, /* ... for this time, to refuse late copies of their first beats */
+
     /* The brake on storms of rebalances (live/brake.h). */
     LIMIT_BRAKE_FIRST_MS = 1000,    /* a client's first hold */
     LIMIT_BRAKE_LONGEST_MS = 30000, /* its longest */
@@ -164,6 +177,8 @@ struct coordinator_limits {
     /* group.consumer.assignors. The first is the default. The strings outlive the coordinator. */
     const char *consumer_assignors[LIMIT_ASSIGNORS];
     int32_t consumer_assignors_count;
+
+    int32_t worker_session_min_ms; /* workers.min.session.ms: INVALID_SESSION_TIMEOUT */
 };
 
 /* A part of a limit. It is rounded up, so that it is never 0. */

@@ -166,6 +166,7 @@ struct call exchange_new_call(struct exchange *exchange, int16_t key, const void
                                                 : span_from_cstr(exchange->port->options.name),
         .client_host = span_from_cstr(exchange->client_host),
         .arena = &exchange->arena,
+        .is_operator = true,
         .is_sliced = true,
     };
     entropy_fill(call.entropy, sizeof call.entropy);

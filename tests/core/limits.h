@@ -33,6 +33,7 @@ static const struct coordinator_limits test_limits = {
     .consumer_assignors_count = 2,
     .consumer_migration = MIGRATION_UPGRADE | MIGRATION_DOWNGRADE,
     .election_timeout_ms = 300,
+    .worker_session_min_ms = 2000,
 };
 
 #endif

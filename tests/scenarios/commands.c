@@ -12,6 +12,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/core/worker/worker_calls.h"
 #include "tests/scenarios/parse.h"
 #include "tests/scenarios/print.h"
 
@@ -82,6 +83,8 @@ static const struct {
     {"merge", SHARD_CALL_ShardMerge},
     {"seal", SHARD_CALL_ShardSeal},
     {"end", SHARD_CALL_ShardEnd},
+    {"beat", WORKER_CALL_WorkerBeat},
+    {"delete", WORKER_CALL_WorkerLeave},
     {"shards", SHARD_CALL_ShardDescribe},
     {"holders", SHARD_CALL_ShardHolders},
     {"names", SHARD_CALL_ShardNames},
@@ -139,6 +142,7 @@ static void run_request(struct command *cmd, int16_t key)
             any = true;
         }
     }
+    call->call.is_operator = span_equal(call->call.client_id, SPAN_LITERAL("operator"));
     set_defaults(key, api->request(), request);
     parse_struct(&cmd->p, api->request(), request);
     call->call.api_key = key;
@@ -295,14 +299,25 @@ static void run_stop(struct command *cmd)
     coordinator_stopping(coordinator_of(cmd), cmd->w->now_ms);
 }
 
-static void run_gone(struct command *cmd)
+static void tell_of_call(struct command *cmd,
+                         void (*input)(struct coordinator *, struct call *, int64_t))
 {
     struct world_call *call = world_find_call(cmd->w, parse_word(&cmd->p));
     if (call == NULL || call->is_answered) {
         parse_fail(&cmd->p, "no call of this label waits");
         return;
     }
-    coordinator_gone(cmd->w->nodes[call->node].coordinator, &call->call, cmd->w->now_ms);
+    input(cmd->w->nodes[call->node].coordinator, &call->call, cmd->w->now_ms);
+}
+
+static void run_gone(struct command *cmd)
+{
+    tell_of_call(cmd, coordinator_gone);
+}
+
+static void run_hurry(struct command *cmd)
+{
+    tell_of_call(cmd, coordinator_hurry);
 }
 
 /* A card with one listener on this host. */
@@ -525,6 +540,7 @@ static const struct {
     {"suspend", run_suspend},
     {"stop", run_stop},
     {"gone", run_gone},
+    {"hurry", run_hurry},
     {"card", run_card},
     {"nodes", run_nodes},
     {"wall", run_wall},

@@ -12,6 +12,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 #include "server/core/topics/shard_calls.h"
+#include "server/core/worker/worker_calls.h"
 #include "server/driver/compute.h"
 #include "tests/core/limits.h"
 #include "tests/scenarios/print.h"
@@ -404,6 +405,7 @@ struct world_call *world_find_call(struct world *w, struct span label)
 const struct api *world_api(int16_t key)
 {
     const struct api *api = api_find(key);
+    api = api != NULL ? api : worker_calls_find(key);
     return api != NULL ? api : shard_calls_find(key);
 }
 

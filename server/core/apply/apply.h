@@ -16,6 +16,7 @@ struct apply {
     uint64_t group_raised; /* the group whose epoch this proposal raised */
     uint64_t member_put;   /* the member that the number 0 stands for in consumer_current */
     uint64_t forward_only; /* the group whose offsets this proposal must not lower */
+    uint64_t position;     /* the version that this proposal gives to workers; 0: none yet */
     uint8_t version;       /* of the record at hand */
     struct span bytes;     /* its body */
     struct verdict verdict;
@@ -36,6 +37,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
 apply_fn apply_part;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
     apply_shards_succeeded;
+apply_fn apply_worker_beat, apply_worker_seek;
 
 /* ---- What a record names (apply.c). NULL: it is gone, and the verdict says so. ---- */
 
@@ -55,6 +57,10 @@ struct member apply_member_facts(const struct record_member *from, uint64_t id);
 /* Makes a group Empty that has just lost its last member. It had [members_before]. */
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before);
 
+/* Stores the offsets of a commit, without a check. */
+void apply_put_offsets(struct state *state,
+                       struct group_slot *slot,
+                       const struct record_offsets *record);
 /* Call this before a group's offset of a partition changes from [before] (NULL: it has none) to
  * [offset] (-1: it is removed). If the group thereby passes the end of a sealed shard, or goes back
  * before it, state_events.shards_changed hears of it. If the group goes back, the shard gets a new

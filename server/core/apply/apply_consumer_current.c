@@ -101,7 +101,7 @@ static int32_t give_part(struct giving *giving,
     }
     push(list,
          (struct held_run){run->topic, at, end - at, kept != NULL ? kept->epoch : giving->epoch,
-                           kept != NULL ? kept->position : giving->position});
+                           false, kept != NULL ? kept->position : giving->position});
     giving->has_new = giving->has_new || kept == NULL;
     return end;
 }

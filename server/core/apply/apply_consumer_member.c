@@ -27,6 +27,9 @@ static struct consumer_member subscription_of(struct arena *arena,
         .regex = span_is_empty(record->regex) ? SPAN_NULL : record->regex,
         .server_assignor = record->server_assignor,
         .topics_count = record->topics_count,
+        .worker = {.address = record->address,
+                   .capacity = record->capacity,
+                   .starts_latest = record->starts_latest},
     };
     consumer.topics = names_sort(arena, record->topics, &consumer.topics_count);
     return consumer;
@@ -143,12 +146,9 @@ void apply_consumer_dismissed(struct apply *apply, const void *body)
         if (old == NULL) {
             continue;
         }
-        chronicle_cause(apply->state, group, CAUSE_OPERATOR, old);
-        struct member facts = *old;
-        facts.instance_id = SPAN_NULL;
-        facts.protocols_count = 0;
-        facts.consumer = &(struct consumer_member){.state = CONSUMER_DISMISSED};
-        consumer_replace_member(&apply->state->editions, group, old, &facts, true);
+        chronicle_cause(apply->state, group,
+                        record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause, old);
+        consumer_dismiss_member(&apply->state->editions, group, old);
     }
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(apply->state, group, group->members_count);

@@ -141,6 +141,15 @@ static void put_topic(struct state *state,
     state_count_usage(state, group->creator, more, 1);
 }
 
+void apply_put_offsets(struct state *state,
+                       struct group_slot *slot,
+                       const struct record_offsets *record)
+{
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        put_topic(state, slot, &record->topics[i], record);
+    }
+}
+
 static const struct offset_row *find_row(const struct group_slot *slot,
                                          uint64_t topic,
                                          uint64_t partition)
@@ -186,9 +195,7 @@ void apply_offsets(struct apply *apply, const void *body)
         apply->verdict.error = KAFKA_POLICY_VIOLATION;
         return;
     }
-    for (int32_t i = 0; i < record->topics_count; i++) {
-        put_topic(state, slot, &record->topics[i], record);
-    }
+    apply_put_offsets(state, slot, record);
 }
 
 static void remove_row(struct state *state, struct group_slot *slot, const struct offset_row *found)

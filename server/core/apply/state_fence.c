@@ -7,14 +7,21 @@
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/fence.h"
 
+/* Workers of the old cluster may still be within their promises, so their shards wait. */
 static void empty_consumer(struct state *state, struct group *group)
 {
     uint64_t *ids = memory_new(((size_t)group->members_count + 1) * sizeof *ids);
+    int32_t count = 0;
     for (int32_t i = 0; i < group->members_count; i++) {
-        ids[i] = group->members[i]->id;
+        const struct member *member = group->members[i];
+        if (consumer_is_worker(member) && member->consumer->holding != NULL) {
+            consumer_dismiss_member(&state->editions, group, member);
+        } else {
+            ids[count++] = member->id;
+        }
     }
     consumer_drop_staged(&state->editions, group);
-    consumer_remove_members(&state->editions, group, ids, group->members_count);
+    consumer_remove_members(&state->editions, group, ids, count);
     consumer_close_target(group, group->generation);
     free(ids);
 }
@@ -32,7 +39,9 @@ static void fence_group(struct state *state, struct group *group, int32_t leap)
         group_remove_pending(&state->editions, group,
                              group->pending[group->pending_count - 1].member_id);
     }
-    apply_empty(&(struct apply){.state = state}, group, before);
+    if (group->members_count == 0) {
+        apply_empty(&(struct apply){.state = state}, group, before);
+    }
     chronicle_progress(state, group);
     state_update_group(state, group, before);
 }

@@ -18,6 +18,8 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->promised = (struct promise){0};
     call->done = 0;
     call->is_admitted = false;
+    call->is_hurried = false;
+    call->hold = NULL;
     call->attempts = 0;
     call->epoch = 0;
     call->sequence = c->next_sequence++;

@@ -36,8 +36,9 @@ struct call {
     /* For the server: takes the reply. NULL: the reply goes to the connection. */
     void (*answered)(struct call *call, const void *response);
 
-    bool is_sliced; /* the server takes EFFECT_MAKE; otherwise each response is made at once */
-    bool is_large;  /* so is the request, and even a response of errors takes long to make */
+    bool is_operator; /* it came over HTTP, so as a commit it may seek running workers */
+    bool is_sliced;   /* the server takes EFFECT_MAKE; otherwise each response is made at once */
+    bool is_large;    /* so is the request, and even a response of errors takes long to make */
 
     /* For the coordinator. call_begin() sets them. */
     const struct call_kind *kind; /* its row of the table of calls */
@@ -51,6 +52,8 @@ struct call {
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
+    bool is_hurried;         /* it waits for no news: coordinator_hurry() */
+    struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
     int32_t attempts;        /* how often records were proposed for it */
     int32_t epoch;           /* the group epoch that its join made */
     call_maker *make;        /* since EFFECT_MAKE */

@@ -79,6 +79,8 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
+    struct holds *holds;                      /* consumer/hold.c */
+    struct departed *departed;                /* worker/departed.c; NULL: no worker has left */
     struct throttle *throttle;                /* live/throttle.c */
     struct retirement *retirement;            /* topics/retirement.c */
     struct reclaim *reclaim;                  /* topics/reclaim.c */

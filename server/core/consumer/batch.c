@@ -9,6 +9,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
+#include "server/core/consumer/hold.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
@@ -272,6 +273,7 @@ static void seat_put(struct coordinator *c,
     struct seat *old = claim->replaced;
     if (old != NULL && group_find_member(live->slot->facts, seat_id(old)) == NULL) {
         old->is_replaced = true;
+        hold_end(c, old);
         seat_free(c, old);
     }
     if (member == NULL) {
@@ -292,7 +294,9 @@ static void seat_put(struct coordinator *c,
     seat->share->doubted_epoch = 0;
     seat->has_synced = true;
     consumer_seat_arm(c, seat, member);
-    consumer_seat_hear(c, seat, member); /* its call goes on waiting, for a target */
+    if (!consumer_is_worker(member)) {
+        consumer_seat_hear(c, seat, member); /* its call goes on waiting, for a target */
+    }
     /* A static member that comes back keeps its place, even if it hears no answer. */
     seat->share->is_unanswered = is_new && claim->replaced == NULL;
 }
@@ -304,7 +308,10 @@ static void applied(struct coordinator *c, struct live_group *live, const struct
     for (int32_t i = 0; i < own->batch.seats_count; i++) {
         struct seat *seat = own->batch.seats[i];
         const struct member *member = group_member_by_id(live->slot->facts, seat->member);
-        if (member != NULL) {
+        if (member != NULL && member->consumer->worker.back_ms > 0) {
+            consumer_seat_touch(c, seat, member);
+            deadline_clear(&c->deadlines, &seat->share->revoke_due);
+        } else if (member != NULL) {
             consumer_seat_arm_revoke(c, seat, member);
         }
     }

@@ -6,6 +6,7 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
+#include "server/core/consumer/lost_topic.h"
 #include "server/core/consumer/reconcile.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/live/gate.h"
@@ -17,13 +18,14 @@ struct view {
     const struct coordinator *c;
     const struct group *group;
     const struct member *member;
+    uint64_t lost_topic;
 };
 
 static bool is_free(const void *ctx, uint64_t topic, int32_t partition)
 {
     const struct view *view = ctx;
     const struct member *owner = consumer_owner(view->group, topic, partition);
-    if (owner != NULL && owner != view->member) {
+    if (owner != NULL ? owner != view->member : topic > view->lost_topic) {
         return false;
     }
     /* The target may be older than the shard's deletion. */
@@ -54,6 +56,14 @@ static struct run_set wanted_of(const struct view *view, struct arena *arena)
         run_set_push(&set, arena, run);
     }
     return set;
+}
+
+struct run_set consumer_advance_wanted(const struct coordinator *c,
+                                       const struct group *group,
+                                       const struct member *member,
+                                       struct arena *arena)
+{
+    return wanted_of(&(struct view){.c = c, .group = group, .member = member}, arena);
 }
 
 static struct run_set forgotten_of(const struct view *view, struct arena *arena)
@@ -118,6 +128,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
                                                const struct consumer_report *report)
 {
     struct view view = {.c = c, .group = group, .member = member};
+    view.lost_topic = lost_topic_of_group(c->state, state_group_by_id(c->state, group->id)->live);
     struct reconcile_input input = {
         .epoch = member->consumer->epoch,
         .state = member->consumer->state,

@@ -13,6 +13,11 @@ void consumer_advance(struct coordinator *c,
                       const struct member *member,
                       struct call *call);
 
+/* The member's target, as far as it exists and the member subscribes to it. */
+struct run_set consumer_advance_wanted(const struct coordinator *c,
+                                       const struct group *group,
+                                       const struct member *member,
+                                       struct arena *arena);
 /* The member's next step. [seat] NULL: a member that speaks the classic protocol, whose client
  * takes what it is given before it calls again. */
 struct reconcile_outcome consumer_advance_look(struct coordinator *c,

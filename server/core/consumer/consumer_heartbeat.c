@@ -281,7 +281,10 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct c
     consumer_live_look(c, live_of(c, slot));
     const struct member *named =
         request->member_epoch > 0 ? NULL : group_find_member(slot->facts, consumer_member_id(call));
-    if (named != NULL && consumer_is_dismissed(named)) {
+    if (named != NULL && consumer_is_worker(named)) {
+        consumer_reply_error(c, call, KAFKA_INVALID_REQUEST,
+                             SPAN_LITERAL("A worker has this member id."));
+    } else if (named != NULL && consumer_is_dismissed(named)) {
         dismissal_hear(c, seat_find(slot->live, named->member_id), call);
     } else if (request->member_epoch != 0) {
         as_member(c, slot, call);

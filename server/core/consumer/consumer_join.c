@@ -5,6 +5,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
 #include "server/core/call/room.h"
+#include "server/core/consumer/applicant.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_advance.h"
 #include "server/core/consumer/consumer_live.h"
@@ -44,9 +45,9 @@ static bool has_room(struct coordinator *c, struct call *call)
         return true;
     }
 
-    const struct consumer_group_heartbeat_request *request = call->request;
+    struct applicant applicant = applicant_of(call);
     join_request_log_refused(c, &c->counters.limit_groups, "coordinator.max.groups",
-                             request->group_id, call);
+                             applicant.group_id, call);
     consumer_reply_error(c, call, KAFKA_POLICY_VIOLATION,
                          SPAN_LITERAL("The cluster has as many groups as it may."));
     return false;
@@ -54,15 +55,15 @@ static bool has_room(struct coordinator *c, struct call *call)
 
 void consumer_join_create(struct coordinator *c, struct call *call)
 {
-    const struct consumer_group_heartbeat_request *request = call->request;
-    struct record_group_created created_record = {.name = request->group_id,
+    struct applicant applicant = applicant_of(call);
+    struct record_group_created created_record = {.name = applicant.group_id,
                                                   .creator = room_creator(c, call)};
     struct record_consumer_begun begun_record = {.epoch = 1};
     struct buf records = BUF_EMPTY;
     if (!has_room(c, call)) {
         return;
     }
-    struct refusal refusal = room_take(c, call, ROOM_NEW, request->group_id, 0);
+    struct refusal refusal = room_take(c, call, ROOM_NEW, applicant.group_id, 0);
     if (refusal.error != KAFKA_NONE) {
         consumer_reply_error(c, call, refusal.error, refusal.text);
         return;
@@ -122,10 +123,10 @@ static bool is_full(struct coordinator *c, const struct live_group *live, struct
     return true;
 }
 
-static void join_as_new(struct coordinator *c,
-                        struct live_group *live,
-                        struct call *call,
-                        struct record_consumer_member *record)
+void consumer_join_as_new(struct coordinator *c,
+                          struct live_group *live,
+                          struct call *call,
+                          struct record_consumer_member *record)
 {
     if (is_full(c, live, call) || consumer_member_is_too_heavy(c, live, call, NULL, record)) {
         return;
@@ -235,7 +236,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
     } else if (old == NULL && call->gone) {
         consumer_reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
     } else if (old == NULL) {
-        join_as_new(c, live, call, &record);
+        consumer_join_as_new(c, live, call, &record);
     } else if (old->consumer->epoch != 0 && call->sequence < seat->share->born &&
                span_equal(old->member_id, record.member_id) &&
                consumer_member_compare(call, slot->facts, old, &record) == MEMBER_SAME) {

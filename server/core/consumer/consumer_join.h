@@ -8,6 +8,11 @@
 #include "server/core/live/live.h"
 
 void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *call);
+/* Adds the record of a new member to the batch, unless a limit refuses the call. */
+void consumer_join_as_new(struct coordinator *c,
+                          struct live_group *live,
+                          struct call *call,
+                          struct record_consumer_member *record);
 /* There is no group of this name: creates it, then decides the call anew. */
 void consumer_join_create(struct coordinator *c, struct call *call);
 

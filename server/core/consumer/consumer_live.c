@@ -8,6 +8,7 @@
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_compute.h"
 #include "server/core/consumer/consumer_seat.h"
+#include "server/core/consumer/hold.h"
 #include "server/core/consumer/job.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/live.h"
@@ -84,7 +85,7 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live)
 static size_t count_calls(const struct consumer_live *own)
 {
     return own->in_batch.count + own->for_target.count + own->for_epoch.count + own->ready.count +
-           own->for_removal.count;
+           own->for_removal.count + own->held.count;
 }
 
 void consumer_live_free(struct coordinator *c, struct live_group *live)
@@ -130,6 +131,7 @@ static void each_list(struct consumer_live *own, struct call_list *lists[LISTS])
 void consumer_live_answer(struct coordinator *c, struct live_group *live, int16_t error)
 {
     struct call_list *lists[LISTS];
+    hold_end_all(c, live);
     each_list(live->consumer, lists);
     for (int i = 0; i < LISTS; i++) {
         for (struct call *call; (call = call_list_pop(lists[i])) != NULL;) {
@@ -141,6 +143,7 @@ void consumer_live_answer(struct coordinator *c, struct live_group *live, int16_
 void consumer_live_stop(struct coordinator *c, struct live_group *live)
 {
     struct call_list *lists[LISTS];
+    hold_end_all(c, live);
     each_list(live->consumer, lists);
     for (int i = live->gates > 0 ? 1 : 0; i < LISTS; i++) {
         for (struct call *call; (call = call_list_pop(lists[i])) != NULL;) {
@@ -152,6 +155,7 @@ void consumer_live_stop(struct coordinator *c, struct live_group *live)
 void consumer_live_orphan(struct coordinator *c, struct live_group *live)
 {
     struct call_list *lists[LISTS];
+    hold_end_all(c, live);
     each_list(live->consumer, lists);
     for (int i = 0; i < LISTS; i++) {
         for (struct call *call; (call = call_list_pop(lists[i])) != NULL;) {
@@ -224,6 +228,7 @@ bool consumer_live_turn(struct coordinator *c, struct live_group *live)
         }
         return false;
     }
+    hold_turn(c, live);
     bool may_propose = !deadline_is_set(&live->retry);
     if (may_propose) {
         consumer_compute_turn(c, live);

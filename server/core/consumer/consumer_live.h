@@ -38,6 +38,16 @@ struct consumer_live {
     struct deadline parked_due; /* the first deadline in for_epoch, for_removal and ready */
     struct deadline slice;      /* a turn has left work for the next one */
 
+    /* Beats that wait for news (hold.h), and the facts with which they were last compared. */
+    struct call_list held;
+    uint64_t held_steps;
+    int32_t held_epoch;
+
+    /* The result of lost_topic_of_group(), and the facts that it is for. */
+    uint64_t lost_topic;
+    uint64_t lost_topics_version;
+    uint64_t lost_steps;
+
     struct batch batch;
     struct census census;
     int32_t counted_epoch;

@@ -6,6 +6,7 @@
 #include "server/core/call/audit.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/consumer/applicant.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_report.h"
 
@@ -151,8 +152,8 @@ void consumer_reply_left(struct coordinator *c, struct call *call)
 
 static void delete_created_group(struct coordinator *c, const struct call *call)
 {
-    const struct consumer_group_heartbeat_request *request = call->request;
-    const struct group_slot *slot = state_group(c->state, request->group_id);
+    struct applicant applicant = applicant_of(call);
+    const struct group_slot *slot = state_group(c->state, applicant.group_id);
     if ((call->done & (STEP_CREATED | STEP_JOINED)) != STEP_CREATED || slot == NULL) {
         return;
     }
@@ -160,7 +161,7 @@ static void delete_created_group(struct coordinator *c, const struct call *call)
     struct record_group_deleted record = {.group = slot->facts->id, .only_without_offsets = true};
     audit->counter = &c->counters.groups_deleted;
     audit_add(audit, 0, RECORD_GROUP_DELETED, &record, "group_deleted group=%s reason=join_refused",
-              effect_text(&c->effects, request->group_id));
+              effect_text(&c->effects, applicant.group_id));
     audit_propose_items(c, audit, NULL, NULL);
 }
 
@@ -171,7 +172,7 @@ static void log_error(struct coordinator *c,
                       int16_t error,
                       struct span text)
 {
-    const struct consumer_group_heartbeat_request *request = call->request;
+    struct applicant applicant = applicant_of(call);
     bool is_limit = error == KAFKA_GROUP_MAX_SIZE_REACHED || error == KAFKA_POLICY_VIOLATION;
     if (span_is_null(text) || reply_sends_away(error) || is_limit) {
         return;
@@ -179,7 +180,7 @@ static void log_error(struct coordinator *c,
     effects_log(
         &c->effects, EFFECT_WARN,
         "heartbeat_refused group=%s member=%s client_id=%s host=%s error=%s reason=%s",
-        effect_text(&c->effects, request->group_id), effect_text(&c->effects, request->member_id),
+        effect_text(&c->effects, applicant.group_id), effect_text(&c->effects, applicant.member_id),
         effect_text(&c->effects, call->client_id), effect_text(&c->effects, call->client_host),
         kafka_error_name(error), effect_text(&c->effects, text));
 }
@@ -191,8 +192,5 @@ void consumer_reply_error(struct coordinator *c, struct call *call, int16_t erro
     }
     log_error(c, call, error, text);
     delete_created_group(c, call);
-    struct consumer_group_heartbeat_response *response = new_response(call);
-    response->error_code = error;
-    response->error_message = text;
-    reply_send(c, call, response);
+    reply_send(c, call, applicant_of(call).refusal(call, error, text));
 }

@@ -11,7 +11,7 @@ void consumer_reply(struct coordinator *c,
                     bool has_assignment);
 /* To a member that leaves, for good (epoch -1) or to come back (-2). */
 void consumer_reply_left(struct coordinator *c, struct call *call);
-/* [text]: for people; SPAN_NULL: none. */
+/* This one also answers a beat. [text]: for people; SPAN_NULL: none. */
 void consumer_reply_error(struct coordinator *c,
                           struct call *call,
                           int16_t error,

@@ -6,6 +6,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/dismissal.h"
+#include "server/core/consumer/hold.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
@@ -25,12 +26,39 @@ int16_t consumer_seat_identify(struct coordinator *c,
         }
     }
     bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic &&
-                  (*member)->consumer->state != CONSUMER_DISMISSED;
+                  (*member)->consumer->state != CONSUMER_DISMISSED &&
+                  (*member)->consumer->worker.capacity == 0;
     return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+}
+
+int32_t consumer_seat_unaware_ms(const struct coordinator *c)
+{
+    return 2 * c->limits.election_timeout_ms + 100;
+}
+
+int32_t consumer_seat_valid_ms(const struct coordinator *c, const struct member *member)
+{
+    int32_t session = member->session_timeout_ms;
+    int32_t margin = consumer_seat_unaware_ms(c);
+    margin = margin > session / 10 ? margin : session / 10;
+    return session - (margin < session / 2 ? margin : session / 2);
+}
+
+/* If a session is too short for the whole margin, the rest of the margin follows it. */
+static int32_t worker_session_ms(const struct coordinator *c, const struct member *member)
+{
+    if (member->consumer->is_away) {
+        return member->consumer->worker.back_ms;
+    }
+    int32_t least = consumer_seat_valid_ms(c, member) + consumer_seat_unaware_ms(c);
+    return least > member->session_timeout_ms ? least : member->session_timeout_ms;
 }
 
 static int32_t session_ms(const struct coordinator *c, const struct member *member)
 {
+    if (member->consumer->worker.capacity > 0) {
+        return worker_session_ms(c, member);
+    }
     return member->consumer->is_classic ? member->session_timeout_ms
                                         : c->limits.consumer_session_timeout_ms;
 }
@@ -76,8 +104,8 @@ void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_m
 
 void consumer_seat_arm_revoke(struct coordinator *c, struct seat *seat, const struct member *member)
 {
-    if (member->consumer->is_classic) {
-        return; /* its time runs from when it is told (mixed/mixed_seat.c) */
+    if (member->consumer->is_classic || consumer_is_worker(member)) {
+        return; /* its time runs from when it is told (mixed/mixed_seat.c, worker/release.c) */
     }
     if (member->consumer->state != CONSUMER_UNREVOKED || member->consumer->is_away) {
         deadline_clear(&c->deadlines, &seat->share->revoke_due);
@@ -107,7 +135,10 @@ void consumer_seat_log_left(struct coordinator *c, const struct seat *seat, bool
 }
 
 /* Writes a record for each cause that the seats before [end] have. */
-static void append_removed(struct coordinator *c, struct live_group *live, const struct seat *end)
+static void append_removed(struct coordinator *c,
+                           struct live_group *live,
+                           const struct seat *end,
+                           bool is_dismissal)
 {
     struct record_consumer_removed record = {.group = live->slot->facts->id,
                                              .epoch = batch_next_epoch(live)};
@@ -115,11 +146,20 @@ static void append_removed(struct coordinator *c, struct live_group *live, const
     for (record.cause = 0; record.cause < CAUSES; record.cause++) {
         record.members_count = 0;
         for (const struct seat *seat = live->removals; seat != end; seat = seat->next_removal) {
-            if ((int8_t)seat->removal == record.cause && !dismissal_is_needed(seat)) {
+            if ((int8_t)seat->removal == record.cause &&
+                dismissal_is_needed(seat) == is_dismissal) {
                 record.members[record.members_count++] = seat->member;
             }
         }
-        if (record.members_count > 0) {
+        if (record.members_count > 0 && is_dismissal) {
+            struct record_consumer_dismissed dismissed = {
+                .group = record.group,
+                .members = record.members,
+                .members_count = record.members_count,
+                .epoch = record.epoch,
+                .cause = record.cause == CAUSE_OPERATOR ? CAUSE_NONE : record.cause};
+            record_append(&live->consumer->batch.records, RECORD_CONSUMER_DISMISSED, &dismissed);
+        } else if (record.members_count > 0) {
             record_append(&live->consumer->batch.records, RECORD_CONSUMER_REMOVED, &record);
         }
     }
@@ -128,20 +168,13 @@ static void append_removed(struct coordinator *c, struct live_group *live, const
 void consumer_seat_remove(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    struct record_consumer_dismissed dismissed = {.group = live->slot->facts->id,
-                                                  .epoch = batch_next_epoch(live)};
-    dismissed.members = arena_alloc(&c->effects.arena, LIMIT_REMOVED_MEMBERS * sizeof(uint64_t));
     const struct seat *seat = live->removals;
-    for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++, seat = seat->next_removal) {
-        if (dismissal_is_needed(seat)) {
-            dismissed.members[dismissed.members_count++] = seat->member;
-        }
+    for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
+        seat = seat->next_removal;
     }
     own->batch.cause = live->removals->removal;
-    if (dismissed.members_count > 0) {
-        record_append(&own->batch.records, RECORD_CONSUMER_DISMISSED, &dismissed);
-    }
-    append_removed(c, live, seat);
+    append_removed(c, live, seat, true);
+    append_removed(c, live, seat, false);
     if (seat == NULL) { /* else LeaveGroups wait for the rest, too */
         leavers_propose(live);
     }
@@ -168,8 +201,10 @@ void consumer_seat_removed(struct coordinator *c, struct live_group *live)
         next = seat->next_removal;
         const struct member *member = group_member_by_id(group, seat->member);
         if (member == NULL) {
+            hold_end(c, seat);
             seat_free(c, seat);
-        } else if (seat->removal == CAUSE_OPERATOR && consumer_is_dismissed(member)) {
+        } else if (consumer_is_dismissed(member) && seat->removal != CAUSE_LEAVE &&
+                   seat->removal != CAUSE_SESSION) {
             dismissal_begin(c, seat);
         }
     }

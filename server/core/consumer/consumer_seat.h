@@ -14,6 +14,11 @@ int16_t consumer_seat_identify(struct coordinator *c,
                                struct span member_id,
                                bool is_classic,
                                const struct member **member);
+/* For how long a leader that was cut off may still accept calls. */
+int32_t consumer_seat_unaware_ms(const struct coordinator *c);
+/* For how long after its sending a beat promises a worker its shards: R24 (a worker's promise). */
+int32_t consumer_seat_valid_ms(const struct coordinator *c, const struct member *member);
+
 /* The client has been answered: the session starts anew. */
 void consumer_seat_touch(struct coordinator *c, struct seat *seat, const struct member *member);
 /* The client has called, and the answer may have to wait for the log: the session starts anew, and

@@ -8,7 +8,11 @@
 bool dismissal_is_needed(const struct seat *seat)
 {
     const struct member *member = seat_member(seat);
-    return seat->removal == CAUSE_OPERATOR && member != NULL && !member->consumer->is_away &&
+    bool may_work =
+        member != NULL && (seat->removal == CAUSE_OPERATOR ||
+                           (consumer_is_worker(member) && seat->removal != CAUSE_LEAVE &&
+                            seat->removal != CAUSE_SESSION));
+    return may_work && !member->consumer->is_away &&
            consumer_owned(member).count + consumer_revoking(member).count > 0;
 }
 

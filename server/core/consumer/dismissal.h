@@ -3,7 +3,10 @@
  * Each accepted heartbeat has promised the client its partitions for one more session, and the
  * client does not know of the removal yet. So the member is dismissed first: its calls are answered
  * with UNKNOWN_MEMBER_ID and its instance id is free, but it still holds its partitions (promise
- * 3). It is removed when its client joins anew or leaves, or when its session ends. */
+ * 3). It is removed when its client joins anew or leaves, or when its session ends.
+ *
+ * A worker is also dismissed if it does not release a shard in time, if another worker takes its
+ * name, or if a topic is deleted under it. */
 #ifndef SERVER_CORE_DISMISSAL_H
 #define SERVER_CORE_DISMISSAL_H
 

@@ -6,6 +6,7 @@
 #include "server/core/consumer/consumer_shards.h"
 #include "server/core/consumer/job.h"
 #include "server/core/consumer/wait.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 
@@ -40,6 +41,15 @@ void target_build(struct coordinator *c, struct live_group *live)
     }
 }
 
+/* Workers take over within milliseconds, so their group waits only in proportion to the cost. */
+static int64_t interval_ms(const struct coordinator *c, const struct group *group)
+{
+    int64_t usual_ms = c->limits.consumer_assignment_interval_ms;
+    int64_t cost_ms =
+        group->members_count / 10 + consumer_owners_count(group->consumer->owners) / 1000;
+    return group->consumer->workers_count > 0 && cost_ms < usual_ms ? cost_ms : usual_ms;
+}
+
 void target_look(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
@@ -48,9 +58,8 @@ void target_look(struct coordinator *c, struct live_group *live)
         has_unresolved(group)) {
         return;
     }
-    int64_t due_ms = own->target_ms == INT64_MIN
-                         ? c->now_ms
-                         : own->target_ms + c->limits.consumer_assignment_interval_ms;
+    int64_t due_ms =
+        own->target_ms == INT64_MIN ? c->now_ms : own->target_ms + interval_ms(c, group);
     if (due_ms > c->now_ms) {
         deadline_set(&c->deadlines, &own->target_due, due_ms);
         return;

@@ -148,6 +148,7 @@ void wait_init(struct consumer_live *own)
     call_list_init(&own->for_epoch);
     call_list_init(&own->for_removal);
     call_list_init(&own->ready);
+    call_list_init(&own->held);
     deadline_init(&own->for_target_due, for_target_due);
     deadline_init(&own->parked_due, parked_due);
 }

@@ -12,6 +12,8 @@ struct found {
     uint64_t replaced_parts;
     int32_t settled;
     int32_t classic;
+    int32_t workers;
+    int32_t untouched;
     int32_t users; /* of patterns */
 };
 
@@ -93,6 +95,8 @@ static void check_member(const struct group *group,
     found->weights.replaced += is_staged ? weight_of_target(target) : 0;
     found->settled += consumer_is_settled(group, member);
     found->classic += consumer->is_classic;
+    found->workers += consumer_is_worker(member);
+    found->untouched += consumer_is_untouched(group, member);
     found->users += !span_is_null(consumer->regex);
 }
 
@@ -141,5 +145,7 @@ void consumer_check(const struct group *group)
     ensure(memcmp(&found.weights, &consumer->weights, sizeof found.weights) == 0);
     ensure(found.settled == consumer->settled_count);
     ensure(found.classic == consumer->classic_count);
+    ensure(found.workers == consumer->workers_count &&
+           found.untouched == consumer->untouched_count);
     check_patterns(group, found.users);
 }

@@ -24,6 +24,12 @@ bool consumer_is_staged(const struct group *group, const struct member *member)
     return staged != NULL && staged->epoch > group->consumer->assignment_epoch;
 }
 
+bool consumer_is_untouched(const struct group *group, const struct member *member)
+{
+    return consumer_is_worker(member) && consumer_is_settled(group, member) &&
+           !consumer_is_staged(group, member);
+}
+
 /* Adds what the member counts for to the group's sums and counts, or takes it away ([sign] -1). */
 static void account(struct group *group, const struct member *member, int32_t sign)
 {
@@ -44,6 +50,8 @@ static void account(struct group *group, const struct member *member, int32_t si
     }
     consumer->settled_count += sign * consumer_is_settled(group, member);
     consumer->classic_count += sign * member->consumer->is_classic;
+    consumer->workers_count += sign * consumer_is_worker(member);
+    consumer->untouched_count += sign * consumer_is_untouched(group, member);
 }
 
 /* ---- What a member holds ---- */
@@ -177,6 +185,7 @@ static void keep_step(struct consumer_member *next, const struct consumer_member
     next->previous_epoch = old->previous_epoch;
     next->state = old->state;
     next->is_away = old->is_away;
+    next->worker = old->worker;
 }
 
 void consumer_replace_member(struct editions *editions,
@@ -209,6 +218,18 @@ void consumer_replace_member(struct editions *editions,
     if (is_reborn) {
         drop_holding(editions, held);
     }
+}
+
+void consumer_dismiss_member(struct editions *editions,
+                             struct group *group,
+                             const struct member *old)
+{
+    struct member facts = *old;
+    facts.instance_id = SPAN_NULL;
+    facts.protocols_count = 0;
+    facts.consumer =
+        &(struct consumer_member){.state = CONSUMER_DISMISSED, .worker = old->consumer->worker};
+    consumer_replace_member(editions, group, old, &facts, true);
 }
 
 int32_t consumer_remove_members(struct editions *editions,
@@ -248,6 +269,10 @@ void consumer_step_member(struct editions *editions,
     edited->consumer->previous_epoch = step->previous_epoch;
     edited->consumer->state = step->state;
     edited->consumer->is_away = step->is_away;
+    struct consumer_worker *worker = &edited->consumer->worker;
+    worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
+    worker->version = step->version;
+    worker->back_ms = step->back_ms;
     edited->consumer->holding = new_holding(editions, step);
     put_in(group, edited);
     drop_holding(editions, old);
@@ -303,7 +328,7 @@ void consumer_drop_staged(struct editions *editions, struct group *group)
     consumer->staged_term = 0;
 }
 
-/* No member has reached the new epoch, so none is settled. */
+/* No member has reached the new epoch, so only workers whose targets stay are settled. */
 void consumer_close_target(struct group *group, int32_t epoch)
 {
     struct consumer_group *consumer = group->consumer;
@@ -316,7 +341,7 @@ void consumer_close_target(struct group *group, int32_t epoch)
     consumer->staged_epoch = 0;
     consumer->staged_term = 0;
     consumer->assignment_epoch = epoch;
-    consumer->settled_count = 0;
+    consumer->settled_count = consumer->untouched_count;
 }
 
 /* ---- The group ---- */

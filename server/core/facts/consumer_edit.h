@@ -38,6 +38,10 @@ void consumer_replace_member(struct editions *editions,
                              const struct member *old,
                              const struct member *facts,
                              bool is_reborn);
+/* Makes the member CONSUMER_DISMISSED. */
+void consumer_dismiss_member(struct editions *editions,
+                             struct group *group,
+                             const struct member *old);
 /* Removes the members with these ids. Returns how many there were. */
 int32_t consumer_remove_members(struct editions *editions,
                                 struct group *group,
@@ -55,6 +59,8 @@ struct consumer_step {
     int32_t owned_count;
     const struct held_run *revoking;
     int32_t revoking_count;
+    uint64_t version; /* these two are for workers */
+    int32_t back_ms;
 };
 void consumer_step_member(struct editions *editions,
                           struct group *group,
@@ -65,6 +71,8 @@ void consumer_step_member(struct editions *editions,
 
 /* Whether the member has a target that is not in force yet. */
 bool consumer_is_staged(const struct group *group, const struct member *member);
+/* Whether the member is a settled worker that the staged target leaves as it is. */
+bool consumer_is_untouched(const struct group *group, const struct member *member);
 /* Stages a target for a member; [runs] are in order. If [epoch] is the assignment epoch, the target
  * is in force at once. The caller sets staged_epoch. */
 void consumer_stage(struct editions *editions,

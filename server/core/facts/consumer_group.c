@@ -21,12 +21,26 @@ struct held_runs consumer_revoking(const struct member *member)
                : (struct held_runs){holding->runs + holding->owned_count, holding->revoking_count};
 }
 
-struct runs consumer_target_of(const struct group *group, const struct member *member)
+struct run_set consumer_held(const struct member *member, struct arena *arena)
+{
+    struct held_runs owned = consumer_owned(member), revoking = consumer_revoking(member);
+    struct run_set a = run_set_of_held(arena, owned.at, owned.count);
+    struct run_set b = run_set_of_held(arena, revoking.at, revoking.count);
+    return run_set_or(arena, &a, &b);
+}
+
+static const struct consumer_target *target_of(const struct group *group,
+                                               const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
     const struct consumer_target *staged = consumer->staged;
     bool is_in_force = staged != NULL && staged->epoch <= group->consumer->assignment_epoch;
-    const struct consumer_target *target = is_in_force ? staged : consumer->target;
+    return is_in_force ? staged : consumer->target;
+}
+
+struct runs consumer_target_of(const struct group *group, const struct member *member)
+{
+    const struct consumer_target *target = target_of(group, member);
     return target == NULL ? (struct runs){NULL, 0} : (struct runs){target->runs, target->count};
 }
 
@@ -38,8 +52,23 @@ bool consumer_is_dismissed(const struct member *member)
 bool consumer_is_settled(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
-    return consumer->epoch == group->consumer->assignment_epoch &&
-           consumer->state == CONSUMER_STABLE && !consumer->is_away;
+    int32_t epoch = group->consumer->assignment_epoch;
+    if (consumer->worker.capacity > 0) {
+        const struct consumer_target *target = target_of(group, member);
+        epoch = target == NULL ? 1 : target->epoch;
+    }
+    return consumer->epoch >= epoch && consumer->state == CONSUMER_STABLE && !consumer->is_away;
+}
+
+bool consumer_is_worker(const struct member *member)
+{
+    return member->consumer != NULL && member->consumer->worker.capacity > 0;
+}
+
+bool consumer_has_only_workers(const struct group *group)
+{
+    return group->consumer != NULL && group->members_count > 0 &&
+           group->consumer->workers_count == group->members_count;
 }
 
 static bool names_topic(const struct consumer_member *consumer, struct span name)

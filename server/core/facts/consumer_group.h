@@ -25,6 +25,7 @@
 
 #include "rpc/span.h"
 #include "server/core/facts/combinations.h"
+#include "server/core/facts/run_set.h"
 #include "server/core/facts/runs.h"
 
 struct group;
@@ -59,6 +60,18 @@ struct consumer_target {
     struct run runs[]; /* in order */
 };
 
+/* What only a worker has (docs/WORKERS.md); all is 0 for other members. Its name is its instance
+ * id. A worker without topics is leaving. One that is away holds nothing, but keeps its target. */
+struct consumer_worker {
+    struct span address; /* null: none */
+    int32_t capacity;    /* at least 1 */
+    bool starts_latest;  /* a shard without an offset begins at its reported end */
+    int32_t back_ms;     /* how long it may be away */
+    /* Versions are positions, as owner epochs are. Each change of what it holds takes a new one. */
+    uint64_t first_version;
+    uint64_t version; /* 0: it has taken no step yet */
+};
+
 /* This stands in the member's allocation, and so do its texts. */
 struct consumer_member {
     /* What the member has asked for: records 32 and 33. */
@@ -74,6 +87,8 @@ struct consumer_member {
     int32_t previous_epoch; /* its epoch before that one, R13 (lost replies); 0: none */
     enum consumer_state state;
     bool is_away; /* a static member that left for a while (epoch -2) and keeps its partitions */
+
+    struct consumer_worker worker;
 
     /* Use the functions below to read these. */
     const struct consumer_holding *holding; /* NULL: nothing */
@@ -117,8 +132,10 @@ struct consumer_group {
     struct consumer_owners *owners;
     struct combinations combinations;
     struct consumer_weights weights;
-    int32_t settled_count;   /* members that are consumer_is_settled() */
-    int32_t classic_count;   /* members on the classic protocol */
+    int32_t settled_count; /* members that are consumer_is_settled() */
+    int32_t classic_count; /* members on the classic protocol */
+    int32_t workers_count;
+    int32_t untouched_count; /* members that are consumer_is_untouched() */
     uint64_t step_parts;     /* the sum of the hashes of the members' steps */
     uint64_t pattern_parts;  /* the same for patterns */
     uint64_t target_parts;   /* the same for the targets in force */
@@ -131,12 +148,19 @@ struct consumer_group {
 struct held_runs consumer_owned(const struct member *member);
 struct held_runs consumer_revoking(const struct member *member);
 
+/* Both together, in the arena. */
+struct run_set consumer_held(const struct member *member, struct arena *arena);
 /* What the target in force gives the member. */
 struct runs consumer_target_of(const struct group *group, const struct member *member);
 
-/* The member is at the assignment epoch, is not away, and has all that its target gives it. */
+/* The member is at the assignment epoch, is not away, and has all that its target gives it. A
+ * worker only needs the epoch at which its own target changed last. */
 bool consumer_is_settled(const struct group *group, const struct member *member);
 
+/* Whether the member, of either kind of group, is a worker. */
+bool consumer_is_worker(const struct member *member);
+/* Whether the group, of either kind, has members, and all of them are workers. */
+bool consumer_has_only_workers(const struct group *group);
 /* Whether the member, of either kind of group, is CONSUMER_DISMISSED. */
 bool consumer_is_dismissed(const struct member *member);
 

@@ -16,7 +16,7 @@ uint64_t consumer_holding_hash(const struct consumer_holding *holding)
         const struct held_run *run = &holding->runs[i];
         hash = hash_word(hash, run->topic);
         hash = hash_word(hash, (uint64_t)(uint32_t)run->first << 32 | (uint32_t)run->count);
-        hash = hash_word(hash, (uint32_t)run->epoch);
+        hash = hash_word(hash, (uint64_t)run->is_sought << 32 | (uint32_t)run->epoch);
         hash = hash_word(hash, run->position);
     }
     return hash_end(hash);
@@ -44,6 +44,11 @@ uint64_t consumer_step_part(const struct group *group, const struct member *memb
         hash, (uint64_t)(uint32_t)consumer->epoch << 32 | (uint32_t)consumer->previous_epoch);
     hash = hash_word(hash, (uint64_t)consumer->state << 1 | consumer->is_away);
     hash = hash_word(hash, consumer->holding == NULL ? 0 : consumer->holding->hash);
+    if (consumer_is_worker(member)) {
+        hash = hash_word(hash, consumer->worker.first_version);
+        hash = hash_word(hash, consumer->worker.version);
+        hash = hash_word(hash, (uint32_t)consumer->worker.back_ms);
+    }
     return hash_end(hash);
 }
 

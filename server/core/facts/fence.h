@@ -1,6 +1,7 @@
 /* The fence of a restore (docs/BACKUP.md). The old cluster went on after the backup, and its
  * members may still run. So the restored state has no members, and its numbers leap beyond all that
- * the old cluster has given out.
+ * the old cluster has given out. Only workers stay, dismissed, and hold their shards for one more
+ * session.
  *
  * Restores are counted. The count is the upper part of the batch index, which ownership epochs and
  * the versions of rows follow. Nodes of different builds may form a cluster from one backup, so

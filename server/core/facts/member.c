@@ -18,6 +18,7 @@ static size_t size_of(const struct member *member)
     if (consumer != NULL) {
         size += sizeof *consumer + (size_t)consumer->topics_count * sizeof *consumer->topics;
         size += consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len;
+        size += consumer->worker.address.len;
         for (int32_t i = 0; i < consumer->topics_count; i++) {
             size += consumer->topics[i].len;
         }
@@ -49,6 +50,11 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
     hash = hash_word(hash, (uint64_t)consumer->topics_count);
     for (int32_t i = 0; i < consumer->topics_count; i++) {
         hash = hash_span(hash, consumer->topics[i]);
+    }
+    if (consumer->worker.capacity > 0) {
+        hash = hash_word(hash,
+                         (uint64_t)consumer->worker.capacity << 1 | consumer->worker.starts_latest);
+        hash = hash_span(hash, consumer->worker.address);
     }
     return hash;
 }
@@ -97,6 +103,7 @@ static void move_consumer(struct consumer_member *consumer, uint8_t **at)
     move_span(&consumer->rack_id, at);
     move_span(&consumer->regex, at);
     move_span(&consumer->server_assignor, at);
+    move_span(&consumer->worker.address, at);
     for (int32_t i = 0; i < consumer->topics_count; i++) {
         move_span(&consumer->topics[i], at);
     }

@@ -23,7 +23,8 @@ struct held_run {
     uint64_t topic;
     int32_t first;
     int32_t count;
-    int32_t epoch; /* the member epoch with which the member got it (KIP-1251) */
+    int32_t epoch;  /* the member epoch with which the member got it (KIP-1251) */
+    bool is_sought; /* an operator has set its offsets, so the progress of its worker is refused */
     /* The ownership epoch, R15 (ownership epochs): it rises with each new owner of the partition,
      * and a failover does not change it. */
     uint64_t position;

@@ -113,6 +113,11 @@ void seat_free(struct coordinator *c, struct seat *seat)
     deadline_clear(&c->deadlines, &seat->session);
     if (seat->share != NULL) {
         deadline_clear(&c->deadlines, &seat->share->revoke_due);
+        if (seat->share->worker != NULL) {
+            ensure(seat->share->worker->hold == NULL);
+            free(seat->share->worker->awaited.runs);
+            free(seat->share->worker);
+        }
         free(seat->share);
     }
     table_remove(&live->by_id, key_hash(seat_id(seat)), seat);

@@ -10,16 +10,29 @@
 
 #include "rpc/schema.h"
 #include "server/core/call/internal.h"
+#include "server/core/facts/run_set.h"
 #include "server/core/records/record.h"
 
 struct live_group;
 
 enum seat_kind { SEAT_PENDING, SEAT_CANDIDATE, SEAT_MEMBER };
 
+/* What the leader remembers of a worker's beats (worker/). */
+struct worker_seat {
+    struct hold *hold;        /* the beat that waits for news; NULL: none */
+    uint64_t told;            /* the version of the last answer */
+    int32_t ask_ms;           /* how long the next beat waits while there is something to release */
+    int64_t drained_ms;       /* when its idle beats will count no more: LIMIT_IDLE_BEATS */
+    bool is_warned;           /* the log has said that its share is cut short */
+    struct run_set awaited;   /* what it must release by revoke_due; the runs are on the heap */
+    uint64_t awaited_version; /* the worker's version when that was looked at */
+};
+
 /* What the leader has heard from a member about its share of the partitions. Only server-assigned
  * groups use it (consumer/, mixed/). */
 struct share_report {
     struct seat *seat;
+    struct worker_seat *worker;    /* owned; NULL: no beat has come */
     struct deadline revoke_due;    /* until then the client may give up what the member revokes */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     uint64_t acknowledged;         /* highest ownership epoch that the client has said it owns */

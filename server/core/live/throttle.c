@@ -202,7 +202,8 @@ int64_t throttle_steps_of_member(const struct group *group, const struct member 
     struct held_runs owned = consumer_owned(member);
     int64_t partitions =
         runs_partitions(target.at, target.count) + held_runs_partitions(owned.at, owned.count);
-    return (int64_t)member->bytes / SUBSCRIPTION_BYTES + partitions / PARTITIONS + target.count +
+    size_t bytes = member->bytes - sizeof member->consumer->worker;
+    return (int64_t)bytes / SUBSCRIPTION_BYTES + partitions / PARTITIONS + target.count +
            owned.count + consumer_revoking(member).count;
 }
 

@@ -42,6 +42,10 @@ bool joiner_find_old(struct joiner *joiner,
         !joiner->old->consumer->is_classic) {
         error = KAFKA_UNKNOWN_MEMBER_ID; /* the member speaks the new protocol */
     }
+    if (!has_id && joiner->old != NULL && consumer_is_worker(joiner->old) &&
+        !joiner->old->consumer->is_away) {
+        error = KAFKA_FENCED_INSTANCE_ID; /* to take its place would break its promise */
+    }
     if (error != KAFKA_NONE) {
         refuse(c, call, error);
     }

@@ -17,7 +17,6 @@
 #include "server/core/classic/join.h"
 #include "server/core/classic/join_check.h"
 #include "server/core/consumer/consumer_heartbeat.h"
-#include "server/core/consumer/consumer_join.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/live.h"
@@ -175,12 +174,8 @@ void consumer_group_heartbeat_handle(struct coordinator *c, struct call *call)
         /* GROUP_ID_NOT_FOUND would end Java and librdkafka consumers. UNKNOWN_MEMBER_ID makes them
          * join again. */
         consumer_reply_error(c, call, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
-    } else if (slot == NULL) {
-        consumer_join_create(c, call);
-    } else if (live_phase(slot) == GROUP_EMPTY) {
-        upgrade_empty(c, slot, call);
     } else {
-        upgrade_group(c, slot, call);
+        upgrade_for(c, slot, call);
     }
 }
 

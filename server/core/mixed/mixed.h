@@ -17,11 +17,9 @@
 
 /* ---- upgrade.c ---- */
 
-/* A member of the new protocol joins a classic group that has members: the group becomes
- * server-assigned and the call is decided anew, or the call is refused. */
-void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *call);
-/* The same for a group without members, which is never refused. */
-void upgrade_empty(struct coordinator *c, struct group_slot *slot, struct call *call);
+/* A member of the new protocol, or a worker, joins a group that is classic or missing (NULL). The
+ * group becomes server-assigned and the call is decided anew, or the call is refused. */
+void upgrade_for(struct coordinator *c, struct group_slot *slot, struct call *call);
 
 /* ---- downgrade.c ---- */
 

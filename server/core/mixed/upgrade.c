@@ -1,5 +1,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/room.h"
+#include "server/core/consumer/applicant.h"
+#include "server/core/consumer/consumer_join.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/facts/consumer_protocol.h"
@@ -132,15 +134,15 @@ static void propose(struct coordinator *c,
  * protocol. The group would become classic again, and the join would upgrade it again. */
 static bool is_held_back(struct coordinator *c, struct live_group *live, struct call *call)
 {
-    const struct consumer_group_heartbeat_request *request = call->request;
+    struct applicant applicant = applicant_of(call);
     const struct group *group = live->slot->facts;
-    const struct member *old = span_is_null(request->instance_id)
-                                   ? group_find_member(group, request->member_id)
-                                   : group_member_by_instance(group, request->instance_id);
+    const struct member *old = span_is_null(applicant.instance_id)
+                                   ? group_find_member(group, applicant.member_id)
+                                   : group_member_by_instance(group, applicant.instance_id);
     return brake_holds(c, live, old, call);
 }
 
-void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *call)
+static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct group *group = slot->facts;
     if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
@@ -190,12 +192,23 @@ static void upgraded_empty(struct coordinator *c,
     }
 }
 
-void upgrade_empty(struct coordinator *c, struct group_slot *slot, struct call *call)
+static void upgrade_empty(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     struct live_group *live = live_of(c, slot);
     if (live->gates > 0 || live->pending_proposed > 0) {
         gate_wait(c, live, call);
     } else {
         propose(c, live, call, upgraded_empty);
+    }
+}
+
+void upgrade_for(struct coordinator *c, struct group_slot *slot, struct call *call)
+{
+    if (slot == NULL) {
+        consumer_join_create(c, call);
+    } else if (live_phase(slot) == GROUP_EMPTY) {
+        upgrade_empty(c, slot, call);
+    } else {
+        upgrade_group(c, slot, call);
     }
 }

@@ -14,7 +14,8 @@ static int16_t check_member(struct coordinator *c,
     if (found != NULL &&
         (span_is_null(instance_id) || span_equal(instance_id, found->instance_id))) {
         *member = found;
-        return consumer_is_dismissed(found) ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE;
+        return consumer_is_dismissed(found) || consumer_is_worker(found) ? KAFKA_UNKNOWN_MEMBER_ID
+                                                                         : KAFKA_NONE;
     }
     /* A client that waits for its first generation is known. It must not give up its member id. */
     struct seat *candidate;
@@ -32,7 +33,8 @@ int16_t commit_check_group(struct coordinator *c,
     int32_t generation = request->generation_id_or_member_epoch;
     enum group_phase phase = live_phase(slot);
     *member = NULL;
-    if (generation < 0 && phase == GROUP_EMPTY) {
+    if (generation < 0 &&
+        (phase == GROUP_EMPTY || (call->is_operator && consumer_has_only_workers(group)))) {
         return KAFKA_NONE; /* whatever member the call names */
     }
     int16_t error = check_member(c, slot, request, member);

@@ -2,6 +2,7 @@
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
+#include "server/core/facts/consumer_group.h"
 #include "server/core/offsets/commit.h"
 #include "server/core/records/record.h"
 
@@ -131,7 +132,11 @@ int16_t commit_records_put(struct coordinator *c,
         record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
     bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;
-    if (may_fit) {
+    if (may_fit && call->is_operator && group != NULL && consumer_has_only_workers(group)) {
+        struct record_worker_seek seek = {
+            .group = group->id, .topics = record.topics, .topics_count = record.topics_count};
+        record_append(records, RECORD_WORKER_SEEK, &seek);
+    } else if (may_fit) {
         record_append(records, RECORD_OFFSETS, &record);
     }
     if (!may_fit || records->len > LIMIT_PROPOSAL_BYTES) {

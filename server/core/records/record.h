@@ -41,7 +41,7 @@ enum rebalance_cause {
     CAUSE_OPERATOR, /* removed from outside the group */
     CAUSE_TAKEOVER, /* a new leader found that the group needs it: R1 (state implies action) */
     CAUSE_SIZE,     /* the group is larger than group.max.size */
-    CAUSE_TOPICS,   /* the topics or shards of a server-assigned group changed; in no record */
+    CAUSE_TOPICS,   /* the topics or shards of a server-assigned group changed */
     CAUSES          /* how many */
 };
 

@@ -86,6 +86,7 @@ static struct held_run *read_held(struct state *state,
                                     .first = runs_bounded(rows[i].first),
                                     .count = runs_bounded(rows[i].count),
                                     .epoch = (int32_t)rows[i].epoch,
+                                    .is_sought = rows[i].is_sought,
                                     .position = rows[i].position};
     }
     if (!held_runs_are_ordered(runs, count)) {
@@ -132,6 +133,8 @@ static bool read_step(struct state *state,
         .owned_count = row->owned_count,
         .revoking = read_held(state, group, row->revoking, row->revoking_count),
         .revoking_count = row->revoking_count,
+        .version = row->version,
+        .back_ms = row->back_ms,
     };
     return step->owned != NULL && step->revoking != NULL && !overlap(step);
 }
@@ -164,6 +167,10 @@ bool consumer_restore_member(struct state *state,
         .server_assignor = row->server_assignor,
         .topics = row->topics,
         .topics_count = row->topics_count,
+        .worker = {.address = row->address,
+                   .capacity = row->capacity,
+                   .starts_latest = row->starts_latest,
+                   .first_version = row->first_version},
     };
     struct member whole = *facts;
     whole.consumer = &consumer;

@@ -35,6 +35,7 @@ static struct snapshot_held_run *held_rows(struct held_runs runs, struct arena *
             .count = (uint64_t)runs.at[i].count,
             .epoch = (uint64_t)runs.at[i].epoch,
             .position = runs.at[i].position,
+            .is_sought = runs.at[i].is_sought,
         };
     }
     return rows;
@@ -77,5 +78,11 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
         .has_staged = is_staged,
         .staged = runs_write(arena, staged.at, staged.count),
         .staged_count = staged.count,
+        .capacity = consumer->worker.capacity,
+        .address = consumer->worker.address,
+        .starts_latest = consumer->worker.starts_latest,
+        .first_version = consumer->worker.first_version,
+        .version = consumer->worker.version,
+        .back_ms = consumer->worker.back_ms,
     };
 }

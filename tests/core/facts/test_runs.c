@@ -8,7 +8,7 @@ static bool ordered(const struct run *runs, int32_t count)
 {
     struct held_run held[8];
     for (int32_t i = 0; i < count; i++) {
-        held[i] = (struct held_run){runs[i].topic, runs[i].first, runs[i].count, 1, 1};
+        held[i] = (struct held_run){runs[i].topic, runs[i].first, runs[i].count, 1, false, 1};
     }
     bool is_ordered = runs_are_ordered(runs, count);
     cr_assert_eq(held_runs_are_ordered(held, count), is_ordered);

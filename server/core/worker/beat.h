@@ -1,0 +1,66 @@
+/* A worker's beat on its way through the coordinator (docs/WORKERS.md).
+ *
+ * A worker is a member of a server-assigned group. Its beat is decided in steps, as a heartbeat is
+ * (consumer/consumer_live.h), and anew after each wait:
+ *
+ *   beat_check --> beat_join --> beat_progress, beat_step --> beat_pace --> beat_answer
+ *                                  ^   one record               | no news
+ *                                  '------ consumer/hold.h <----'
+ *
+ * Unlike a heartbeat, a beat may come late, twice or out of order. So a shard is never freed
+ * because a beat does not name it, but only because a beat names it with its owner epoch. */
+#ifndef SERVER_CORE_WORKER_BEAT_H
+#define SERVER_CORE_WORKER_BEAT_H
+
+#include "server/core/call/reply.h"
+#include "server/core/consumer/hold.h"
+#include "server/core/worker/worker_calls.h"
+
+/* This is in the arena of its call. */
+struct beat {
+    struct hold hold;
+    struct coordinator *c;
+    struct call *call;
+    const struct worker_beat_request *request;
+    struct worker_beat_response *response;
+    int64_t came_ms;
+    uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
+    bool is_reported; /* what it says is a fact, or was refused */
+    bool has_written;
+
+    /* These are good for one decision. */
+    struct live_group *live;
+    struct seat *seat;
+    const struct group *group;
+    const struct member *member;
+    struct arena *scratch;
+};
+
+/* The checks of any beat, and those of one that joins. */
+struct refusal beat_check(const struct beat *beat);
+struct refusal beat_check_join(const struct beat *beat);
+/* Answers with an error; UNKNOWN_MEMBER_ID in the second function. */
+void beat_refuse(const struct beat *beat, struct refusal refusal);
+void beat_send_away(const struct beat *beat, const char *why);
+
+/* Makes the worker a member; [slot] may be NULL. The call then waits, or is answered. */
+void beat_join(struct beat *beat, struct group_slot *slot);
+/* Takes the member's topics away, because it is leaving. The call then waits, or is answered. */
+void beat_join_undo(struct beat *beat);
+
+/* Puts progress that is new into the record, and progress that does not count into the response. */
+void beat_progress(struct beat *beat, struct record_worker_beat *record);
+/* Puts into the record what the worker has released, must release, and may gain. */
+void beat_step(struct beat *beat, struct record_worker_beat *record);
+
+/* The time at which a beat without news is answered at the latest. */
+int64_t beat_pace_idle_ms(const struct beat *beat);
+/* All is stored: holds the beat, or answers it. */
+void beat_pace(struct beat *beat);
+
+/* The version that an answer would tell now. It is below the worker's if the shards that the client
+ * does not know are too many for one answer. */
+uint64_t beat_answer_version(const struct beat *beat);
+void beat_answer(struct beat *beat, uint64_t version);
+
+#endif

@@ -1,0 +1,104 @@
+/* Beats that are refused. */
+#include <inttypes.h>
+
+#include "rpc/errors.h"
+#include "server/core/consumer/consumer_reply.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/worker/beat.h"
+
+struct bound {
+    const char *what;
+    int64_t value, least, most;
+};
+
+static struct refusal check_bounds(const struct beat *beat,
+                                   const struct bound *bounds,
+                                   size_t count)
+{
+    for (const struct bound *b = bounds; b < bounds + count; b++) {
+        if (b->value < b->least || b->value > b->most) {
+            return reply_refusal(beat->call, KAFKA_INVALID_REQUEST,
+                                 "%s is %" PRId64 ", and must be from %" PRId64 " to %" PRId64 ".",
+                                 b->what, b->value, b->least, b->most);
+        }
+    }
+    return REFUSAL_NONE;
+}
+
+struct refusal beat_check(const struct beat *beat)
+{
+    const struct worker_beat_request *request = beat->request;
+    const struct bound bounds[] = {
+        {"The length of the group's name", (int64_t)request->group_id.len, 1, LIMIT_GROUP_ID_BYTES},
+        {"The length of the member's id", (int64_t)request->member_id.len, 1,
+         LIMIT_MEMBER_ID_BYTES},
+        {"The version", request->version, 0, INT64_MAX},
+        {"The number of shards in progress", request->progress_count, 0, LIMIT_BEAT_SHARDS},
+        {"The number of shards in released", request->released_count, 0, LIMIT_BEAT_SHARDS},
+        {"The number of shards in finished", request->finished_count, 0, LIMIT_BEAT_SHARDS},
+        {"The number of shards in load", request->load_count, 0, LIMIT_BEAT_SHARDS},
+    };
+    return check_bounds(beat, bounds, sizeof bounds / sizeof bounds[0]);
+}
+
+/* One topic that exists is enough. Otherwise to delete an old topic would stop the work on all. */
+static struct refusal check_topics(const struct beat *beat)
+{
+    const struct worker_beat_request *request = beat->request;
+    bool has_one = false;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        if (!topic_name_is_legal(request->topics[i])) {
+            return reply_refusal(beat->call, KAFKA_INVALID_REQUEST,
+                                 "Item %d of topics is no name of a topic: that has 1 to %d "
+                                 "letters, digits, '.', '_' and '-'.",
+                                 i + 1, LIMIT_TOPIC_NAME_BYTES);
+        }
+        has_one = has_one || state_topic(beat->c->state, request->topics[i]) != NULL;
+    }
+    if (has_one) {
+        return REFUSAL_NONE;
+    }
+    return reply_refusal(
+        beat->call, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+        "There is no topic %.*s. PUT /v1/topics/%.*s/shards/NAME makes it, with a first shard.",
+        REPLY_SPAN(request->topics[0]), REPLY_SPAN(request->topics[0]));
+}
+
+struct refusal beat_check_join(const struct beat *beat)
+{
+    const struct worker_beat_request *request = beat->request;
+    const struct coordinator_limits *limits = &beat->c->limits;
+    if (state_totals(beat->c->state)->feature_level < FEATURE_LEVEL_WORKERS) {
+        return reply_refusal(
+            beat->call, KAFKA_UNSUPPORTED_VERSION,
+            "The cluster's feature level allows no workers yet. Run: rosterctl upgrade finish");
+    }
+    if (request->session_ms < limits->worker_session_min_ms ||
+        request->session_ms > limits->session_timeout_max_ms) {
+        return reply_refusal(beat->call, KAFKA_INVALID_SESSION_TIMEOUT,
+                             "session_ms must be from %d (workers.min.session.ms) to %d "
+                             "(group.max.session.timeout.ms).",
+                             limits->worker_session_min_ms, limits->session_timeout_max_ms);
+    }
+    const struct bound bounds[] = {
+        {"The number of topics", request->topics_count, 1, LIMIT_WORKER_TOPICS},
+        {"The length of the address", (int64_t)request->address.len, 0, LIMIT_ADDRESS_BYTES},
+        {"The length of the name", (int64_t)request->name.len, 0, LIMIT_INSTANCE_ID_BYTES},
+        {"The length of the rack", (int64_t)request->rack.len, 0, LIMIT_RACK_ID_BYTES},
+        {"The capacity", request->capacity, 1, LIMIT_CAPACITY},
+        {"release_ms", request->release_ms, 1, INT32_MAX},
+    };
+    struct refusal refusal = check_bounds(beat, bounds, sizeof bounds / sizeof bounds[0]);
+    return refusal.error != KAFKA_NONE ? refusal : check_topics(beat);
+}
+
+void beat_refuse(const struct beat *beat, struct refusal refusal)
+{
+    consumer_reply_error(beat->c, beat->call, refusal.error, refusal.text);
+}
+
+void beat_send_away(const struct beat *beat, const char *why)
+{
+    beat_refuse(beat, reply_refusal(beat->call, KAFKA_UNKNOWN_MEMBER_ID,
+                                    "%s Stop its work, DELETE it, and join with a new id.", why));
+}

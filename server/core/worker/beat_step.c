@@ -1,0 +1,97 @@
+/* A worker's next step towards its target. It gains free shards even while it has others to
+ * release, and each shard that it releases is free at once. */
+#include "server/core/consumer/consumer_advance.h"
+#include "server/core/consumer/lost_topic.h"
+#include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/lineage.h"
+#include "server/core/worker/beat.h"
+#include "server/core/worker/shard_id.h"
+
+static int64_t size_of(const struct run_set *set)
+{
+    return runs_partitions(set->runs, set->count);
+}
+
+static struct run_set released_of(const struct beat *beat)
+{
+    int32_t most = beat->is_reported ? 0 : beat->request->released_count;
+    struct run *runs = arena_alloc_raw(beat->scratch, (size_t)most * sizeof *runs);
+    int32_t count = 0;
+    for (int32_t i = 0; i < most; i++) {
+        const struct worker_shard *named = &beat->request->released[i];
+        struct shard_id id = shard_id_read(beat->c->state, named->shard);
+        if (shard_id_held(id, beat->group, beat->member, named->owner_epoch) != NULL) {
+            runs[count++] = (struct run){id.topic->id, id.partition, 1};
+        }
+    }
+    return run_set_of_any(beat->scratch, runs, count);
+}
+
+static struct run_set take_free(const struct beat *beat,
+                                const struct run_set *lacking,
+                                int64_t most)
+{
+    uint64_t lost = lost_topic_of_group(beat->c->state, beat->live);
+    struct run_set taken = {0};
+    for (int32_t i = 0; i < lacking->count && lacking->runs[i].topic < lost && most > 0; i++) {
+        const struct run *run = &lacking->runs[i];
+        const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
+        struct consumer_owners_row owners =
+            consumer_owners_row(beat->group->consumer->owners, run->topic);
+        for (int32_t p = run->first; p < run->first + run->count && most > 0; p++) {
+            if ((p >= owners.count || owners.members[p] == 0) &&
+                !lineage_is_withheld(beat->group, topic, p)) {
+                run_set_push(&taken, beat->scratch, (struct run){run->topic, p, 1});
+                most--;
+            }
+        }
+    }
+    return taken;
+}
+
+static void warn_if_cut(const struct beat *beat, int64_t wanted)
+{
+    struct effects *effects = &beat->c->effects;
+    if (beat->request->delta || wanted <= LIMIT_BEAT_SHARDS ||
+        beat->seat->share->worker->is_warned) {
+        return;
+    }
+    beat->seat->share->worker->is_warned = true;
+    effects_log(
+        effects, EFFECT_WARN,
+        "share_cut group=%s member=%s shards=%lld limit=%d "
+        "hint=\"nobody works on the rest: let the worker say delta, or start more workers\"",
+        effect_text(effects, beat->group->name), effect_text(effects, beat->member->member_id),
+        (long long)wanted, LIMIT_BEAT_SHARDS);
+}
+
+void beat_step(struct beat *beat, struct record_worker_beat *record)
+{
+    const struct member *member = beat->member;
+    struct arena *arena = beat->scratch;
+    struct run_set released = released_of(beat);
+    if (released.count == 0 &&
+        (consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
+        return;
+    }
+    struct run_set wanted = consumer_advance_wanted(beat->c, beat->group, member, arena);
+    struct run_set owned =
+        run_set_of_held(arena, consumer_owned(member).at, consumer_owned(member).count);
+    owned = run_set_minus(arena, &owned, &released);
+    struct run_set revoked = run_set_minus(arena, &owned, &wanted);
+    struct run_set lacking = run_set_minus(arena, &wanted, &owned);
+    int64_t kept = beat->request->delta ? 0 : size_of(&owned) - size_of(&revoked);
+    struct run_set gained = take_free(beat, &lacking, LIMIT_BEAT_SHARDS - kept);
+    warn_if_cut(beat, size_of(&wanted));
+
+    record->lacks_some = size_of(&gained) < size_of(&lacking);
+    bool settles = !record->lacks_some && consumer_revoking(member).count == 0;
+    record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
+                      member->consumer->state == CONSUMER_STABLE;
+    record->released = runs_write(arena, released.runs, released.count);
+    record->released_count = released.count;
+    record->revoked = runs_write(arena, revoked.runs, revoked.count);
+    record->revoked_count = revoked.count;
+    record->gained = runs_write(arena, gained.runs, gained.count);
+    record->gained_count = gained.count;
+}

@@ -1,0 +1,41 @@
+#include "server/core/worker/shard_id.h"
+
+#include "server/core/facts/consumer_group.h"
+#include "server/core/facts/shard_names.h"
+
+struct shard_id shard_id_read(const struct state *state, struct span text)
+{
+    const uint8_t *slash = text.len == 0 ? NULL : memchr(text.data, '/', text.len);
+    if (slash == NULL) {
+        return (struct shard_id){0};
+    }
+    size_t len = (size_t)(slash - text.data);
+    const struct topic *topic = state_topic(state, span_of(text.data, len));
+    int32_t partition =
+        topic == NULL ? -1 : shard_names_find(topic, span_of(slash + 1, text.len - len - 1));
+    return (struct shard_id){partition < 0 ? NULL : topic, partition};
+}
+
+struct span shard_id_write(struct arena *arena, struct shard_id id)
+{
+    struct shard_digits digits;
+    struct span topic = id.topic->name;
+    struct span name = shard_names_of(id.topic, id.partition, &digits);
+    uint8_t *text = arena_alloc_raw(arena, topic.len + 1 + name.len);
+    memcpy(text, topic.data, topic.len);
+    text[topic.len] = '/';
+    memcpy(text + topic.len + 1, name.data, name.len);
+    return span_of(text, topic.len + 1 + name.len);
+}
+
+const struct held_run *shard_id_held(struct shard_id id,
+                                     const struct group *group,
+                                     const struct member *member,
+                                     int64_t owner_epoch)
+{
+    if (id.topic == NULL || consumer_owner(group, id.topic->id, id.partition) != member) {
+        return NULL;
+    }
+    const struct held_run *run = consumer_held_run(group, id.topic->id, id.partition);
+    return run->position == (uint64_t)owner_epoch ? run : NULL;
+}
