@@ -28,6 +28,7 @@ add_library(admin STATIC
     metrics/metrics.c
     metrics/status.c
     metrics/survey.c
+    named_shards.c
     openapi.c
     ${CMAKE_CURRENT_BINARY_DIR}/openapi_file.c
     probes.c

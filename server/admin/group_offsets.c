@@ -8,6 +8,7 @@
 #include "server/admin/limits.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
 #include "server/core/offsets/past.h"
 #include "server/http/exchange.h"
@@ -22,6 +23,7 @@ struct place {
     int32_t partition;
     int32_t leader_epoch;
     struct span name;
+    struct shard_label label;
     struct span metadata;
     struct lag lag;
     int64_t commit_ms;
@@ -44,15 +46,23 @@ static void copy_page(const struct group_topics *topics,
     int32_t limit = exchange->query.limit;
     int64_t now_ms = clock_wall_ms();
     size_t bytes = 0;
+    int32_t scanned = 0;
     page->places = arena_alloc(arena, (size_t)limit * sizeof *page->places);
-    while (group_topics_next(topics, at) && page->count < limit && bytes <= ADMIN_PAGE_BYTES) {
+    while (group_topics_next(topics, at) && page->count < limit && bytes <= ADMIN_PAGE_BYTES &&
+           scanned++ < ADMIN_SCAN_ITEMS) {
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), at->topic);
+        struct shard_label label = shard_names_label(topic, at->partition);
+        if (label.phase == SHARD_VACANT) {
+            continue;
+        }
+        label.name = arena_copy(arena, label.name);
         const struct offset_row *row = offsets_find(&group->offsets, at->topic, at->partition);
         page->places[page->count] = (struct place){
             .topic = at->topic,
             .partition = at->partition,
             .leader_epoch = row == NULL ? -1 : row->leader_epoch,
             .name = arena_copy(arena, topic->name),
+            .label = label,
             .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
             .lag = lag_of(topic, at->partition, row, now_ms),
             .commit_ms = row == NULL ? -1 : row->commit_ms,
@@ -78,7 +88,8 @@ static void find_past(struct exchange *exchange, uint64_t group, struct page *pa
     while ((old = past_next(past, group, exchange->query.at_ms, &at)) != NULL) {
         struct place *place =
             bsearch(old, page->places, (size_t)page->count, sizeof *place, compare);
-        if (place != NULL) {
+        /* An offset that was replaced before the shard was made is that of an older one. */
+        if (place != NULL && old->until_ms >= place->label.from_ms) {
             place->then = old->offset;
         }
         pace_steps(exchange->pace, 1);
@@ -91,6 +102,9 @@ static json_t *show_place(const struct place *place, int64_t at_ms)
     json_t *json = shape_object();
     shape_set(json, "topic", shape_text(place->name));
     shape_set(json, "partition", json_integer(place->partition));
+    if (place->label.name.len > 0) {
+        shape_set(json, "name", shape_text(place->label.name));
+    }
     shape_set(json, "committed", shape_known(lag->committed));
     shape_set(json, "end", shape_known(lag->end));
     shape_set(json, "lag", shape_known(lag->offsets));

@@ -2,6 +2,7 @@
  * owner and its ownership epoch, R15 (ownership epochs). */
 #include "server/admin/group_head.h"
 #include "server/admin/group_topics.h"
+#include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/state.h"
@@ -19,8 +20,9 @@ static json_t *show_owner(const struct state *state,
     bool is_revoking =
         held_runs_find(revoking.at, revoking.count, place->topic, place->partition) != NULL;
     json_t *json = shape_object();
-    shape_set(json, "topic", shape_text(state_topic_by_id(state, place->topic)->name));
-    shape_set(json, "partition", json_integer(place->partition));
+    const struct topic *topic = state_topic_by_id(state, place->topic);
+    shape_set(json, "topic", shape_text(topic->name));
+    topic_page_set_partition(json, topic, place->partition);
     shape_set(json, "member_id", shape_text(member->member_id));
     shape_set(json, "owner_epoch", shape_number(run->position));
     shape_set(json, "member_epoch", json_integer(run->epoch));

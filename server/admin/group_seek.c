@@ -12,6 +12,7 @@
 #include "server/admin/limits.h"
 #include "server/admin/views.h"
 #include "server/core/facts/consumer_group.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
 #include "server/core/groups/read.h"
 #include "server/core/limits.h"
@@ -94,7 +95,8 @@ static const struct offset_commit_request_topic *find_unknown(
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *asked = &request->topics[i];
         const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
-        if (topic == NULL || asked->partitions->partition_index >= topic->partitions_count) {
+        if (topic == NULL || asked->partitions->partition_index >= topic->partitions_count ||
+            shard_names_phase(topic, asked->partitions->partition_index) != SHARD_LIVE) {
             return asked;
         }
     }
@@ -138,6 +140,10 @@ static void refuse_unknown(struct exchange *exchange,
     if (topic == NULL) {
         answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                      "There is no topic \"%.*s\". Create or import it first.", len, name);
+    } else if (topic->labels != NULL) {
+        answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                     "The topic \"%.*s\" has no shard with the number %d, or it was deleted.", len,
+                     name, asked->partitions->partition_index);
     } else {
         answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                      "The topic \"%.*s\" has no partition %d; its partitions are 0 to %d.", len,

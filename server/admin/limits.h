@@ -15,6 +15,8 @@ enum {
     /* Scrapes that wait or are being made. A further one gets status 503, because each of them
      * keeps other long reads waiting. */
     ADMIN_SCRAPES = 4,
+    /* Shards that one request seals, or whose ends it reports. */
+    ADMIN_CHANGED_SHARDS = 5000,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
 };

@@ -1,6 +1,8 @@
 /* POST /v1/topics/{topic}/shards/split, merge, seal and end, with the body {"shards":
- * [{"partition": 3, "end": 17}, …]}. Either all of these shards change, or none. */
+ * [{"partition": 3, "end": 17}, …]}. A "name" may stand for the "partition", and in a named topic
+ * "children" names the new shards. Either all of these shards change, or none. */
 #include "rpc/errors.h"
+#include "server/admin/limits.h"
 #include "server/admin/views.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/http/answer.h"
@@ -16,9 +18,11 @@ static bool read_shard(struct exchange *exchange,
                        struct shard_request_end *shard)
 {
     static const int64_t reported = -1;
-    int64_t partition;
-    if (!body_has_only(exchange, json, "partition end") ||
-        !body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition) ||
+    bool is_named = json_object_get(json, "name") != NULL;
+    int64_t partition = 0;
+    if (!body_has_only(exchange, json, is_named ? "name end" : "partition end") ||
+        !(is_named ? body_text(exchange, json, "name", &shard->name)
+                   : body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) ||
         !body_number(exchange, json, "end", 0, INT64_MAX, needs_end ? NULL : &reported,
                      &shard->end_offset)) {
         return false;
@@ -31,16 +35,22 @@ static void begin_change(struct exchange *exchange, int16_t key)
 {
     struct shard_request *request = arena_alloc(&exchange->arena, sizeof *request);
     const json_t *list = json_object_get(exchange->json, "shards");
-    if (!body_has_only(exchange, exchange->json, "shards")) {
+    if (!body_has_only(exchange, exchange->json,
+                       key == SHARD_CALL_ShardEnd ? "shards" : "shards children") ||
+        !body_texts(exchange, exchange->json, "children", 2, &request->children,
+                    &request->children_count)) {
         return;
     }
-    if (!json_is_array(list) || json_array_size(list) == 0) {
-        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"shards\" must be a list with at least one shard.");
+    if (!json_is_array(list) || json_array_size(list) == 0 ||
+        json_array_size(list) > ADMIN_CHANGED_SHARDS) {
+        answer_error(
+            exchange, 400, KAFKA_INVALID_REQUEST,
+            "The member \"shards\" must be a list with at least one shard, and %d at most.",
+            ADMIN_CHANGED_SHARDS);
         return;
     }
     request->topic = exchange->parts[0];
-    request->shards_count = (int32_t)json_array_size(list); /* the body's size limits it */
+    request->shards_count = (int32_t)json_array_size(list);
     request->shards =
         arena_alloc(&exchange->arena, (size_t)request->shards_count * sizeof *request->shards);
     for (int32_t i = 0; i < request->shards_count; i++) {

@@ -3,6 +3,8 @@
 #include "rpc/errors.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/facts/state.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
@@ -28,11 +30,19 @@ static int32_t parse_partition(struct span text)
 void shard_holders_begin(struct exchange *exchange)
 {
     struct shard_holders_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
+    bool is_named = topic != NULL && topic->labels != NULL;
     *request = (struct shard_holders_request){
         .topic = exchange->parts[0],
-        .partition = parse_partition(exchange->parts[1]),
+        .partition = is_named ? shard_names_find(topic, exchange->parts[1])
+                              : parse_partition(exchange->parts[1]),
         .limit = exchange->query.limit,
     };
+    if (request->partition < 0 && is_named) {
+        answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                     "The topic has no shard \"%.*s\".", REPLY_SPAN(exchange->parts[1]));
+        return;
+    }
     if (request->partition < 0) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "\"%.*s\" is not a partition number.",
                      (int)(exchange->parts[1].len < 100 ? exchange->parts[1].len : 100),

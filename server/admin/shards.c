@@ -3,6 +3,8 @@
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/facts/topic.h"
 #include "server/http/shape.h"
 
 static json_t *show_shard(const struct topic *topic, int32_t partition)
@@ -17,11 +19,18 @@ static json_t *show_shard(const struct topic *topic, int32_t partition)
     for (int32_t i = 0; i < shard->children_count; i++) {
         shape_add(children, json_integer(shard->first_child + i));
     }
-    shape_set(json, "partition", json_integer(partition));
+    topic_page_set_partition(json, topic, partition);
     shape_set(json, "state", json_string(lineage_state_name(shard->state)));
     shape_set(json, "end", shape_known(shard->end));
     shape_set(json, "parents", parents);
     shape_set(json, "children", children);
+    if (topic->labels != NULL) {
+        static const char *const phases[] = {
+            [SHARD_VACANT] = "vacant", [SHARD_LIVE] = "live", [SHARD_ENDING] = "ending"};
+        struct shard_label label = shard_names_label(topic, partition);
+        shape_set(json, "phase", json_string(phases[label.phase]));
+        shape_set(json, "weight", json_integer(label.weight));
+    }
     return json;
 }
 

@@ -2,12 +2,16 @@
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/http/shape.h"
 
 static json_t *show_partition(const struct topic *topic, int32_t partition)
 {
+    if (shard_names_phase(topic, partition) != SHARD_LIVE) {
+        return NULL;
+    }
     json_t *json = shape_object();
-    shape_set(json, "partition", json_integer(partition));
+    topic_page_set_partition(json, topic, partition);
     shape_set(json, "end", shape_known(lineage_shard(topic, partition)->end));
     return json;
 }

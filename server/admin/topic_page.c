@@ -1,6 +1,7 @@
 #include "server/admin/topic_page.h"
 
 #include "rpc/errors.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
@@ -17,6 +18,15 @@ json_t *topic_page_head(struct exchange *exchange, const struct topic *topic)
     shape_set(json, "id", shape_uuid(topic->uuid));
     shape_set(json, "partition_count", json_integer(topic->partitions_count));
     return json;
+}
+
+void topic_page_set_partition(json_t *item, const struct topic *topic, int32_t partition)
+{
+    struct span name = shard_names_label(topic, partition).name;
+    shape_set(item, "partition", json_integer(partition));
+    if (name.len > 0) {
+        shape_set(item, "name", shape_text(name));
+    }
 }
 
 static const struct topic *find_topic(struct exchange *exchange)
@@ -42,7 +52,10 @@ void topic_page_show(struct exchange *exchange, const char *key, topic_page_item
     page_begin_object(exchange, topic_page_head(exchange, topic));
     page_begin_list(exchange, key);
     for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; n++, at++) {
-        page_add(exchange, show(topic, (int32_t)at));
+        json_t *item = show(topic, (int32_t)at);
+        if (item != NULL) {
+            page_add(exchange, item);
+        }
         topic = state_topic_by_id(exchange_state(exchange), id);
     }
     page_answer(exchange, at < count, at, 0);

@@ -12,10 +12,13 @@ struct topic;
 json_t *topic_page_head(struct exchange *exchange, const struct topic *topic);
 
 /* Makes the item of one partition. */
+/* NULL: the partition has no item. */
 typedef json_t *topic_page_item(const struct topic *topic, int32_t partition);
 
 /* Answers with the topic that the path names and with a list [key] of its partitions. The answer is
  * 404 if there is no such topic. */
 void topic_page_show(struct exchange *exchange, const char *key, topic_page_item *show);
+/* Gives an item the member "partition", and "name" if the shard has one. */
+void topic_page_set_partition(json_t *item, const struct topic *topic, int32_t partition);
 
 #endif

@@ -52,6 +52,30 @@ bool body_text(struct exchange *exchange, const json_t *object, const char *name
     return true;
 }
 
+bool body_texts(struct exchange *exchange,
+                const json_t *object,
+                const char *name,
+                int32_t most,
+                struct span **out,
+                int32_t *count)
+{
+    const json_t *list = json_object_get(object, name);
+    bool is_good = list == NULL || json_is_null(list) ||
+                   (json_is_array(list) && json_array_size(list) <= (size_t)most);
+    *count = is_good ? (int32_t)json_array_size(list) : 0;
+    *out = arena_alloc_raw(&exchange->arena, (size_t)*count * sizeof **out);
+    for (int32_t i = 0; is_good && i < *count; i++) {
+        const json_t *text = json_array_get(list, (size_t)i);
+        is_good = json_is_string(text);
+        (*out)[i] = span_of(json_string_value(text), json_string_length(text));
+    }
+    if (!is_good) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "The member \"%s\" must be a list of at most %d strings.", name, most);
+    }
+    return is_good;
+}
+
 bool body_number(struct exchange *exchange,
                  const json_t *object,
                  const char *name,

@@ -17,6 +17,14 @@ bool body_has_only(struct exchange *exchange, const json_t *object, const char *
 /* The member must be there. [out] borrows from the exchange. */
 bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out);
 
+/* A list of strings, which borrow from the exchange. It is empty if the member is missing. */
+bool body_texts(struct exchange *exchange,
+                const json_t *object,
+                const char *name,
+                int32_t most,
+                struct span **out,
+                int32_t *count);
+
 /* [absent]: the value if the member is missing or null. If [absent] is NULL, the member must be
  * there. */
 bool body_number(struct exchange *exchange,

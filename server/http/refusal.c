@@ -132,6 +132,8 @@ static unsigned status_of(int16_t code)
         case KAFKA_UNKNOWN_TOPIC_ID:
             return MHD_HTTP_NOT_FOUND;
         case KAFKA_NON_EMPTY_GROUP:
+        case KAFKA_REASSIGNMENT_IN_PROGRESS:
+        case KAFKA_UNSUPPORTED_VERSION:
         case KAFKA_TOPIC_ALREADY_EXISTS:
         case KAFKA_POLICY_VIOLATION:
             return MHD_HTTP_CONFLICT;

@@ -15,7 +15,7 @@ import groups
 from schema import Schemas
 
 ROOT = ask.HERE.parent.parent
-ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, "([^"]*)")?', re.M)
+ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "([^"]*)")?', re.M)
 
 
 def document():
@@ -100,7 +100,8 @@ class Conformance(ask.AdminTest):
     def ask(self, cluster, node, method, path, body=None, query="", headers=None,
             **names):
         target = path
-        for name, value in {"group": "g", "topic": "jobs", "partition": "0", **names}.items():
+        for name, value in {"group": "g", "topic": "jobs", "partition": "0", "name": "a",
+                            **names}.items():
             target = target.replace("{%s}" % name, ask.quote(value))
         return self.check(ask.send(cluster.admin_ports[node], method, target + query, body,
                                    headers), method, path)
@@ -112,6 +113,7 @@ class Conformance(ask.AdminTest):
         follower = next(i for i in cluster.ids if i != leader)
         self.fill(cluster)
         self.successes(cluster, leader)
+        self.names(cluster, leader)
         for method, path, operation, _ in list(operations(self.api)):
             if "400" in operation["responses"]:
                 query = "?limit=0" if operation.get("parameters") else "?x=1"
@@ -126,7 +128,7 @@ class Conformance(ask.AdminTest):
                          headers={"Content-Type": "text/plain"})
             if "413" in operation["responses"] and path != "/node/backup":
                 self.ask(cluster, leader, method, path, b"x" * 65537)
-            if "409" in operation["responses"]:
+            if "409" in operation["responses"] and (method, path, 409) not in self.seen:
                 self.ask(cluster, leader, method, path, self.body_for(method, path))
             if "404" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path, "none"),
@@ -196,6 +198,8 @@ class Conformance(ask.AdminTest):
             return {"level": 2 if topic == "new" else 3}
         if path.endswith("/partitions"):
             return {"partitions": 9}
+        if path.endswith("{name}") and method == "PUT":
+            return {"weight": 2}
         if method != "POST":
             return None
         if path.startswith("/v1/cluster/"):
@@ -204,6 +208,8 @@ class Conformance(ask.AdminTest):
             return {"offsets": [{"topic": topic, "partition": 0, "offset": 5}]}
         if path.endswith("/topics"):
             return {"topic": topic, "partitions": 2}
+        if path.endswith("/shards"):
+            return {"delete": ["a"]}
         if path.endswith("/merge"):
             return {"shards": [{"partition": 0, "end": 9}, {"partition": 1, "end": 9}]}
         if "/shards/" in path and not path.endswith("/holders"):
@@ -223,6 +229,19 @@ class Conformance(ask.AdminTest):
         with groups.connect(cluster, cluster.wait_leader()) as client:
             client.commit("idle", {("old", 0): 5, ("story", 0): 1})
             client.commit("gone", {("old", 0): 5})
+
+    def names(self, cluster, leader):
+        ends = [{"name": name, "end": 1} for name in "ab"]
+        for method, path, body, query, status in (
+                ("PUT", "/{name}", {}, "", 201), ("PUT", "/{name}", {"weight": 2}, "", 200),
+                ("POST", "", {"create": ["b"]}, "", 200),
+                ("POST", "/split", {"shards": ends[:1], "children": ["b", "c"]}, "", 409),
+                ("POST", "/merge", {"shards": ends, "children": ["b"]}, "", 409),
+                ("DELETE", "/{name}", None, "?wait_ms=0", 202),
+                ("DELETE", "/{name}", None, "", 204), ("GET", "", None, "", 200)):
+            found = self.ask(cluster, leader, method, "/v1/topics/{topic}/shards" + path, body,
+                             query, topic="named")
+            self.assertEqual(found.status, status, found)
 
     def successes(self, cluster, leader):
         for method, path, _, _ in operations(self.api):

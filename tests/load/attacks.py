@@ -367,6 +367,26 @@ for row in ROUTES:
     attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_route, row))
 
 
+def ask_names(method, path, e, measured):
+    """The topic has 50,000 names. Each list is as long as the admin port allows."""
+    def names(i):
+        return [f"{i}.{k}" for k in range(e.part(3000))]
+
+    topic = e.new_name()
+    shards_path = f"/v1/topics/{topic}/shards"
+    ask_admin(e, "POST", shards_path, [{"create": names(i)} for i in range(AT_ONCE)])
+    bodies = [{"create": names(AT_ONCE + i), "delete": names(i)[:2500]} if method == "POST"
+              else {"weight": i} if method == "PUT" else None for i in range(AT_ONCE)]
+    with measured():
+        ask_admin(e, method, path.format(topic=topic, name="0.0"), bodies)
+        delete_topics(e, [[topic]])
+
+
+for row in (("POST", "/v1/topics/{topic}/shards"), ("PUT", "/v1/topics/{topic}/shards/{name}"),
+            ("DELETE", "/v1/topics/{topic}/shards/{name}")):
+    attack("admin", " ".join(row))(functools.partial(ask_names, *row))
+
+
 def read_pages(e, measured, *paths):
     with measured():
         for path in paths:

@@ -1,0 +1,115 @@
+/* POST /v1/topics/{topic}/shards, and PUT and DELETE of /v1/topics/{topic}/shards/{name}: named
+ * shards are made and deleted (docs/SHARDS.md). Both ports have these routes. */
+#include "rpc/codec.h"
+#include "rpc/errors.h"
+#include "server/admin/views.h"
+#include "server/core/limits.h"
+#include "server/core/topics/shard_calls.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
+
+/* The owner has heard of a deletion by then, even if it is a Kafka client. */
+enum { USUAL_WAIT_MS = 10000 };
+
+/* [members]: those that the body may have. NULL: the exchange has been refused. */
+static struct shard_names_request *new_request(struct exchange *exchange, const char *members)
+{
+    static const int64_t unchanged = -1;
+    int64_t weight;
+    if (!body_has_only(exchange, exchange->json, members) ||
+        !body_number(exchange, exchange->json, "weight", 0, LIMIT_SHARD_WEIGHT, &unchanged,
+                     &weight)) {
+        return NULL;
+    }
+    struct shard_names_request *request =
+        codec_new(&exchange->arena, shard_names_request_schema(), 1);
+    request->topic = exchange->parts[0];
+    request->weight = (int32_t)weight;
+    return request;
+}
+
+void named_shards_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "create delete weight");
+    if (request != NULL &&
+        body_texts(exchange, exchange->json, "create", LIMIT_SHARD_NAMES, &request->create,
+                   &request->create_count) &&
+        body_texts(exchange, exchange->json, "delete", LIMIT_SHARD_NAMES, &request->remove,
+                   &request->remove_count)) {
+        exchange_call(exchange, SHARD_CALL_ShardNames, 0, request);
+    }
+}
+
+void named_shards_put_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "weight");
+    if (request != NULL) {
+        request->create = &exchange->parts[1];
+        request->create_count = 1;
+        exchange_call(exchange, SHARD_CALL_ShardNames, 0, request);
+    }
+}
+
+void named_shards_delete_begin(struct exchange *exchange)
+{
+    struct shard_names_request *request = new_request(exchange, "");
+    if (request != NULL) {
+        request->remove = &exchange->parts[1];
+        request->remove_count = 1;
+        request->wait_ms = exchange->query.wait_ms < 0 ? USUAL_WAIT_MS : exchange->query.wait_ms;
+        exchange_call(exchange, SHARD_CALL_ShardNames, 0, request);
+    }
+}
+
+/* ---- Answers ---- */
+
+static bool is_refused(struct exchange *exchange, const struct shard_names_response *done)
+{
+    if (done->error_code != KAFKA_NONE) {
+        exchange->retry_later = done->error_code == KAFKA_REASSIGNMENT_IN_PROGRESS;
+        refusal_by_coordinator(exchange, done->error_code, done->error_message);
+    }
+    return done->error_code != KAFKA_NONE;
+}
+
+static void answer_shard(struct exchange *exchange, unsigned status, int32_t partition)
+{
+    json_t *json = shape_object();
+    shape_set(json, "topic", shape_text(exchange->parts[0]));
+    shape_set(json, "name", shape_text(exchange->parts[1]));
+    shape_set(json, "partition", json_integer(partition));
+    answer_json(exchange, status, json);
+}
+
+void named_shards_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (!is_refused(exchange, done)) {
+        answer_json(exchange, 200,
+                    json_pack("{si si}", "created", done->created, "deleted", done->deleted));
+    }
+}
+
+void named_shards_put_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (!is_refused(exchange, done)) {
+        answer_shard(exchange, done->created > 0 ? 201 : 200, done->partition);
+    }
+}
+
+void named_shards_delete_show(struct exchange *exchange, const void *response)
+{
+    const struct shard_names_response *done = response;
+    if (is_refused(exchange, done)) {
+        return;
+    }
+    if (done->ending > 0) {
+        answer_shard(exchange, 202, done->partition);
+    } else {
+        answer_nothing(exchange);
+    }
+}
