@@ -13,6 +13,7 @@
 #include "server/core/store/key.h"
 #include "server/server.h"
 #include "server/service/service.h"
+#include "server/service/throwaway.h"
 #include "server/system/entropy.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
@@ -99,7 +100,8 @@ static void check_machine(const struct config *config, struct buf *errors)
     }
 }
 
-static int run(struct config *config)
+/* [throwaway]: NULL for an ordinary node. */
+static int run(struct config *config, struct throwaway *throwaway)
 {
     static struct server server;
     static struct admin admin;
@@ -120,7 +122,12 @@ static int run(struct config *config)
         _exit(EXIT_FAILURE);
     }
     workers_open(&workers, &server);
-    service_init(&service, &server, config);
+    if (throwaway != NULL) {
+        workers.is_throwaway = true;
+        throwaway_open(throwaway, &server);
+    } else {
+        service_init(&service, &server, config);
+    }
     schedule_open(&schedule, &server);
     signals_release();
     server_run(&server);
@@ -131,6 +138,7 @@ static int run(struct config *config)
 int main(int argc, char **argv)
 {
     static struct config config;
+    static struct throwaway throwaway;
     struct buf errors = BUF_EMPTY;
     signals_hold(); /* until the node can answer them; SIGUSR1 would end it before that */
     size_thread_pool();
@@ -141,6 +149,11 @@ int main(int argc, char **argv)
     config_init(&config);
     enum config_action action = config_load(&config, argc, (const char *const *)argv,
                                             (const char *const *)environ, &errors);
+    bool is_throwaway = action == CONFIG_THROWAWAY;
+    if (is_throwaway) {
+        throwaway_configure(&throwaway, &config, &errors);
+        action = CONFIG_RUN;
+    }
     if (action != CONFIG_RUN) {
         signals_release();
     }
@@ -153,8 +166,9 @@ int main(int argc, char **argv)
     int status = act(action, &errors);
     buf_close(&errors);
     if (status < 0) {
-        status = run(&config);
+        status = run(&config, is_throwaway ? &throwaway : NULL);
     }
+    throwaway_close(&throwaway);
     config_close(&config);
     return status;
 }

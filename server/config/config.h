@@ -72,11 +72,12 @@ struct config {
 /* What the command line asks the program to do. */
 enum config_action {
     CONFIG_RUN,
-    CONFIG_CHECK,   /* --check-config */
-    CONFIG_HELP,    /* --help */
-    CONFIG_VERSION, /* --version */
-    CONFIG_DOCS,    /* --docs: prints the tables of docs/CONFIGURATION.md */
-    CONFIG_USAGE,   /* the command line is wrong */
+    CONFIG_THROWAWAY, /* --throwaway: config_load() sets no key */
+    CONFIG_CHECK,     /* --check-config */
+    CONFIG_HELP,      /* --help */
+    CONFIG_VERSION,   /* --version */
+    CONFIG_DOCS,      /* --docs: prints the tables of docs/CONFIGURATION.md */
+    CONFIG_USAGE,     /* the command line is wrong */
 };
 
 /* Sets every key to its default. */
@@ -108,6 +109,9 @@ enum config_action config_load(struct config *config,
                                const char *const *argv,
                                const char *const *environment,
                                struct buf *errors);
+
+/* Sets only the keys that the command line of config_load() names, itself or by --config. */
+void config_load_flags(struct config *config, struct buf *errors);
 
 /* Reads [text] as config_load() reads a file. Messages call the file [name]. */
 void config_load_text(struct config *config,

@@ -45,6 +45,9 @@ void config_help_print(FILE *out)
         "  --config FILE    key=value lines; " CONFIG_DEFAULT_FILE
         " if that exists\n"
         "  --check-config   check the configuration and exit\n"
+        "  --throwaway      run a node for a test: free ports, a temporary directory, both "
+        "printed\n"
+        "                   as a line of JSON; it ends when its standard input closes\n"
         "  --version        print the version and exit\n"
         "  --help           print this and exit\n"
         "\n"

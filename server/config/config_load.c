@@ -194,10 +194,8 @@ static bool find_action(struct span name, enum config_action *action)
         const char *name;
         enum config_action action;
     } actions[] = {
-        {"help", CONFIG_HELP},
-        {"version", CONFIG_VERSION},
-        {"docs", CONFIG_DOCS},
-        {"check-config", CONFIG_CHECK},
+        {"help", CONFIG_HELP},          {"version", CONFIG_VERSION},     {"docs", CONFIG_DOCS},
+        {"check-config", CONFIG_CHECK}, {"throwaway", CONFIG_THROWAWAY},
     };
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         if (span_equal(name, span_from_cstr(actions[i].name))) {
@@ -244,6 +242,14 @@ static enum config_action walk_arguments(struct config *config,
     return action;
 }
 
+void config_load_flags(struct config *config, struct buf *errors)
+{
+    if (config->file != NULL) {
+        load_file(config, config->file, true, errors);
+    }
+    walk_arguments(config, config->argc, config->argv, &config->file, errors);
+}
+
 enum config_action config_load(struct config *config,
                                int argc,
                                const char *const *argv,
@@ -252,11 +258,12 @@ enum config_action config_load(struct config *config,
 {
     const char *file = NULL;
     enum config_action action = walk_arguments(NULL, argc, argv, &file, errors);
+    config->argc = argc;
+    config->argv = argv;
+    config->file = file;
     if (action != CONFIG_RUN && action != CONFIG_CHECK) {
         return action;
     }
-    config->argc = argc;
-    config->argv = argv;
     config->file = file == NULL ? CONFIG_DEFAULT_FILE : file;
     load_file(config, config->file, file != NULL, errors);
     load_environment(config, environment, errors);

@@ -186,6 +186,13 @@ void driver_gone(struct driver *driver, struct call *call)
     driver_end_input(driver, now_ms);
 }
 
+void driver_hurry(struct driver *driver, struct call *call)
+{
+    int64_t now_ms = driver_begin_input(driver);
+    coordinator_hurry(driver->coordinator, call, now_ms);
+    driver_end_input(driver, now_ms);
+}
+
 void driver_stopping(struct driver *driver)
 {
     int64_t now_ms = driver_begin_input(driver);

@@ -73,6 +73,8 @@ void driver_request(struct driver *driver, struct call *call);
 void driver_made(struct driver *driver, struct call *call, const void *response);
 /* The connection of an unanswered call is gone. The call must still be answered. */
 void driver_gone(struct driver *driver, struct call *call);
+/* Ends the wait of a beat: coordinator_hurry(). */
+void driver_hurry(struct driver *driver, struct call *call);
 /* This node is about to end. */
 void driver_stopping(struct driver *driver);
 

@@ -17,5 +17,6 @@ add_library(http STATIC
     refusal.c
     route.c
     sender.c
-    shape.c)
+    shape.c
+    writer.c)
 target_link_libraries(http PUBLIC shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)

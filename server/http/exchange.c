@@ -23,6 +23,7 @@ struct exchange *exchange_new(struct caller *caller, const char *target)
     exchange->connection = caller->connection;
     address_format(&caller->address, exchange->client_host);
     arena_init(&exchange->arena, SIZE_MAX);
+    arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));
     exchange->method = "";
     exchange->agent = "";
@@ -39,8 +40,8 @@ void exchange_free(struct exchange *exchange)
     if (exchange->ended != NULL) {
         exchange->ended(exchange);
     }
+    exchange_drop_body(exchange);
     exchange->port->queued_bytes -= exchange->charged_bytes;
-    buf_close(&exchange->body);
     buf_close(&exchange->scratch);
     disposal_arena(&exchange->server->loop, &exchange->arena);
     disposal_buf(&exchange->server->loop, &exchange->text);
@@ -51,10 +52,19 @@ bool exchange_charge(struct exchange *exchange)
 {
     struct port *port = exchange->port;
     size_t others = port->queued_bytes - exchange->charged_bytes;
-    size_t bytes = exchange->body.cap + exchange->arena.held + exchange->text.cap;
+    size_t bytes =
+        exchange->body.cap + exchange->json_arena.held + exchange->arena.held + exchange->text.cap;
     exchange->charged_bytes = bytes > HTTP_PIECE_BYTES ? bytes : 0;
     port->queued_bytes = others + exchange->charged_bytes;
     return exchange->charged_bytes == 0 || others < port->options.queued_bytes_max;
+}
+
+void exchange_drop_body(struct exchange *exchange)
+{
+    exchange->json = NULL;
+    buf_close(&exchange->body);
+    disposal_arena(&exchange->server->loop, &exchange->json_arena);
+    exchange_charge(exchange);
 }
 
 /* A backup may take any time, as long as each piece comes in time. */

@@ -41,7 +41,8 @@ struct exchange {
     struct span parts[ROUTE_PARTS]; /* what each {…} of the route stands for, decoded */
     struct query query;
     struct buf body;
-    json_t *json; /* the parsed body, in the arena; nobody may change it */
+    json_t *json; /* the parsed body; nobody may change it */
+    struct arena json_arena;
     int64_t began_ms;
     bool is_begun;      /* incoming_head() has been called */
     bool is_held;       /* it counts in port.held_count */
@@ -84,6 +85,8 @@ void exchange_free(struct exchange *exchange);
 /* Counts the memory that a large exchange has now. Returns false if the others have taken all that
  * the port allows. */
 bool exchange_charge(struct exchange *exchange);
+/* Frees the body and its JSON, for a view that has copied what it needs and will wait long. */
+void exchange_drop_body(struct exchange *exchange);
 /* A piece of the body or of the answer has got through. */
 void exchange_note_piece(const struct exchange *exchange);
 

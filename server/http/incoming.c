@@ -145,7 +145,7 @@ static void read_json(struct exchange *exchange, const void *response)
     json_error_t error;
     struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
     (void)response;
-    exchange->json = document_parse(text, &exchange->arena, exchange->pace, &error);
+    exchange->json = document_parse(text, &exchange->json_arena, exchange->pace, &error);
     if (!json_is_object(exchange->json)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "The body is not a JSON object%s%s.", exchange->json == NULL ? ": " : "",

@@ -3,22 +3,15 @@
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
 #include "server/http/shape.h"
+#include "server/http/writer.h"
 
 /* To make and write so many bytes of JSON takes about as long as other steps. */
 enum { STEP_BYTES = 4 };
 
-static void separate(struct buf *text)
-{
-    uint8_t last = text->len == 0 ? '[' : text->data[text->len - 1];
-    if (last != '[' && last != '{' && last != ':') {
-        buf_put_u8(text, ',');
-    }
-}
-
 static void put(struct exchange *exchange, json_t *value)
 {
     size_t before = exchange->text.len;
-    separate(&exchange->text);
+    writer_separate(&exchange->text);
     shape_write(&exchange->text, value);
     exchange->pace->steps += (int64_t)(exchange->text.len - before) / STEP_BYTES;
 }

@@ -114,9 +114,8 @@ void refusal_by_address(struct exchange *exchange)
 void refusal_by_memory(struct exchange *exchange)
 {
     struct port *port = exchange->port;
-    buf_close(&exchange->body);
     disposal_buf(&exchange->server->loop, &exchange->text);
-    exchange_charge(exchange);
+    exchange_drop_body(exchange);
     refuse_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
                     port->options.queued_bytes_max,
                     "This node has no memory left for large requests and answers");

@@ -4,6 +4,10 @@
 
 #include "server/admin/views.h"
 
+begin beats_begin;
+begin leave_begin;
+begin leave_expire_begin;
+view leave_show;
 view leader_show;
 
 #endif

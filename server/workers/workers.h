@@ -8,6 +8,7 @@
 
 struct workers {
     int fd;
+    bool is_throwaway; /* the node serves a user's test */
     struct port port;
 };
 

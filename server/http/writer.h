@@ -1,0 +1,22 @@
+/* Writes JSON straight into a buffer, for answers that are too frequent or too long for a tree of
+ * values. Each function puts a comma first where one is needed. */
+#ifndef SERVER_HTTP_WRITER_H
+#define SERVER_HTTP_WRITER_H
+
+#include "rpc/buf.h"
+#include "rpc/span.h"
+
+void writer_separate(struct buf *out);
+/* A text, as shape_text() makes it. */
+void writer_text(struct buf *out, struct span text);
+void writer_number(struct buf *out, int64_t number);
+/* The name of a member; its value comes next. */
+void writer_name(struct buf *out, struct span name);
+void writer_begin_object(struct buf *out);
+void writer_end_object(struct buf *out);
+
+/* A name and its value. */
+void writer_set_text(struct buf *out, const char *name, struct span text);
+void writer_set_number(struct buf *out, const char *name, int64_t number);
+
+#endif

@@ -1,0 +1,205 @@
+#include "server/service/throwaway.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "server/core/facts/state.h"
+#include "server/core/records/feature_level.h"
+#include "server/http/writer.h"
+
+enum { STARTING_POLL_MS = 1, POLL_MS = 20, MEMORY_BYTES_MIN = 512 << 20 };
+
+/* Nothing waits or brakes, and all clients may have one address. */
+static const char settings[] =
+    "log.level=warn\n"
+    "disk.free.min.bytes=0\n"
+    "max.connections=500\n"
+    "coordinator.max.percent.per.ip=100\n"
+    "raft.election.timeout.ms=50\n"
+    "raft.heartbeat.interval.ms=25\n"
+    "workers.min.session.ms=200\n"
+    "group.min.session.timeout.ms=200\n"
+    "group.max.rebalances.per.minute=0\n"
+    "group.initial.rebalance.delay.ms=0\n"
+    "group.consumer.assignment.interval.ms=0\n";
+
+/* ---- The directory ---- */
+
+/* In memory a commit waits for no disk. Containers often have too little of it. */
+static const char *temporary_place(void)
+{
+    const char *chosen = getenv("TMPDIR");
+    struct statvfs memory;
+    if (chosen != NULL && chosen[0] != '\0') {
+        return chosen;
+    }
+    bool has_room = access("/dev/shm", W_OK) == 0 && statvfs("/dev/shm", &memory) == 0 &&
+                    memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN;
+    return has_room ? "/dev/shm" : "/tmp";
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *at)
+{
+    (void)status;
+    (void)kind;
+    (void)at;
+    remove(path);
+    return 0;
+}
+
+/* The sweeper has a process group of its own, so it survives whoever kills the test's. */
+static bool start_sweeper(struct throwaway *throwaway, const char *dir)
+{
+    int ends[2];
+    pid_t pid = pipe(ends) == 0 ? fork() : -1;
+    if (pid < 0) {
+        rmdir(dir);
+        return false;
+    }
+    if (pid == 0) {
+        close(ends[1]);
+        for (char nothing; read(ends[0], &nothing, 1) < 0 && errno == EINTR;) {
+        }
+        _exit(nftw(dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS) != 0);
+    }
+    setpgid(pid, pid);
+    close(ends[0]);
+    throwaway->sweeper = pid;
+    throwaway->sweeper_pipe = ends[1];
+    return true;
+}
+
+void throwaway_close(struct throwaway *throwaway)
+{
+    if (throwaway->sweeper != 0) {
+        close(throwaway->sweeper_pipe);
+        waitpid(throwaway->sweeper, NULL, 0);
+    }
+}
+
+/* ---- The configuration ---- */
+
+/* The socket stays open and never listens. So the kernel gives the port to nobody who asks for a
+ * free one, but lets the node listen on it. */
+static void take_port(struct config *config,
+                      const char *key,
+                      const char *prefix,
+                      struct buf *errors)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t len = sizeof at;
+    int on = 1;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || bind(fd, (struct sockaddr *)&at, len) != 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+        getsockname(fd, (struct sockaddr *)&at, &len) != 0) {
+        config_error(errors, "--throwaway: 127.0.0.1 has no free port for %s: %s", key,
+                     strerror(errno));
+        return;
+    }
+    char value[64];
+    snprintf(value, sizeof value, "%s127.0.0.1:%u", prefix, ntohs(at.sin_port));
+    config_set(config, span_from_cstr(key), span_from_cstr(value), "--throwaway", errors);
+}
+
+void throwaway_configure(struct throwaway *throwaway, struct config *config, struct buf *errors)
+{
+    char dir[PATH_MAX];
+    snprintf(dir, sizeof dir, "%s/roster-throwaway-XXXXXX", temporary_place());
+    if (mkdtemp(dir) == NULL || !start_sweeper(throwaway, dir)) {
+        config_error(
+            errors,
+            "--throwaway: cannot make %s: %s; set TMPDIR to a directory that you may write to", dir,
+            strerror(errno));
+        return;
+    }
+    config_load_text(config, span_from_cstr(settings), "--throwaway", errors);
+    take_port(config, "workers.listen", "", errors);
+    take_port(config, "admin.listen", "", errors);
+    take_port(config, "listeners", "PLAINTEXT://", errors);
+    config_set(config, SPAN_LITERAL("data.dir"), span_from_cstr(dir), "--throwaway", errors);
+    config_load_flags(config, errors);
+    if (strcmp(config->data_dir, dir) != 0 || config->cluster_nodes[0] != '\0') {
+        config_error(errors,
+                     "--throwaway: the node is alone and keeps nothing; leave out data.dir and "
+                     "cluster.nodes");
+    }
+}
+
+/* ---- While the node runs ---- */
+
+static void put_address(struct buf *line, const char *name, const struct endpoint *at)
+{
+    char text[ENDPOINT_HOST_BYTES + 16];
+    snprintf(text, sizeof text, strchr(at->host, ':') != NULL ? "[%s]:%u" : "%s:%u", at->host,
+             at->port);
+    writer_set_text(line, name, at->port == 0 ? SPAN_NULL : span_from_cstr(text));
+}
+
+static void announce(const struct config *config)
+{
+    struct buf line = BUF_EMPTY;
+    writer_begin_object(&line);
+    put_address(&line, "workers", &config->workers_redirect);
+    put_address(&line, "admin", &config->admin_redirect);
+    put_address(&line, "kafka", &config->advertised[0].at);
+    writer_set_number(&line, "pid", getpid());
+    writer_set_text(&line, "data_dir", span_from_cstr(config->data_dir));
+    writer_end_object(&line);
+    printf("%.*s\n", (int)line.len, (const char *)line.data);
+    fflush(stdout);
+    buf_close(&line);
+}
+
+/* The loop cannot watch every kind of file, and would change the mode of a terminal. */
+static bool has_input_ended(void)
+{
+    char dropped[4096];
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    return poll(&input, 1, 0) == 1 && read(STDIN_FILENO, dropped, sizeof dropped) <= 0;
+}
+
+static void on_alarm(void *ctx)
+{
+    struct throwaway *throwaway = ctx;
+    struct server *server = throwaway->server;
+    const struct driver *driver = &server->driver;
+    if (server->stop_phase != STOP_RUNNING) {
+        return;
+    }
+    if (has_input_ended()) {
+        log_event(
+            throwaway->is_announced ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+            "input_ended effect=\"a throwaway node runs only while its standard input is open\"");
+        signals_hold(); /* a SIGTERM would count as the second one */
+        stop_begin(server);
+        return;
+    }
+    if (!throwaway->is_announced && driver_is_leading(driver) &&
+        state_totals(driver_state(driver))->feature_level == FEATURE_LEVEL_HIGHEST) {
+        throwaway->is_announced = true;
+        announce(server->config);
+    }
+    alarm_ask(&throwaway->alarm,
+              driver_now_ms(driver) + (throwaway->is_announced ? POLL_MS : STARTING_POLL_MS));
+}
+
+static void end(void *ctx)
+{
+    struct throwaway *throwaway = ctx;
+    alarm_close(&throwaway->alarm);
+}
+
+void throwaway_open(struct throwaway *throwaway, struct server *server)
+{
+    throwaway->server = server;
+    server->service = (struct server_service){.close = end, .ctx = throwaway};
+    alarm_init(&throwaway->alarm, &server->loop, on_alarm, throwaway);
+    alarm_ask(&throwaway->alarm, 0);
+}

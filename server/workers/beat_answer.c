@@ -1,0 +1,134 @@
+#include "server/workers/beat_answer.h"
+
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/writer.h"
+
+enum { STEP_BYTES = 8 };
+
+unsigned beat_answer_status(int16_t error)
+{
+    switch (error) {
+        case KAFKA_NONE:
+            return 200;
+        case KAFKA_INVALID_REQUEST:
+        case KAFKA_INVALID_GROUP_ID:
+        case KAFKA_INVALID_SESSION_TIMEOUT:
+            return 400;
+        case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
+            return 404;
+        case KAFKA_UNKNOWN_MEMBER_ID:
+            return 410;
+        case KAFKA_GROUP_MAX_SIZE_REACHED:
+        case KAFKA_POLICY_VIOLATION:
+            return 429;
+        case KAFKA_NOT_COORDINATOR:
+        case KAFKA_COORDINATOR_NOT_AVAILABLE:
+        case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+        case KAFKA_REQUEST_TIMED_OUT:
+            return 503;
+        default:
+            return 409;
+    }
+}
+
+static struct span explain(int16_t error, struct span message)
+{
+    if (!span_is_empty(message)) {
+        return message;
+    }
+    return span_from_cstr(
+        error == KAFKA_UNKNOWN_MEMBER_ID
+            ? "This id is no member any more. Stop all work, and join with a new id."
+            : "The node cannot do this now; \"error\" says why. Try again.");
+}
+
+void beat_answer_refuse(struct exchange *exchange, int16_t error, struct span message)
+{
+    unsigned status = beat_answer_status(error);
+    if (status != 503 || !refusal_by_follower(exchange)) {
+        message = explain(error, message);
+        answer_error(exchange, status, error, "%.*s", (int)message.len, (const char *)message.data);
+    }
+}
+
+/* [bytes]: of the text in the item's value. */
+static void begin_item(struct exchange *exchange, struct span shard, size_t bytes)
+{
+    pace_steps(exchange->pace, 4 + (int64_t)(shard.len + bytes) / STEP_BYTES);
+    writer_name(&exchange->text, shard);
+}
+
+static void write_shards(struct exchange *exchange, const struct worker_beat_response *response)
+{
+    struct buf *out = &exchange->text;
+    writer_name(out, SPAN_LITERAL("shards"));
+    writer_begin_object(out);
+    for (int32_t i = 0; i < response->shards_count; i++) {
+        const struct worker_position *at = &response->shards[i];
+        begin_item(exchange, at->shard, at->text.len);
+        writer_begin_object(out);
+        writer_set_number(out, "owner_epoch", at->owner_epoch);
+        writer_set_number(out, "offset", at->offset);
+        if (at->time_ms >= 0) {
+            writer_set_number(out, "time", at->time_ms);
+        }
+        writer_set_text(out, "text", span_is_null(at->text) ? SPAN_EMPTY : at->text);
+        writer_end_object(out);
+    }
+    writer_end_object(out);
+}
+
+static void write_release(struct exchange *exchange, const struct worker_beat_response *response)
+{
+    writer_name(&exchange->text, SPAN_LITERAL("release"));
+    writer_begin_object(&exchange->text);
+    for (int32_t i = 0; i < response->release_count; i++) {
+        begin_item(exchange, response->release[i].shard, 0);
+        writer_number(&exchange->text, response->release[i].owner_epoch);
+    }
+    writer_end_object(&exchange->text);
+}
+
+static void write_refusals(struct exchange *exchange,
+                           const struct worker_refusal *refused,
+                           int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        begin_item(exchange, refused[i].shard, refused[i].reason.len);
+        writer_text(&exchange->text, refused[i].reason);
+    }
+}
+
+void beat_answer_write(struct exchange *exchange,
+                       const struct beat_request *request,
+                       const struct worker_beat_response *response)
+{
+    struct buf *out = &exchange->text;
+    if (response->error_code != KAFKA_NONE) {
+        writer_set_text(out, "error", span_from_cstr(kafka_error_name(response->error_code)));
+        writer_set_number(out, "code", response->error_code);
+        writer_set_text(out, "message", explain(response->error_code, response->error_message));
+        return;
+    }
+    writer_set_number(out, "version", response->version);
+    writer_set_number(out, "valid_ms", response->valid_ms);
+    if (response->since != 0) {
+        writer_set_number(out, "since", response->since);
+    }
+    if (response->has_shards) {
+        write_shards(exchange, response);
+    }
+    if (response->release_count > 0) {
+        write_release(exchange, response);
+    }
+    if (request->refused_count + response->refused_count > 0) {
+        writer_name(out, SPAN_LITERAL("refused"));
+        writer_begin_object(out);
+        write_refusals(exchange, request->refused, request->refused_count);
+        write_refusals(exchange, response->refused, response->refused_count);
+        writer_end_object(out);
+    }
+}

@@ -1,0 +1,269 @@
+#include "server/workers/beat_request.h"
+
+#include <ctype.h>
+
+#include "rpc/codec.h"
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/exchange.h"
+
+#define MEMBERS                                                                                \
+    "version topics session_ms address name capacity rack release_ms start progress released " \
+    "finished load leaving delta wait_ms"
+
+enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
+static const double load_max = 1e12;
+
+static bool refuse(struct exchange *exchange, const char *name, const char *expected)
+{
+    answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The member \"%s\" must be %s.", name,
+                 expected);
+    return false;
+}
+
+/* A member that is null counts as absent. */
+static json_t *find(const json_t *object, const char *name)
+{
+    json_t *value = json_object_get(object, name);
+    return json_is_null(value) ? NULL : value;
+}
+
+static struct span copy_text(struct exchange *exchange, const json_t *value)
+{
+    return arena_copy(&exchange->arena,
+                      span_of(json_string_value(value), json_string_length(value)));
+}
+
+bool beat_request_member_id(struct exchange *exchange, struct span text, struct span *id)
+{
+    static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    char *lower = arena_alloc(&exchange->arena, sizeof form);
+    bool is_uuid = text.len == sizeof form - 1;
+    for (size_t i = 0; is_uuid && i < text.len; i++) {
+        is_uuid = form[i] == '-' ? text.data[i] == '-' : isxdigit(text.data[i]) != 0;
+        lower[i] = (char)tolower(text.data[i]);
+    }
+    if (!is_uuid) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "A member's id must be a UUID of the form %s. Make a new random one at each "
+                     "start; a lasting name goes into \"name\".",
+                     form);
+    }
+    *id = span_from_cstr(lower);
+    return is_uuid;
+}
+
+/* ---- Plain members; an absent one leaves [out] as it is ---- */
+
+static bool read_text(struct exchange *exchange,
+                      const json_t *json,
+                      const char *name,
+                      struct span *out)
+{
+    const json_t *value = find(json, name);
+    if (json_is_string(value)) {
+        *out = copy_text(exchange, value);
+        return true;
+    }
+    return value == NULL || refuse(exchange, name, "a text");
+}
+
+static bool read_number(struct exchange *exchange,
+                        const json_t *json,
+                        const char *name,
+                        int32_t *out)
+{
+    int64_t number = *out;
+    bool is_good = body_number(exchange, json, name, 0, INT32_MAX, &number, &number);
+    *out = (int32_t)number;
+    return is_good;
+}
+
+static bool read_flag(struct exchange *exchange, const json_t *json, const char *name, bool *out)
+{
+    const json_t *value = find(json, name);
+    *out = json_is_true(value);
+    return value == NULL || json_is_boolean(value) || refuse(exchange, name, "true or false");
+}
+
+static bool read_start(struct exchange *exchange, const json_t *json, bool *starts_latest)
+{
+    struct span start = SPAN_LITERAL("earliest");
+    if (!read_text(exchange, json, "start", &start)) {
+        return false;
+    }
+    *starts_latest = span_equal(start, SPAN_LITERAL("latest"));
+    return *starts_latest || span_equal(start, SPAN_LITERAL("earliest")) ||
+           refuse(exchange, "start", "\"earliest\" or \"latest\"");
+}
+
+static bool read_topics(struct exchange *exchange,
+                        const json_t *json,
+                        struct worker_beat_request *call)
+{
+    const json_t *list = find(json, "topics");
+    bool is_good = list == NULL || json_is_array(list);
+    call->topics = arena_alloc_raw(&exchange->arena, json_array_size(list) * sizeof *call->topics);
+    for (size_t i = 0; is_good && i < json_array_size(list); i++) {
+        is_good = json_is_string(json_array_get(list, i));
+        call->topics[call->topics_count++] = copy_text(exchange, json_array_get(list, i));
+        pace_steps(exchange->pace, ITEM_STEPS);
+    }
+    return is_good || refuse(exchange, "topics", "a list of texts, such as [\"jobs\"]");
+}
+
+/* ---- Members with an item for each shard ---- */
+
+struct items {
+    struct exchange *exchange;
+    json_t *object;
+    void *next;
+    bool is_good;
+    struct span shard; /* of the present item */
+    const json_t *value;
+};
+
+/* Some languages cannot tell an empty object from an empty list. */
+static struct items items_of(struct exchange *exchange, const json_t *json, const char *name)
+{
+    json_t *object = find(json, name);
+    bool is_empty = object == NULL || (json_is_array(object) && json_array_size(object) == 0);
+    return (struct items){.exchange = exchange,
+                          .object = object,
+                          .next = json_object_iter(object),
+                          .is_good = is_empty || json_is_object(object)};
+}
+
+static void *room_for(const struct items *items, size_t size)
+{
+    return arena_alloc_raw(&items->exchange->arena, json_object_size(items->object) * size);
+}
+
+static bool next_item(struct items *items)
+{
+    if (!items->is_good || items->next == NULL) {
+        return false;
+    }
+    pace_steps(items->exchange->pace, ITEM_STEPS);
+    items->shard =
+        arena_copy(&items->exchange->arena, span_from_cstr(json_object_iter_key(items->next)));
+    items->value = json_object_iter_value(items->next);
+    items->next = json_object_iter_next(items->object, items->next);
+    return true;
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *read_position(const struct items *items, struct worker_position *out)
+{
+    const json_t *epoch = find(items->value, "owner_epoch");
+    const json_t *offset = find(items->value, "offset");
+    const json_t *time = find(items->value, "time");
+    const json_t *text = find(items->value, "text");
+    if (!json_is_integer(epoch) || !json_is_integer(offset)) {
+        return "Progress must have owner_epoch and offset, both as whole numbers.";
+    }
+    if ((time != NULL && !json_is_integer(time)) || (text != NULL && !json_is_string(text))) {
+        return "The time must be a whole number of milliseconds, and the text must be a text.";
+    }
+    *out = (struct worker_position){
+        .shard = items->shard,
+        .owner_epoch = json_integer_value(epoch),
+        .offset = json_integer_value(offset),
+        .time_ms = time == NULL ? -1 : json_integer_value(time),
+        .text = text == NULL ? SPAN_EMPTY : copy_text(items->exchange, text),
+    };
+    return NULL;
+}
+
+static bool read_progress(struct exchange *exchange, const json_t *json, struct beat_request *out)
+{
+    struct items items = items_of(exchange, json, "progress");
+    out->call.progress = room_for(&items, sizeof *out->call.progress);
+    out->refused = room_for(&items, sizeof *out->refused);
+    while (next_item(&items)) {
+        const char *wrong = read_position(&items, &out->call.progress[out->call.progress_count]);
+        if (wrong == NULL) {
+            out->call.progress_count++;
+        } else {
+            out->refused[out->refused_count++] =
+                (struct worker_refusal){.shard = items.shard, .reason = span_from_cstr(wrong)};
+        }
+    }
+    return items.is_good ||
+           refuse(exchange, "progress",
+                  "an object such as {\"jobs/3\": {\"owner_epoch\": 812, \"offset\": 17}}");
+}
+
+static bool read_epochs(struct exchange *exchange,
+                        const json_t *json,
+                        const char *name,
+                        struct worker_shard **shards,
+                        int32_t *count)
+{
+    struct items items = items_of(exchange, json, name);
+    *shards = room_for(&items, sizeof **shards);
+    while (next_item(&items)) {
+        items.is_good = json_is_integer(items.value);
+        (*shards)[(*count)++] = (struct worker_shard){
+            .shard = items.shard, .owner_epoch = json_integer_value(items.value)};
+    }
+    return items.is_good ||
+           refuse(exchange, name,
+                  "an object with the owner epoch of each shard, such as {\"jobs/3\": 812}");
+}
+
+/* A load that a worker has miscalculated must not cost it its session, either. */
+static bool read_load(struct exchange *exchange,
+                      const json_t *json,
+                      struct worker_beat_request *call)
+{
+    struct items items = items_of(exchange, json, "load");
+    call->load = room_for(&items, sizeof *call->load);
+    while (next_item(&items)) {
+        double load = json_number_value(items.value);
+        items.is_good = json_is_number(items.value) || json_is_null(items.value);
+        if (json_is_number(items.value) && load >= 0) {
+            load = load < load_max ? load : load_max;
+            call->load[call->load_count++] =
+                (struct worker_load){.shard = items.shard, .load = (int64_t)(load * LOAD_UNITS)};
+        }
+    }
+    return items.is_good ||
+           refuse(exchange, "load",
+                  "an object with a number for each shard, such as {\"jobs/3\": 1.5}");
+}
+
+bool beat_request_read(struct exchange *exchange,
+                       json_t *json,
+                       bool is_listed,
+                       struct beat_request *out)
+{
+    struct worker_beat_request *call = &out->call;
+    struct span group = exchange->parts[0];
+    struct span member = exchange->parts[1];
+    if (!body_has_only(exchange, json, is_listed ? "group member " MEMBERS : MEMBERS) ||
+        (is_listed && (!body_text(exchange, json, "group", &group) ||
+                       !body_text(exchange, json, "member", &member)))) {
+        return false;
+    }
+    *out = (struct beat_request){0};
+    codec_set_defaults(worker_beat_request_schema(), call);
+    call->group_id = arena_copy(&exchange->arena, group);
+    return beat_request_member_id(exchange, member, &call->member_id) &&
+           body_number(exchange, json, "version", 0, INT64_MAX, &call->version, &call->version) &&
+           read_topics(exchange, json, call) &&
+           read_number(exchange, json, "session_ms", &call->session_ms) &&
+           read_text(exchange, json, "address", &call->address) &&
+           read_text(exchange, json, "name", &call->name) &&
+           read_number(exchange, json, "capacity", &call->capacity) &&
+           read_text(exchange, json, "rack", &call->rack) &&
+           read_number(exchange, json, "release_ms", &call->release_ms) &&
+           read_start(exchange, json, &call->starts_latest) && read_progress(exchange, json, out) &&
+           read_epochs(exchange, json, "released", &call->released, &call->released_count) &&
+           read_epochs(exchange, json, "finished", &call->finished, &call->finished_count) &&
+           read_load(exchange, json, call) &&
+           read_flag(exchange, json, "leaving", &call->leaving) &&
+           read_flag(exchange, json, "delta", &call->delta) &&
+           read_number(exchange, json, "wait_ms", &call->wait_ms);
+}

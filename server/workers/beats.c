@@ -1,0 +1,203 @@
+/* PUT /v1/groups/{group}/members/{member}, the beat, and PUT /v1/beats, a list of beats.
+ *
+ * Each beat is a call that the coordinator holds until it has news. Once one beat of a request is
+ * answered, or the client has hung up, the others are hurried. To send or to hurry one beat is a
+ * step. Each step but the first waits for its turn as a chore, so a long list makes no long turn.
+ */
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/body.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/http/limits.h"
+#include "server/http/writer.h"
+#include "server/server.h"
+#include "server/workers/beat_answer.h"
+#include "server/workers/limits.h"
+#include "server/workers/views.h"
+
+/* An answer with more shards is written by a chore. */
+enum { SHORT_ANSWER_ITEMS = 8 };
+
+struct beat {
+    struct call call; /* must be the first field: on_answered() */
+    struct round *round;
+    struct beat_request request;
+    const struct worker_beat_response *response; /* NULL: there is none yet */
+};
+
+/* The beats of one request. */
+struct round {
+    struct exchange *exchange;
+    bool is_list;
+    bool is_stepping; /* a step runs, or waits for its turn */
+    size_t count;
+    size_t sent;
+    size_t hurried;
+    size_t answered;
+    struct beat beats[];
+};
+
+/* ---- The answer ---- */
+
+static void write_answer(struct exchange *exchange, const void *unused)
+{
+    const struct round *round = exchange->context;
+    struct buf *out = &exchange->text;
+    (void)unused;
+    if (round->is_list) {
+        writer_begin_object(out);
+        writer_name(out, SPAN_LITERAL("answers"));
+        buf_put_u8(out, '[');
+    }
+    for (const struct beat *beat = round->beats; beat < round->beats + round->count; beat++) {
+        writer_begin_object(out);
+        if (round->is_list) {
+            writer_set_number(out, "status", beat_answer_status(beat->response->error_code));
+        }
+        beat_answer_write(exchange, &beat->request, beat->response);
+        writer_end_object(out);
+    }
+    if (round->is_list) {
+        buf_put_u8(out, ']');
+        writer_end_object(out);
+    }
+    answer_written(exchange, 200, "application/json");
+}
+
+static void finish(struct round *round)
+{
+    struct exchange *exchange = round->exchange;
+    int64_t items = 0;
+    for (const struct beat *beat = round->beats; beat < round->beats + round->count; beat++) {
+        const struct worker_beat_response *response = beat->response;
+        int16_t error = response->error_code;
+        if (round->is_list ? error == KAFKA_NOT_COORDINATOR : error != KAFKA_NONE) {
+            beat_answer_refuse(exchange, error, response->error_message);
+            exchange_resume(exchange);
+            return;
+        }
+        items += response->shards_count + response->release_count + response->refused_count +
+                 beat->request.refused_count;
+    }
+    if (items > SHORT_ANSWER_ITEMS) {
+        exchange_show_in_slices(exchange, write_answer);
+    } else {
+        write_answer(exchange, NULL);
+        exchange_resume(exchange);
+    }
+}
+
+/* ---- Steps ---- */
+
+static void go_on(struct exchange *exchange);
+
+static void on_answered(struct call *call, const void *response)
+{
+    struct beat *beat = (struct beat *)call;
+    beat->response = response;
+    beat->round->answered++;
+    exchange_charge(beat->round->exchange);
+    go_on(beat->round->exchange);
+}
+
+static void send_beat(struct round *round, struct beat *beat)
+{
+    static const struct worker_beat_response stopped = {.error_code = KAFKA_NOT_COORDINATOR};
+    struct server *server = round->exchange->server;
+    beat->round = round;
+    beat->call = exchange_new_call(round->exchange, WORKER_CALL_WorkerBeat, &beat->request.call);
+    beat->call.answered = on_answered;
+    if (server->stop_phase == STOP_RUNNING) {
+        driver_request(&server->driver, &beat->call);
+    } else {
+        on_answered(&beat->call, &stopped);
+    }
+}
+
+static void step(void *data, bool is_whole)
+{
+    struct round *round = data;
+    (void)is_whole;
+    if (round->sent < round->count) {
+        send_beat(round, &round->beats[round->sent++]);
+    } else {
+        struct driver *driver = &round->exchange->server->driver;
+        struct beat *beat = &round->beats[round->hurried++];
+        if (beat->response == NULL) {
+            driver_hurry(driver, &beat->call);
+        }
+    }
+    round->is_stepping = false;
+    go_on(round->exchange);
+}
+
+static void wait_in_line(void *data, struct pace *pace)
+{
+    (void)data;
+    (void)pace;
+}
+
+static void go_on(struct exchange *exchange)
+{
+    static const struct chore_kind stepping = {.work = wait_in_line, .done = step};
+    struct round *round = exchange->context;
+    bool is_due = round->answered > 0 || exchange->caller->has_hung_up;
+    if (round->is_stepping) {
+        return;
+    }
+    if (round->answered == round->count) {
+        exchange->hurry = NULL;
+        finish(round);
+    } else if (round->sent < round->count || (is_due && round->hurried < round->count)) {
+        round->is_stepping = true;
+        slicer_add(&exchange->server->dispatch.slicer, &stepping, round);
+    }
+}
+
+/* ---- The request ---- */
+
+static void read_round(struct exchange *exchange, const void *unused)
+{
+    bool is_list = span_is_null(exchange->parts[0]);
+    const json_t *list = json_object_get(exchange->json, "beats");
+    size_t count = is_list ? json_array_size(list) : 1;
+    (void)unused;
+    if (is_list && !body_has_only(exchange, exchange->json, "beats")) {
+        return;
+    }
+    if (count < 1 || count > WORKERS_BEATS) {
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                     "The member \"beats\" must be a list of 1 to %d beats.", WORKERS_BEATS);
+        return;
+    }
+    struct round *round =
+        arena_alloc(&exchange->arena, sizeof *round + count * sizeof round->beats[0]);
+    *round = (struct round){
+        .exchange = exchange, .is_list = is_list, .is_stepping = true, .count = count};
+    exchange->context = round;
+    for (size_t i = 0; i < count && !exchange->is_answered; i++) {
+        json_t *json = is_list ? json_array_get(list, i) : exchange->json;
+        beat_request_read(exchange, json, is_list, &round->beats[i].request);
+    }
+}
+
+static void start_round(struct exchange *exchange)
+{
+    exchange_drop_body(exchange);
+    exchange->is_suspended = true;
+    exchange->hurry = go_on;
+    step(exchange->context, true);
+}
+
+void beats_begin(struct exchange *exchange)
+{
+    if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {
+        exchange_defer(exchange, read_round, start_round);
+        return;
+    }
+    read_round(exchange, NULL);
+    if (!exchange->is_answered) {
+        start_round(exchange);
+    }
+}

@@ -1,0 +1,55 @@
+/* DELETE /v1/groups/{group}/members/{member}: nothing of the member works any more.
+ * POST /v1/expire/{member}: a user's test ends the member's session. */
+#include "rpc/errors.h"
+#include "server/core/facts/state.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/workers/beat_answer.h"
+#include "server/workers/views.h"
+#include "server/workers/workers.h"
+
+void leave_begin(struct exchange *exchange)
+{
+    struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    request->group_id = exchange->parts[0];
+    request->back_ms = exchange->query.back_ms < 0 ? 0 : exchange->query.back_ms;
+    if (beat_request_member_id(exchange, exchange->parts[1], &request->member_id)) {
+        exchange_call(exchange, WORKER_CALL_WorkerLeave, 0, request);
+    }
+}
+
+void leave_expire_begin(struct exchange *exchange)
+{
+    const struct workers *workers = exchange->port->options.owner;
+    struct worker_leave_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    if (!workers->is_throwaway) {
+        answer_error(exchange, 403, KAFKA_POLICY_VIOLATION,
+                     "Only rosterd --throwaway ends sessions early, because the member may still "
+                     "work on its shards.");
+        return;
+    }
+    if (!beat_request_member_id(exchange, exchange->parts[0], &request->member_id)) {
+        return;
+    }
+    uint64_t at = 0;
+    for (struct group_slot *slot;
+         (slot = state_next_group(exchange_state(exchange), &at)) != NULL;) {
+        if (group_find_member(slot->facts, request->member_id) != NULL) {
+            request->group_id = arena_copy(&exchange->arena, slot->facts->name);
+            request->is_expiry = true;
+            exchange_call(exchange, WORKER_CALL_WorkerLeave, 0, request);
+            return;
+        }
+    }
+    answer_error(exchange, 404, KAFKA_UNKNOWN_MEMBER_ID, "No group has a member with this id.");
+}
+
+void leave_show(struct exchange *exchange, const void *response)
+{
+    const struct worker_leave_response *left = response;
+    if (left->error_code == KAFKA_NONE) {
+        answer_nothing(exchange);
+    } else {
+        beat_answer_refuse(exchange, left->error_code, left->error_message);
+    }
+}

@@ -1,0 +1,134 @@
+"""What the tests of the workers' port share: nodes with that port, requests, and members.
+
+    class Story(door.Case):
+        def test_x(self):
+            cluster = self.begin(3)                 # with the topic "jobs"
+            members = [door.Member(cluster), door.Member(cluster)]
+            self.settle(members, [2, 2])
+"""
+
+import http.client
+import itertools
+import json
+import pathlib
+import subprocess
+import sys
+import time
+import uuid
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "admin"))
+
+import ask  # noqa: E402
+import base  # noqa: E402
+import timing  # noqa: E402
+from figures import Figures  # noqa: E402
+
+WORKERS_PORTS = 80
+SESSION_MS = 600_000  # no stall ends it, and an idle beat is held for 25 s
+# No stall makes a single node doubt that it leads.
+ALONE = {"raft.election.timeout.ms": 10_000, "group.min.session.timeout.ms": 40_000}
+
+
+def call(cluster, method, target, body=None):
+    """Asks the leader, whichever node that is or becomes."""
+    end = time.monotonic() + timing.REPLY_S
+    for port in itertools.cycle(cluster.workers_ports.values()):
+        try:
+            answer = ask.send(port, method, target, body)
+            if answer.status not in (307, 503):
+                return answer
+        except ConnectionError as error:
+            answer = error
+        assert time.monotonic() < end, answer
+        time.sleep(0.002)
+
+
+class Held(http.client.HTTPConnection):
+    """A request whose answer is read later."""
+
+    def __init__(self, port, method, target, body=None, source="127.0.0.1"):
+        super().__init__("127.0.0.1", port, timing.REPLY_S, (source, 0))
+        self.request(method, target, body and json.dumps(body).encode(),
+                     {"Content-Type": "application/json"})
+
+    def answer(self):
+        response = self.getresponse()
+        return ask.Answer(response, response.read())
+
+
+class Member:
+    """Beats when the test says so, and releases with each beat what the last answer asked for."""
+
+    def __init__(self, cluster, group="g", **about):
+        self.cluster, self.group, self.id = cluster, group, str(uuid.uuid4())
+        self.path = f"/v1/groups/{ask.quote(group)}/members/{self.id}"
+        self.about = {"topics": ["jobs"], "session_ms": SESSION_MS, **about}
+        self.version, self.shards, self.release = 0, {}, {}
+
+    def body(self, **more):
+        return {**self.about, "version": self.version, "released": self.release, **more}
+
+    def send(self, **more):
+        return call(self.cluster, "PUT", self.path, self.body(**{"wait_ms": 0, **more}))
+
+    def beat(self, **more):
+        answer = self.send(**more)
+        assert answer.status == 200, answer
+        return self.take(answer.json)
+
+    def hold(self, node=1, **more):
+        return Held(self.cluster.workers_ports[node], "PUT", self.path, self.body(**more))
+
+    def take(self, told):
+        self.version, self.release = told["version"], told.get("release", {})
+        kept = self.shards if "since" in told or "shards" not in told else {}
+        self.shards = {name: at for name, at in {**kept, **told.get("shards", {})}.items()
+                       if name not in self.release}
+        return told
+
+    def leave(self):
+        answer = call(self.cluster, "DELETE", self.path)
+        assert answer.status == 204, answer
+
+
+class Case(ask.AdminTest):
+    def make(self, n, settings=None, **options):
+        at = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
+        return super().make(n, settings, workers_base=at, **options)
+
+    def begin(self, n=1, settings=None, shards=4):
+        self.cluster = self.start(n, {"group.max.rebalances.per.minute": 0,
+                                      **(ALONE if n == 1 else {}), **(settings or {})})
+        self.cluster.create_topic("jobs", shards)
+        self.port = self.cluster.workers_ports[1]
+        return self.cluster
+
+    def settle(self, members, counts):
+        """Beats until the shares have these sizes. No two members ever have one shard."""
+        def is_settled():
+            for member in members:
+                member.beat()
+                held = [name for one in members for name in [*one.shards, *one.release]]
+                self.assertEqual(len(held), len(set(held)))
+            return (sorted(len(member.shards) for member in members) == sorted(counts)
+                    and len(held) == sum(counts))
+        self.wait(is_settled, 10, f"the shares do not become {counts}")
+
+    def wait_held(self, count, node=1):
+        self.wait(lambda: Figures(self.cluster, node)("roster_workers_held_requests") == count, 2,
+                  f"the node does not hold {count} requests")
+
+    def assert_refused(self, answer, status, phrase):
+        self.assertEqual(answer.status, status, answer)
+        self.assertIn(phrase, answer.json["message"])
+
+
+class Throwaway(subprocess.Popen):
+    """rosterd --throwaway, which call() and Member take for a cluster. It ends with its `with`."""
+
+    def __init__(self, *flags, **options):
+        super().__init__([base.ROSTERD, "--throwaway", *flags], stdin=subprocess.PIPE,
+                         stdout=subprocess.PIPE, **options)
+        self.told = json.loads(self.stdout.readline())
+        self.workers_ports, self.admin_ports = ({1: int(self.told[name].rpartition(":")[2])}
+                                                for name in ("workers", "admin"))

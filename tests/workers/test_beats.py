@@ -1,0 +1,102 @@
+"""Beats as JSON over HTTP, alone and in lists, and what becomes of held ones."""
+
+import signal
+import socket
+import time
+
+import door
+from door import ask
+
+
+class Alone(door.Case):
+    def setUp(self):
+        super().setUp()
+        self.begin(shards=2)
+        self.one = door.Member(self.cluster)
+        self.settle([self.one], [2])
+
+    def test_a_handover_carries_the_progress(self):
+        held = self.one.hold()
+        self.wait_held(1)
+        two = door.Member(self.cluster)
+        two.beat()
+        (name, epoch), = self.one.take(held.answer().json)["release"].items()
+        at = {"offset": 2**62, "time": 1234, "text": 'page "5"\\\n\u00e4\U0001f600'}
+        self.assertNotIn("refused", self.one.beat(progress={name: {"owner_epoch": epoch, **at}}))
+        self.settle([self.one, two], [1, 1])
+        self.assertGreater(two.shards[name].pop("owner_epoch"), epoch)
+        self.assertEqual(two.shards[name], at)
+        self.one.leave()
+        self.one.leave()
+        self.assertEqual(self.one.send().status, 410)
+        self.settle([two], [2])
+
+    def test_mistakes_are_named(self):
+        for name, value in (("version", "1"), ("version", -1), ("topics", "jobs"), ("topics", [1]),
+                            ("session_ms", 1.5), ("address", 80), ("start", "now"), ("delta", 1),
+                            ("progress", [1]), ("released", ["jobs/0"]), ("wait_ms", 2**31),
+                            ("finished", {"jobs/0": "7"}), ("load", {"jobs/0": "x"}), ("topic", 1)):
+            self.assert_refused(self.one.send(**{name: value}), 400, f'"{name}"')
+        for method, body in ("PUT", {}), ("DELETE", None):
+            for wrong in "host-1", self.one.id + "0", self.one.id[:-1] + "g":
+                self.assert_refused(ask.send(self.port, method, f"/v1/groups/g/members/{wrong}",
+                                             body), 400, "UUID")
+        self.assert_refused(door.call(self.cluster, "POST", f"/v1/expire/{self.one.id}"), 403,
+                            "--throwaway")
+
+    def test_what_does_not_cost_the_session(self):
+        self.one.path = self.one.path.replace(self.one.id, self.one.id.upper())
+        progress = {name: {**at, "offset": offset}
+                    for (name, at), offset in zip(sorted(self.one.shards.items()), ("7", 8))}
+        told = self.one.beat(progress=progress, address=None, finished=[],
+                             load={"jobs/0": None, "jobs/1": 1e300, "jobs/2": -1})
+        self.assertEqual(list(told["refused"]), ["jobs/0"])
+        self.assertEqual(self.one.beat(version=0)["shards"]["jobs/1"]["offset"], 8)
+
+    def test_a_client_that_hangs_up_keeps_its_shards_but_no_connection(self):
+        held = self.one.hold()
+        self.wait_held(1)
+        held.sock.shutdown(socket.SHUT_WR)
+        self.wait_held(0)
+        self.assertEqual(held.answer().json["version"], self.one.version)
+        self.assertNotIn("shards", self.one.beat())
+
+    def listed(self, members, **more):
+        return door.Held(self.port, "PUT", "/v1/beats", {"beats": [
+            member.body(group=member.group, member=member.id, **more) for member in members]})
+
+    def test_a_list_is_answered_when_one_has_news(self):
+        other = door.Member(self.cluster, "other")
+        self.settle([other], [2])
+        held = self.listed([other, self.one])
+        self.wait_held(1)
+        door.Member(self.cluster).beat()
+        self.wait_held(0)
+        quiet, news = held.answer().json["answers"]
+        self.assertEqual((quiet["status"], quiet["version"]), (200, other.version))
+        self.assertEqual(len(news["release"]), 1)
+        self.one.leave()
+        answers = self.listed([self.one, other, other]).answer().json["answers"]
+        self.assertEqual([answers[0]["status"], answers[2]["status"]], [410, 200])
+
+    def test_the_length_of_a_list(self):
+        members = [door.Member(self.cluster, f"g{n}") for n in range(101)]
+        answers = self.listed(members[:100]).answer().json["answers"]
+        self.assertEqual([answer["status"] for answer in answers], [200] * 100)
+        for wrong in members, []:
+            self.assert_refused(self.listed(wrong).answer(), 400, "1 to 100")
+
+    def test_no_client_can_spin(self):
+        began = time.monotonic()
+        for _ in range(41):
+            self.one.beat()
+        self.assertGreater(time.monotonic() - began, 1)
+
+    def test_an_orderly_end_answers_all_that_is_held(self):
+        members = [door.Member(self.cluster, f"g{n}") for n in range(40)]
+        for member in members:
+            self.settle([member], [2])
+        held = [self.listed(members[:2])] + [member.hold() for member in members[2:]]
+        self.wait_held(len(held))
+        self.cluster.kill(1, signal.SIGTERM)
+        self.assertEqual({one.answer().status for one in held}, {503})

@@ -1,0 +1,54 @@
+"""rosterd --throwaway: it serves at once, and leaves nothing behind however its test ends."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+
+import door
+from door import ask, base, timing
+
+A_TEST = """import door, json, sys
+node = door.Throwaway()
+print(json.dumps(node.told), flush=True)
+sys.stdin.read()"""
+
+
+class Throwaway(door.Case):
+    def test_it_serves_until_its_input_ends(self):
+        began = time.monotonic()
+        with door.Throwaway(env={**os.environ, "ROSTER_NODE_ID": "not read"}) as node:
+            timing.at_most(self, "ready", time.monotonic() - began, 0.1)
+            self.assertEqual(node.told["pid"], node.pid)
+            self.assertTrue(os.listdir(node.told["data_dir"]))
+            self.wait(lambda: ask.post(node, 1, "/v1/topics", {"topic": "jobs", "partitions": 2})
+                      .status in (201, 409), 5, "the topic is not made")
+            self.assertEqual(door.Member(node, "short", session_ms=199).send().status, 400)
+            self.wait(lambda: door.Member(node, "short", session_ms=200).send().status == 200, 5,
+                      "a session of 200 ms is refused")
+            one, two = door.Member(node), door.Member(node)
+            self.settle([one, two], [1, 1])
+            self.assertEqual(door.call(node, "POST", f"/v1/expire/{one.id}").status, 204)
+            self.assertEqual(one.send().status, 410)
+            self.settle([two], [2])
+        self.assertEqual(node.returncode, 0)
+        self.assertFalse(os.path.exists(node.told["data_dir"]))
+
+    def test_nothing_is_left_when_the_test_is_killed(self):
+        for kill in os.kill, os.killpg:
+            with subprocess.Popen([sys.executable, "-c", A_TEST], start_new_session=True,
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                  stderr=subprocess.PIPE, cwd=os.path.dirname(__file__)) as test:
+                told = json.loads(test.stdout.readline())
+                kill(test.pid, signal.SIGKILL)
+                # The standard error ends with the last process that has inherited it.
+                test.communicate(timeout=timing.REPLY_S)
+            self.assertFalse(os.path.exists(told["data_dir"]))
+
+    def test_it_never_takes_a_real_directory(self):
+        ended = subprocess.run([base.ROSTERD, "--throwaway", "--data.dir=/nowhere"], input=b"",
+                               capture_output=True, check=False)
+        self.assertEqual(ended.returncode, 78)
+        self.assertIn(b"leave out data.dir", ended.stderr)
