@@ -16,7 +16,6 @@ add_executable(rosterctl
     group_seek.c
     group_start.c
     groups.c
-    kafka_port.c
     list.c
     main.c
     output.c

@@ -26,8 +26,7 @@ enum {
 
 struct client {
     CURL *curl;
-    char *nodes[CLIENT_NODES_MAX]; /* "http://host:port" */
-    size_t nodes_count;
+    struct nodes nodes;
     size_t at; /* the node that answered last */
     int64_t timeout_ms;
     int64_t glanced_ms; /* what client_glance() has used of the next request's time */
@@ -41,32 +40,6 @@ struct client {
 };
 
 /* ---- Nodes ---- */
-
-static bool has_port(const char *item, size_t len)
-{
-    const char *bracket = memchr(item, ']', len);
-    const char *from = bracket == NULL ? item : bracket;
-    return memchr(from, ':', len - (size_t)(from - item)) != NULL;
-}
-
-static const char *add_node(struct client *client, const char *item, size_t len)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]%";
-    char *url;
-    if (client->nodes_count == CLIENT_NODES_MAX) {
-        return "more than 64 nodes";
-    }
-    if (len == 0 || strspn(item, plain) < len) {
-        return "not host:port, separated by commas";
-    }
-    int printed = has_port(item, len)
-                      ? asprintf(&url, "http://%.*s", (int)len, item)
-                      : asprintf(&url, "http://%.*s:%d", (int)len, item, CLIENT_PORT);
-    ensure(printed > 0);
-    client->nodes[client->nodes_count++] = url;
-    return NULL;
-}
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 {
@@ -85,12 +58,7 @@ struct client *client_new(const char *nodes, int64_t timeout_s, const char **wro
     struct client *client = calloc(1, sizeof *client);
     ensure(client != NULL);
     client->timeout_ms = timeout_s * 1000;
-    *wrong = NULL;
-    while (*wrong == NULL && nodes != NULL) {
-        size_t len = strcspn(nodes, ",");
-        *wrong = add_node(client, nodes, len);
-        nodes = nodes[len] == ',' ? nodes + len + 1 : NULL;
-    }
+    *wrong = nodes_parse(&client->nodes, nodes, CLIENT_PORT);
     if (*wrong != NULL) {
         client_free(client);
         return NULL;
@@ -109,9 +77,6 @@ void client_free(struct client *client)
     if (client->curl != NULL) {
         curl_easy_cleanup(client->curl);
         curl_global_cleanup();
-    }
-    for (size_t i = 0; i < client->nodes_count; i++) {
-        free(client->nodes[i]);
     }
     buf_close(&client->answer);
     free(client);
@@ -256,7 +221,7 @@ static enum outcome attempt_change(struct client *client,
 {
     const struct request question = {.method = "GET", .path = "/v1/cluster"};
     const char *url = NULL;
-    enum outcome outcome = attempt(client, &question, client->nodes[client->at], most_ms);
+    enum outcome outcome = attempt(client, &question, client->nodes.urls[client->at], most_ms);
     int64_t left_ms = until_ms - clock_monotonic_ms();
     if (outcome != DONE || left_ms <= 0) {
         return outcome == DONE ? TRY_NEXT : outcome;
@@ -291,17 +256,17 @@ static enum outcome insist(struct client *client, const struct request *request,
             return TRY_NEXT;
         }
         int64_t share_ms = left_ms < most_ms ? left_ms : most_ms;
-        enum outcome outcome = request->is_change
-                                   ? attempt_change(client, request, share_ms, until_ms)
-                                   : attempt(client, request, client->nodes[client->at], share_ms);
+        enum outcome outcome =
+            request->is_change ? attempt_change(client, request, share_ms, until_ms)
+                               : attempt(client, request, client->nodes.urls[client->at], share_ms);
         if (outcome != TRY_NEXT) {
             return outcome;
         }
-        client->at = (client->at + !request->is_pinned) % client->nodes_count;
-        if (tried / client->nodes_count == rounds) {
+        client->at = (client->at + !request->is_pinned) % client->nodes.count;
+        if (tried / client->nodes.count == rounds) {
             return TRY_NEXT;
         }
-        if (tried % client->nodes_count == 0) {
+        if (tried % client->nodes.count == 0) {
             most_ms *= client->is_late ? 2 : 1; /* the node may just be slow or far away */
             client->is_late = false;
             pause_ms(ROUND_PAUSE_MS);
@@ -323,7 +288,7 @@ static enum ctl_status read_answer(const struct client *client, bool is_change, 
     *answer =
         json_loadb((const char *)client->answer.data, client->answer.len, JSON_ALLOW_NUL, &error);
     if (*answer == NULL) {
-        ctl_complain("%s: the answer is not JSON: %s", client->nodes[client->at], error.text);
+        ctl_complain("%s: the answer is not JSON: %s", client->nodes.urls[client->at], error.text);
         return is_change ? CTL_UNKNOWN : CTL_UNREACHABLE;
     }
     return CTL_OK;
@@ -339,9 +304,9 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
             return CTL_REFUSED;
         case WRONG_PORT:
             ctl_complain(
-                "%s is a port for Kafka clients and rosterctl work. This command needs the admin "
+                "%s is a port for Kafka clients. This command needs the admin "
                 "port (admin.listen, by default %d).",
-                client->nodes[client->at] + strlen("http://"), CLIENT_PORT);
+                nodes_address(client->nodes.urls[client->at]), CLIENT_PORT);
             return CTL_USAGE;
         case LOST:
             ctl_complain("%s\nIt may have happened: look before you repeat it.", client->complaint);
@@ -392,7 +357,7 @@ enum ctl_status client_transfer(struct client *client,
 
 const char *client_node(const struct client *client, size_t node)
 {
-    return node < client->nodes_count ? client->nodes[node] + strlen("http://") : NULL;
+    return node < client->nodes.count ? nodes_address(client->nodes.urls[node]) : NULL;
 }
 
 static json_t *peek(const struct client *client, enum outcome outcome)
@@ -454,7 +419,7 @@ json_t *client_glance_at(struct client *client, size_t node, const char *path)
     const struct request request = {.method = "GET", .path = path};
     int64_t most_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
     int64_t timeout_ms = client->timeout_ms < most_ms ? client->timeout_ms : most_ms;
-    return peek(client, attempt(client, &request, client->nodes[node], timeout_ms));
+    return peek(client, attempt(client, &request, client->nodes.urls[node], timeout_ms));
 }
 
 json_t *client_glance(struct client *client, const char *path)

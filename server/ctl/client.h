@@ -13,8 +13,9 @@
 
 #include "rpc/span.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/nodes.h"
 
-enum { CLIENT_PORT = 9094, CLIENT_NODES_MAX = 64, CLIENT_TIMEOUT_S = 15 };
+enum { CLIENT_PORT = 9094, CLIENT_TIMEOUT_S = 15 };
 
 /* [nodes]: host[:port],… Returns NULL if that is wrong; [*wrong] then says why. */
 struct client *client_new(const char *nodes, int64_t timeout_s, const char **wrong);

@@ -1,4 +1,4 @@
-/* Recognises a node's port for Kafka clients, which users mistake for its admin port. */
+/* Recognises a node's port for Kafka clients, which users mistake for one of its ports for HTTP. */
 #ifndef SERVER_CTL_KAFKA_PORT_H
 #define SERVER_CTL_KAFKA_PORT_H
 

@@ -10,6 +10,7 @@
 #include "server/ctl/ctl.h"
 #include "server/ctl/suggestion.h"
 #include "server/ctl/work/guard.h"
+#include "server/ctl/work/keeper.h"
 #include "server/ctl/work/work.h"
 
 struct command {
@@ -70,7 +71,7 @@ static void print_help(void)
         printf("  %-35s %s\n", usage, commands[i].summary);
     }
     printf("  %-35s %s\n", WORK_NAME " … -- COMMAND",
-           "runs it for each partition; see " WORK_NAME " --help");
+           "runs it for each shard; see " WORK_NAME " --help");
     printf(
         "\n"
         "  -b, --bootstrap HOST[:PORT],…  nodes to ask; the default port is %d, the default\n"
@@ -272,6 +273,9 @@ int main(int argc, char **argv)
 {
     if (strcmp(argv[0], GUARD_NAME) == 0) {
         return guard_run(argc, argv);
+    }
+    if (strcmp(argv[0], KEEPER_NAME) == 0) {
+        return keeper_run(argc, argv);
     }
     if (argc > 1 && strcmp(argv[1], WORK_NAME) == 0) {
         return work_run(argc - 1, argv + 1); /* has its own options and needs no admin port */

@@ -17,7 +17,7 @@ struct restore {
     struct backup_file file;
     char id[CLUSTER_ID_BYTES_MAX + 1]; /* of the nodes that name this backup; "": none was seen */
     bool is_recovery;
-    bool is_served[CLIENT_NODES_MAX];
+    bool is_served[NODES_MAX];
     size_t missing;
     size_t sent;
 };

@@ -1,10 +1,10 @@
 # rosterctl work: first its parts, then the whole program with a coordinator that does what a test
-# tells it. The tests take ports 27000 to 27099.
+# tells it.
 add_executable(test_work test_parts.c)
 target_link_libraries(test_work PRIVATE ctlwork PkgConfig::CRITERION)
 add_test(NAME work.unit COMMAND test_work)
 
-foreach(name life death)
+foreach(name life death cron)
     add_test(NAME work.${name}
         COMMAND /usr/bin/python3 -W ignore -m unittest -v test_${name}
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

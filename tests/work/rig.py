@@ -5,7 +5,7 @@ ROSTERCTL is the program's path (default: the tests' build). A test's command wr
 folder; see Worker.trace().
 """
 
-import fcntl
+import contextlib
 import os
 import pathlib
 import re
@@ -25,7 +25,6 @@ from coordinator import Coordinator  # noqa: E402
 
 ROOT = HERE.parent.parent
 ROSTERCTL = os.environ.get("ROSTERCTL", str(ROOT / ".build/dev/server/rosterctl"))
-PORTS = range(27000, 27100, 2)
 DAMAGE = re.compile(r"ERROR: \w+Sanitizer|runtime error:|broken_invariant")
 SESSION_MS = timing.SESSION_MS
 SECONDS = 15
@@ -38,6 +37,14 @@ def alive(pid):
     except (FileNotFoundError, ProcessLookupError):
         return False
     return text.rpartition(")")[2].split()[0] not in "ZX"
+
+
+def has_memory(pid):
+    """Whether the process can still act. A dying one loses its memory, then its files, and only
+    then becomes a zombie."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return not pathlib.Path(f"/proc/{pid}/statm").read_bytes().startswith(b"0 ")
+    return False
 
 
 class Worker:
@@ -82,6 +89,15 @@ class Worker:
                 raise AssertionError(f"no {count} times {text!r}:\n{self.log()}")
             time.sleep(0.01)
 
+    def keeper(self):
+        """The keeper's process id, or None."""
+        for path in os.listdir("/proc"):
+            with contextlib.suppress(OSError):
+                words = pathlib.Path("/proc", path, "stat").read_bytes().split()
+                if words[1:2] == [b"(roster-keeper)"] and int(words[3]) == self.process.pid:
+                    return int(words[0])
+        return None
+
     def signal(self, number):
         self.process.send_signal(number)
 
@@ -95,45 +111,32 @@ class Worker:
 class WorkTest(unittest.TestCase):
     session_ms = SESSION_MS
 
-    @classmethod
-    def setUpClass(cls):
-        for port in PORTS:
-            cls.file = open(f"/tmp/roster-test-ports-{port}.lock", "w", encoding="ascii")
-            try:
-                fcntl.flock(cls.file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                cls.port = port
-                return
-            except OSError:
-                cls.file.close()
-        raise AssertionError("no port is free")
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.file.close()
-
     def setUp(self):
         self.directory = tempfile.mkdtemp(prefix="roster-work-")
         self.workers = []
-        self.coordinator = Coordinator(self.port, session_ms=self.session_ms)
+        self.coordinator = Coordinator(valid_ms=self.session_ms * 9 // 10)
 
     def tearDown(self):
         for worker in self.workers:
             if worker.process.poll() is None:
-                worker.process.send_signal(signal.SIGCONT)
+                worker.signal(signal.SIGSTOP)
+                if keeper := worker.keeper():  # it would look for the coordinator for a session
+                    os.kill(keeper, signal.SIGKILL)
                 worker.process.kill()
                 worker.process.wait()
-        self.coordinator.__exit__()
+        self.coordinator.close()
         for worker in self.workers:
             self.assertIsNone(DAMAGE.search(worker.log()), worker.log())
         shutil.rmtree(self.directory)
 
     def work(self, script, *options, host="127.0.0.1", **more):
-        worker = Worker(self.directory, f"{host}:{self.port}", script, *options, **more)
+        worker = Worker(self.directory, f"{host}:{self.coordinator.server_port}", script,
+                        "--session-timeout-ms", str(self.session_ms), *options, **more)
         self.workers.append(worker)
         return worker
 
     def wait(self, probe, complaint, seconds=SECONDS):
-        self.coordinator.wait(probe, f"{complaint}:\n{self.workers[-1].log()}\n", seconds)
+        return self.coordinator.wait(probe, f"{complaint}:\n{self.workers[-1].log()}\n", seconds)
 
     def wait_dead(self, pid, seconds=SECONDS):
         self.wait(lambda: not alive(int(pid)), f"process {pid} lives", seconds)

@@ -6,7 +6,6 @@ import time
 import unittest
 
 import rig
-from coordinator import FENCED_MEMBER_EPOCH, NOT_COORDINATOR, UNKNOWN_MEMBER_ID
 import timing
 
 # A command with three children: one in its process group, one in a session of its own, and one that
@@ -20,7 +19,7 @@ SESSION_S = rig.SESSION_MS / 1000
 
 class Death(rig.WorkTest):
     def family(self, *options):
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work(FAMILY, *options)
         pids = [int(worker.wait_trace(name)) for name in MEMBERS]
         for pid in pids:
@@ -29,7 +28,7 @@ class Death(rig.WorkTest):
         return worker, pids
 
     def guard(self, worker):
-        worker.wait_log("started partition=jobs-0 guard=")
+        worker.wait_log("started shard=jobs/0 guard=")
         return int(worker.log().split("guard=")[-1].split()[0])
 
     @staticmethod
@@ -39,17 +38,45 @@ class Death(rig.WorkTest):
         return time.monotonic() - (time.time() - seen)
 
     def ended_in_time(self, worker, accepted):
-        """The command ended within the session that began with the heartbeat at [accepted]. On a
+        """The command ended within the session that began with the beat at [accepted]. On a
         busy machine every process may be late, so there it has twice that time."""
         limit_s = SESSION_S if timing.PATIENCE == 1 else 2 * SESSION_S
         self.assertLess(self.last_sign(worker) - accepted, limit_s)
 
     def test_worker_is_killed(self):
-        """The worker is killed. All its processes end at once."""
+        """The worker is killed. All its processes end at once, and then its keeper leaves."""
         worker, pids = self.family()
         worker.signal(signal.SIGKILL)
-        for pid in pids:
-            self.wait_dead(pid, 1)
+        self.check_left(pids)
+
+    def check_left(self, pids):
+        left = self.wait(lambda: self.coordinator.of("leave"), "the keeper does not leave", 2)
+        self.assertEqual(list(filter(rig.has_memory, pids)), [])
+        self.assertEqual(left[0].member, self.coordinator.of("beat")[0].member)
+
+    def check_keeper_waits(self):
+        time.sleep(0.3)  # a keeper that does not wait needs some milliseconds
+        self.assertEqual(self.coordinator.of("leave"), [])
+
+    def test_keeper_waits_for_the_last_guard(self):
+        worker, pids = self.family()
+        os.kill(self.guard(worker), signal.SIGSTOP)
+        worker.signal(signal.SIGKILL)
+        self.check_keeper_waits()
+        os.kill(self.guard(worker), signal.SIGCONT)
+        self.check_left(pids)
+
+    def test_keeper_is_killed(self):
+        """Another one takes its place, and outlasts SIGTERM and nodes that do not answer."""
+        worker, pids = self.family()
+        os.kill(self.wait(worker.keeper, "no keeper"), signal.SIGKILL)
+        worker.wait_log("keeper_lost")
+        os.kill(self.wait(worker.keeper, "no new keeper"), signal.SIGTERM)
+        self.coordinator.closed = True
+        worker.signal(signal.SIGKILL)
+        self.check_keeper_waits()
+        self.coordinator.closed = False
+        self.check_left(pids)
 
     def test_process_group_is_killed(self):
         """All processes in the shell's reach are killed, and all that are called rosterctl."""
@@ -66,21 +93,24 @@ class Death(rig.WorkTest):
         os.kill(self.guard(worker), signal.SIGKILL)
         for pid in pids:
             self.wait_dead(pid, 2)
-        worker.wait_log("started partition=jobs-0", 2)
-        self.assertIn("guard_died partition=jobs-0", worker.log())
+        worker.wait_log("started shard=jobs/0", 2)
+        self.assertIn("guard_died shard=jobs/0", worker.log())
 
     def test_worker_and_guard_are_killed(self):
         """The worker and the guard are killed at the same moment. The kernel kills the command
-        itself, but not what the command has started."""
+        itself, but not what the command has started. The keeper waits for that."""
         worker, pids = self.family()
+        worker.signal(signal.SIGSTOP)
         os.kill(self.guard(worker), signal.SIGKILL)
         worker.signal(signal.SIGKILL)
         self.wait_dead(worker.trace("self"), 1)
+        self.check_keeper_waits()
         for pid in pids:
             try:
                 os.kill(pid, signal.SIGKILL)
             except ProcessLookupError:
                 pass
+        self.check_left(pids)
 
     def test_guard_is_stopped(self):
         """A guard stands still when it should end its command. The worker does not wait for it, and
@@ -94,7 +124,7 @@ class Death(rig.WorkTest):
 
     def test_worker_is_stopped(self):
         """A worker stands still. Its commands end before its session does. When the worker goes on,
-        it finds out that it is no member any more, joins, and works again."""
+        it works again."""
         worker, pids = self.family("--stop-timeout", "500")
         worker.signal(signal.SIGSTOP)
         for pid in pids:
@@ -102,10 +132,8 @@ class Death(rig.WorkTest):
         accepted = self.coordinator.last_accepted()
         self.ended_in_time(worker, accepted)
         self.assertGreater(self.last_sign(worker), accepted + SESSION_S / 2)
-        self.coordinator.member_id = "expired"
         worker.signal(signal.SIGCONT)
-        worker.wait_log("joined group=g", 2)
-        worker.wait_log("started partition=jobs-0", 2)
+        worker.wait_log("started shard=jobs/0", 2)
 
     def test_everything_is_stopped(self):
         """The worker, the guard and the command stand still for longer than the session and go on
@@ -136,8 +164,8 @@ class Death(rig.WorkTest):
         worker.wait_log("contact_lost group=g")
         restore()
         worker.wait_log("contact_is_back group=g")
-        worker.wait_log("started partition=jobs-0", 2)
-        self.assertEqual(len(self.coordinator.of("join")), 1)
+        worker.wait_log("started shard=jobs/0", 2)
+        self.assertEqual(self.coordinator.of("leave"), [])
 
     def set(self, **values):
         for name, value in values.items():
@@ -147,60 +175,43 @@ class Death(rig.WorkTest):
         self.check_lost_contact(lambda: self.set(mute=True), lambda: self.set(mute=False))
 
     def test_no_connection(self):
-        def lose():
-            self.set(closed=True)
-            self.coordinator.hang_up()
-
-        self.check_lost_contact(lose, lambda: self.set(closed=False))
+        self.check_lost_contact(lambda: self.set(closed=True), lambda: self.set(closed=False))
 
     def test_nobody_coordinates(self):
-        self.check_lost_contact(lambda: self.set(deny=NOT_COORDINATOR), lambda: self.set(deny=0))
+        self.check_lost_contact(lambda: self.set(deny=503), self.lead_again)
+
+    def lead_again(self):
+        self.wait(lambda: self.coordinator.of("denied")[-1].body["version"] == 0,
+                  "after the end of its promise, it does not ask for everything anew")
+        self.coordinator.deny = 0
 
     def test_last_progress_survives_lost_contact(self):
         """The command reports its position when it is stopped. This is committed when the
         coordinator is back and still knows the member."""
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("trap 'echo offset 77; exit 0' TERM; echo $ROSTER_OFFSET >>$T/offsets; "
                            "while :; do sleep 0.05; done")
         worker.wait_trace("offsets")
         self.coordinator.mute = True
-        worker.wait_log("stopped partition=jobs-0")
+        worker.wait_log("stopped shard=jobs/0")
         self.coordinator.mute = False
-        self.wait(lambda: self.coordinator.offsets.get(("jobs", 0)) == 77, "no commit")
+        self.wait(lambda: self.coordinator.offsets.get("jobs/0") == 77, "no commit")
         self.wait(lambda: worker.trace("offsets") == "0\n77", "it is not started again")
 
-    def check_fenced(self, error):
-        worker, pids = self.family()
-        self.coordinator.deny = error
-        for pid in pids:
-            self.wait_dead(pid, 2)
-        worker.wait_log("fenced group=g")
+    def test_dismissed(self):
+        """A worker that is no member any more leaves only when its commands have ended, and joins
+        with a new id, which a new keeper knows."""
+        worker, pids = self.family("--stop-timeout", "500")
+        self.coordinator.deny = 410
+        worker.wait_log("dismissed group=g")
         self.coordinator.deny = 0
+        self.check_left(pids)
         worker.wait_log("joined group=g", 2)
-        worker.wait_log("started partition=jobs-0", 2)
-        joins = self.coordinator.of("join")
-        self.assertEqual({e.request["member"] for e in joins}, {self.coordinator.member_id})
-
-    def test_fenced(self):
-        """A worker that is no member any more kills its commands at once, whatever --stop-timeout
-        says, and joins again with the same id."""
-        self.check_fenced(FENCED_MEMBER_EPOCH)
-
-    def test_unknown(self):
-        self.check_fenced(UNKNOWN_MEMBER_ID)
-
-    def test_fenced_by_a_commit(self):
-        """A commit is refused because the worker is no member any more. This is no progress, and
-        the worker understands the error."""
-        self.coordinator.assign({("jobs", 0): 1})
-        self.coordinator.deny_commit = UNKNOWN_MEMBER_ID
-        worker = self.work("echo $ROSTER_OFFSET >>$T/offsets; sleep 0.5; echo offset 5; sleep 60")
-        worker.wait_log("fenced group=g")
-        self.coordinator.deny_commit = 0
-        self.wait(lambda: worker.trace("offsets").startswith("0\n0"), "it went on at 5")
-        self.assertIn("not_committed partition=jobs-0 offset=5", worker.log())
-        again = self.coordinator.of("join")[1].at - self.coordinator.of("commit")[0].at
-        timing.at_most(self, "joined again after a refused commit", again, 3)
+        first, *_, last = (beat.member for beat in self.coordinator.of("beat"))
+        self.assertNotEqual(first, last)
+        self.wait(worker.keeper, "no keeper")
+        worker.signal(signal.SIGKILL)
+        self.wait(lambda: self.coordinator.of("leave")[-1].member == last, "it does not leave")
 
     def test_second_signal(self):
         """The worker ends at once, with all processes below it. A signal that comes within a second

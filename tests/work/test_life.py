@@ -9,13 +9,12 @@ import time
 import unittest
 
 import rig
-from coordinator import STALE_MEMBER_EPOCH
 import timing
 
 ENV = 'env | grep ^ROSTER_ | sort >$T/env.tmp; mv $T/env.tmp $T/env;'
 FOREVER = "while :; do sleep 0.05; done"
 # A command that reports its position when it is told to end.
-FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_PARTITION; " + FOREVER
+FAREWELL = "trap 'echo offset 77; exit 0' TERM; echo >$T/started$ROSTER_SHARD; " + FOREVER
 
 # Runs the rest of the line with the file $0 as /etc/hosts.
 WITH_HOSTS = ("unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
@@ -26,92 +25,111 @@ class Life(rig.WorkTest):
     session_ms = 45_000  # no session ends here
 
     def test_environment_and_progress(self):
-        """The command gets the partition, the committed offset with its metadata and the owner
+        """The command gets the shard, the committed offset with its metadata and the owner
         epoch in its environment. Progress is committed with its text. All other output is passed
-        on with the partition in front, on the stream from which it came."""
-        self.coordinator.offsets["jobs", 3] = 40
-        self.coordinator.metadata["jobs", 3] = "half of it"
-        self.coordinator.assign({("jobs", 3): 17})
+        on with the shard in front, on the stream from which it came."""
+        self.coordinator.offsets["jobs/3"] = 40
+        self.coordinator.texts["jobs/3"] = "half of it"
+        self.coordinator.assign({"jobs/3": 17})
         worker = self.work(ENV + "echo hello; echo oops >&2; echo offset 41 ts=5 and more; "
                            "echo offset x; echo ' offset 9'; printf 'offset 9999'; "
                            "echo >$T/printed; sleep 60")
         worker.wait_trace("printed")
-        self.wait(lambda: self.coordinator.offsets["jobs", 3] == 41, "no commit")
+        self.wait(lambda: self.coordinator.offsets["jobs/3"] == 41, "no commit")
         self.assertEqual(worker.wait_trace("env").splitlines(), [
             "ROSTER_GROUP=g", "ROSTER_METADATA=half of it", "ROSTER_OFFSET=40",
-            "ROSTER_OWNER_EPOCH=17", "ROSTER_PARTITION=3", "ROSTER_TOPIC=jobs"])
-        self.assertEqual(self.coordinator.metadata["jobs", 3], "ts=5 and more")
-        join = self.coordinator.of("join")[0].request
-        self.assertEqual((join["names"], join["rebalance_timeout_ms"], join["owner_epochs"]),
-                         (["jobs"], 25000 + self.session_ms, True))
+            "ROSTER_OWNER_EPOCH=17", "ROSTER_PARTITION=3", "ROSTER_SHARD=3", "ROSTER_TOPIC=jobs"])
+        self.assertEqual(self.coordinator.texts["jobs/3"], "ts=5 and more")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        self.assertEqual(self.coordinator.offsets["jobs", 3], 41,
+        self.assertEqual(self.coordinator.offsets["jobs/3"], 41,
                          "half of a line was taken for all")
         self.assertEqual(worker.out.read_text().splitlines(),
-                         ["jobs-3: hello", "jobs-3: offset x", "jobs-3:  offset 9",
-                          "jobs-3: offset 9999"])
-        self.assertIn("jobs-3: oops\n", worker.log())
+                         ["jobs/3: hello", "jobs/3: offset x", "jobs/3:  offset 9",
+                          "jobs/3: offset 9999"])
+        self.assertIn("jobs/3: oops\n", worker.log())
 
     def test_name_with_several_addresses(self):
-        """Names of a node and of the coordinator have several addresses, of which only the last one
-        answers."""
+        """The name of a node has several addresses, of which only the last one answers."""
         hosts = pathlib.Path(self.directory) / "hosts"
         hosts.write_text("::1 node\n127.0.0.9 node\n127.0.0.1 node\n")
         if subprocess.run([*WITH_HOSTS, hosts, "true"], check=False).returncode != 0:
             self.skipTest("no namespace may be made here")
-        self.coordinator.host = "node"
         worker = self.work(FOREVER, host="node", under=(*WITH_HOSTS, hosts))
         worker.wait_log("joined group=g")
-        self.assertNotIn("coordinator_unreachable", worker.log())
 
-    def test_start_without_offset(self):
-        """--start says where to begin if nothing was committed."""
-        for start, offset in (("earliest", "0"), ("latest", "1000")):
-            self.coordinator.assign({("jobs", 0): 1})
-            worker = self.work(f"echo $ROSTER_OFFSET >$T/{start}; {FOREVER}", "--start", start,
-                               name=start)
-            self.assertEqual(worker.wait_trace(start), offset)
-            worker.signal(signal.SIGTERM)
-            self.assertEqual(worker.wait(), 0)
+    def test_the_way_to_the_leader(self):
+        """The first node is dead, and the second one names a leader that is not in the list."""
+        leader = rig.Coordinator(self.coordinator.valid_ms)
+        self.addCleanup(leader.close)
+        self.coordinator.deny, self.coordinator.leader = 307, f"127.0.0.1:{leader.server_port}"
+        self.work(FOREVER, host="127.0.0.1:1,127.0.0.1").wait_log("joined group=g")
+
+    def test_what_a_worker_says_about_itself(self):
+        self.coordinator.assign({"jobs/alice": 1})
+        self.work("echo load 2.5; " + FOREVER, "--start=latest", "--address=a:1", "--name=n",
+                  "--capacity=3", "--rack=r")
+        self.wait(lambda: any(beat.body.get("load") == {"jobs/alice": 2.5}
+                              for beat in self.coordinator.of("beat")), "no load")
+        self.assertEqual(self.coordinator.of("beat")[0].body, {
+            "version": 0, "wait_ms": 0, "leaving": False, "topics": ["jobs"], "start": "latest",
+            "address": "a:1", "name": "n", "capacity": 3, "rack": "r",
+            "session_ms": self.session_ms, "release_ms": 25000 + self.session_ms})
+
+    def test_progress_overtakes_a_held_beat(self):
+        """The offset counts though its text is no UTF-8, and a lower one does not replace it."""
+        self.coordinator.valid_ms, self.coordinator.hold_s = 3600_000, 3600
+        self.coordinator.assign({"jobs/0": 1})
+        worker = self.work("until [ -e $T/go ]; do sleep 0.05; done; "
+                           r"printf 'offset 5 \377\noffset 4\n'; " + FOREVER)
+        self.wait(lambda: any(e.body["wait_ms"] for e in self.coordinator.of("beat")), "none held")
+        (worker.traces / "go").touch()
+        self.wait(lambda: self.coordinator.offsets == {"jobs/0": 5}, "it is not saved")
+        worker.wait_log("offset_ignored shard=jobs/0 offset=4")
+
+    def test_a_shard_that_it_never_saw_is_released(self):
+        self.coordinator.held["jobs/0"] = 7
+        worker = self.work(FOREVER)
+        self.wait(lambda: not self.coordinator.held, "it is not released")
+        self.assertNotIn("started", worker.log())
 
     def test_failing_command_is_started_again_with_growing_pauses(self):
         """Each pause is twice as long as the one before, up to the limit. After progress the pauses
         start anew. The command goes on where it was."""
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("date +%s.%N >>$T/starts; echo $ROSTER_OFFSET >>$T/offsets; "
                            "[ $(wc -l <$T/starts) != 5 ] || echo offset 8; exit 3",
                            "--max-restart-pause", "1500")
-        worker.wait_log("ended partition=jobs-0 status=3", 7, seconds=20)
+        worker.wait_log("ended shard=jobs/0 status=3", 7, seconds=20)
         starts = list(map(float, worker.trace("starts").split()))
         pauses = [round(b - a, 1) for a, b in zip(starts, starts[1:])]
         for pause, wanted in zip(pauses, (0.5, 1.0, 1.5, 1.5, 0.5, 1.0)):
             self.assertGreaterEqual(pause, wanted - 0.1, pauses)
             timing.at_most(self, f"longer than a pause of {wanted} s", pause - wanted, 0.45)
         self.assertEqual(worker.trace("offsets").split()[:7], ["0"] * 5 + ["8"] * 2)
-        self.wait(lambda: self.coordinator.offsets.get(("jobs", 0)) == 8, "no commit")
+        self.wait(lambda: self.coordinator.offsets.get("jobs/0") == 8, "no commit")
 
     def test_command_that_cannot_be_executed(self):
         """A command that does not exist fails like any other, with the status that a shell
         gives."""
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("exec /nowhere/at/all")
-        worker.wait_log("ended partition=jobs-0 status=127")
+        worker.wait_log("ended shard=jobs/0 status=127")
 
     def test_what_a_command_leaves_behind_ends_with_it(self):
         """Everything that the command has started ends before the restart. Otherwise two processes
-        would work on the partition."""
-        self.coordinator.assign({("jobs", 0): 1})
+        would work on the shard."""
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("[ -e $T/pid ] && { kill -0 $(cat $T/pid); echo $? >$T/gone; "
                            "exec sleep 60; }; setsid sleep 60 & echo $! >$T/pid; sleep 0.2; exit 0")
-        worker.wait_log("ended partition=jobs-0 status=0")
+        worker.wait_log("ended shard=jobs/0 status=0")
         self.assertEqual(worker.wait_trace("gone"), "1")
 
     def test_more_commands_than_files(self):
         """Each command takes three descriptors. The worker raises its soft limit for this, and the
         commands keep the old one."""
         count = 30
-        self.coordinator.assign({("jobs", p): 1 for p in range(count)})
+        self.coordinator.assign({f"jobs/{p}": 1 for p in range(count)})
         worker = self.work("echo $(ulimit -Sn) $(ulimit -Hn) >>$T/limits; " + FOREVER,
                            under=("/bin/sh", "-c", 'ulimit -Sn 64 && ulimit -Hn 500 && exec "$@"',
                                   "sh"))
@@ -119,26 +137,25 @@ class Life(rig.WorkTest):
         self.assertEqual(set(worker.trace("limits").splitlines()), {"64 500"})
 
     def test_revocation(self):
-        """The command is asked to stop, and what it then reports is committed. Only after this a
-        heartbeat gives the partition back. The other command does not notice."""
-        self.coordinator.assign({("jobs", 0): 1, ("jobs", 1): 2})
+        """The command is asked to stop, and what it then reports is saved when the shard is
+        released. The other command does not notice."""
+        self.coordinator.assign({"jobs/0": 1, "jobs/1": 2})
         worker = self.work("trap 'sleep 0.5; echo offset 77; exit 0' TERM; "
-                           "echo $$ >$T/pid$ROSTER_PARTITION; " + FOREVER)
+                           "echo $$ >$T/pid$ROSTER_SHARD; " + FOREVER)
         kept, taken = worker.wait_trace("pid0"), worker.wait_trace("pid1")
-        self.coordinator.assign({("jobs", 0): 1})
-        self.wait(lambda: self.coordinator.held == {("jobs", 0)}, "it is not given back")
-        released = self.coordinator.of("beat")[-1]
-        commit = [e for e in self.coordinator.of("commit") if e.offsets == {("jobs", 1): 77}]
-        self.assertEqual(len(commit), 1)
-        self.assertLess(commit[0].at, released.at)
+        self.coordinator.assign({"jobs/0": 1})
+        self.wait(lambda: self.coordinator.held == {"jobs/0": 1}, "it is not given back")
+        beat = next(e.body for e in self.coordinator.of("beat") if "released" in e.body)
+        self.assertEqual(beat["released"], {"jobs/1": 2})
+        self.assertEqual(self.coordinator.offsets, {"jobs/1": 77})
         self.assertFalse(rig.alive(int(taken)))
         self.assertTrue(rig.alive(int(kept)))
-        self.assertNotIn("ended partition=jobs-0", worker.log())
+        self.assertNotIn("ended shard=jobs/0", worker.log())
 
     def test_stubborn_command_is_killed(self):
-        """Stopping takes no longer than --stop-timeout, and the worker sends heartbeats
+        """Stopping takes no longer than --stop-timeout, and the worker sends beats
         meanwhile."""
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("trap '' TERM; echo $$ >$T/pid; " + FOREVER, "--stop-timeout", "3000")
         pid = worker.wait_trace("pid")
         before, beats = time.monotonic(), len(self.coordinator.of("beat"))
@@ -147,92 +164,103 @@ class Life(rig.WorkTest):
         self.assertGreater(time.monotonic() - before, 2.9)
         timing.at_most(self, "end of a stubborn command", time.monotonic() - before, 4.5)
         self.assertGreater(len(self.coordinator.of("beat")) - beats, 3)
-        worker.wait_log("stopped partition=jobs-0 signal=9")
+        worker.wait_log("stopped shard=jobs/0 signal=9")
 
     def test_given_again_while_it_stops(self):
-        """A partition comes back before it was released. The command goes on where it ended."""
-        self.coordinator.assign({("jobs", 0): 1})
+        """A shard comes back before it was released. The command goes on where it ended."""
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 77; exit 0' "
                            "TERM; echo $ROSTER_OFFSET >>$T/offsets; " + FOREVER)
         worker.wait_trace("offsets")
         self.coordinator.assign({})
-        worker.wait_log("revoked partition=jobs-0")
-        self.coordinator.assign({("jobs", 0): 1})
-        self.wait(lambda: self.coordinator.of("beat")[-1].epoch == self.coordinator.epoch,
+        worker.wait_log("revoked shard=jobs/0")
+        self.coordinator.assign({"jobs/0": 1})
+        version = self.coordinator.version
+        self.wait(lambda: self.coordinator.of("beat")[-1].body["version"] == version,
                   "the worker has not heard of it")
         (worker.traces / "go").touch()
         self.wait(lambda: worker.trace("offsets") == "0\n77", "it is not started again")
-        self.assertNotIn("released", worker.log())
+        worker.wait_log("offset=77 owner_epoch=2")
+
+    def test_a_new_owner_epoch_waits_for_the_old_command(self):
+        self.coordinator.assign({"jobs/0": 1})
+        worker = self.work("trap 'sleep 0.3; echo end >>$T/runs; exit' TERM; "
+                           "echo $ROSTER_OWNER_EPOCH >>$T/runs; " + FOREVER)
+        worker.wait_trace("runs")
+        self.coordinator.assign({"jobs/0": 5})
+        self.wait(lambda: "5" in worker.trace("runs"), "it is not started again")
+        self.assertEqual(worker.trace("runs").split(), ["1", "end", "5"])
 
     def test_handing_back(self):
         """After SIGTERM the commands are stopped, their last progress is committed, the worker
-        leaves with epoch -1, and the status is 0."""
-        self.coordinator.assign({("jobs", 0): 1, ("jobs", 1): 1})
+        leaves, and the status is 0."""
+        self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
         worker = self.work(FAREWELL)
         worker.wait_trace("started0")
         worker.wait_trace("started1")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        self.assertEqual(self.coordinator.offsets, {("jobs", 0): 77, ("jobs", 1): 77})
-        self.assertEqual([e.epoch for e in self.coordinator.of("leave")], [-1])
-        self.assertEqual(self.coordinator.events[-1].kind, "leave")
+        self.assertEqual(self.coordinator.offsets, {"jobs/0": 77, "jobs/1": 77})
+        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=0"})
 
     def test_handing_back_one_after_the_other(self):
-        """One partition was given back, and another command still ends. The worker does not take
-        the first partition again meanwhile."""
-        self.coordinator.assign({("jobs", 0): 1, ("jobs", 1): 1})
-        worker = self.work("trap 'sleep $ROSTER_PARTITION; exit 0' TERM; "
-                           "echo >$T/ready$ROSTER_PARTITION; " + FOREVER)
+        """One shard was given back, and another command still ends. The worker does not take
+        the first shard again meanwhile."""
+        self.coordinator.assign({"jobs/0": 1, "jobs/1": 1})
+        worker = self.work("trap 'sleep $ROSTER_SHARD; exit 0' TERM; "
+                           "echo >$T/ready$ROSTER_SHARD; " + FOREVER)
         worker.wait_trace("ready0")
         worker.wait_trace("ready1")
         before, beats = time.monotonic(), len(self.coordinator.of("beat"))
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        regular = (time.monotonic() - before) * 1000 / self.coordinator.interval_ms
+        regular = (time.monotonic() - before) / self.coordinator.hold_s
         self.assertLess(len(self.coordinator.of("beat")), beats + regular + 10)
-        self.assertEqual(worker.log().count("released partition=jobs-0"), 1)
+        self.assertEqual(worker.log().count("assigned shard=jobs/0"), 1)
 
     def test_handing_back_of_a_static_member(self):
-        """With --instance-id the worker leaves with epoch -2, and its partitions are reserved for
-        the session."""
-        worker = self.work(FOREVER, "--instance-id", "i")
-        worker.wait_log("joined group=g")
+        """With --instance-id the worker saves, gives nothing away, and says that it comes back."""
+        self.coordinator.assign({"jobs/0": 1})
+        worker = self.work(FAREWELL, "--instance-id", "i")
+        worker.wait_trace("started0")
+        keeper = self.wait(worker.keeper, "no keeper")
         worker.signal(signal.SIGINT)
         self.assertEqual(worker.wait(), 0)
-        left = self.coordinator.of("leave")
-        self.assertEqual([(e.epoch, e.request["instance"]) for e in left], [(-2, "i")])
+        self.wait_dead(keeper)
+        self.assertEqual({e.query for e in self.coordinator.of("leave")}, {"back_ms=45000"})
+        self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
+        for beat in self.coordinator.of("beat"):
+            self.assertFalse(beat.body["leaving"] or "released" in beat.body)
 
-    def test_commit_is_tried_again(self):
-        """A commit is refused for a while, which does no harm. The partition is given back only
-        after the commit."""
-        self.coordinator.deny_commit = STALE_MEMBER_EPOCH
-        self.coordinator.assign({("jobs", 0): 1})
+    def test_the_last_beat_is_tried_again(self):
+        """No node leads for a while. The worker leaves only when its progress is saved."""
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work(FAREWELL)
         worker.wait_trace("started0")
-        self.coordinator.assign({})
-        self.wait(lambda: self.coordinator.of("commit"), "no commit")
-        time.sleep(0.7)
-        self.assertEqual(self.coordinator.held, {("jobs", 0)})
-        self.coordinator.deny_commit = 0
-        self.wait(lambda: self.coordinator.offsets.get(("jobs", 0)) == 77, "no commit")
-        self.wait(lambda: self.coordinator.held == set(), "it is not given back")
+        self.coordinator.deny = 503
+        worker.signal(signal.SIGTERM)
+        self.wait(lambda: sum("released" in e.body for e in self.coordinator.of("denied")) > 1,
+                  "no second try")
+        self.assertEqual(self.coordinator.of("leave"), [])
+        self.coordinator.deny = 0
+        self.assertEqual((worker.wait(), self.coordinator.offsets), (0, {"jobs/0": 77}))
 
     def test_output_that_nobody_reads(self):
         """The reader of the output is slow. The command waits for it, as it would without the
         worker, and the worker itself goes on. When the command is stopped, its last progress
         counts."""
-        self.coordinator.assign({("jobs", 0): 1})
+        self.coordinator.assign({"jobs/0": 1})
         worker = self.work("trap 'echo offset 77; exit 0' TERM; while :; do n=$((n + 1)); "
                            "echo $n >$T/n; printf 'a line of some length %04000d\\n' $n; done",
                            stdout=subprocess.PIPE)
         worker.wait_trace("n")
         self.wait(lambda: self.is_still(worker), "it does not wait")
         beats = len(self.coordinator.of("beat"))
-        self.wait(lambda: len(self.coordinator.of("beat")) > beats + 2, "no heartbeats", 1)
+        self.wait(lambda: len(self.coordinator.of("beat")) > beats + 2, "no beats", 1)
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
-        self.assertEqual(self.coordinator.offsets, {("jobs", 0): 77})
-        self.assertIn(b"\njobs-0: a line of some length 000", worker.process.stdout.read())
+        self.assertEqual(self.coordinator.offsets, {"jobs/0": 77})
+        self.assertIn(b"\njobs/0: a line of some length 000", worker.process.stdout.read())
         worker.process.stdout.close()
 
     @staticmethod
@@ -246,29 +274,29 @@ class Life(rig.WorkTest):
         lost."""
         worker = self.work("true", "--start", "somewhere", name="usage")
         self.assertEqual(worker.wait(), 2)
-        self.coordinator.deny = 30  # GROUP_AUTHORIZATION_FAILED
+        self.coordinator.deny = 400
         self.coordinator.message = "You may not join this group. " * 3 + "Ask somebody."
         worker = self.work("true", name="refused")
         self.assertEqual(worker.wait(), 1)
-        self.assertIn(f'GROUP_AUTHORIZATION_FAILED message="{self.coordinator.message}"',
+        self.assertIn(f'status=400 reason="{self.coordinator.message}"',
                       worker.log())
-        self.coordinator.deny, self.coordinator.deny_commit = 0, 29
-        self.coordinator.assign({("jobs", 0): 1})
-        worker = self.work(FAREWELL, name="lost")
+        self.coordinator.deny, self.coordinator.refusal = 0, "the state is full"
+        self.coordinator.assign({"jobs/0": 1})
+        worker = self.work(FAREWELL, "--instance-id", "i", name="lost")
         worker.wait_trace("started0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 4)
-        self.assertIn("not_committed partition=jobs-0 offset=77", worker.log())
+        self.assertIn("not_saved shard=jobs/0 offset=77", worker.log())
 
     def test_topic_is_deleted(self):
         """The topic was deleted, so nobody needs the progress, and nothing is lost. The status is
         0."""
-        self.coordinator.assign({("jobs", 0): 1})
-        self.coordinator.deny_commit = 100  # UNKNOWN_TOPIC_ID
+        self.coordinator.assign({"jobs/0": 1})
+        self.coordinator.refusal = "no such shard"
         worker = self.work("echo offset 5; " + FOREVER)
-        self.wait(lambda: self.coordinator.of("commit"), "no commit")
+        worker.wait_log("progress_refused shard=jobs/0")
         self.coordinator.assign({})
-        worker.wait_log("released partition=jobs-0")
+        worker.wait_log("released shard=jobs/0")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.wait(), 0)
 

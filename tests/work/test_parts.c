@@ -1,7 +1,8 @@
-/* The parts of `rosterctl work` that need no process: the lease, lines, pauses and the command
- * line. */
+/* The parts of `rosterctl work` that need no process: the lease, lines, pauses, times and the
+ * command line. */
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "server/ctl/work/backoff.h"
@@ -11,37 +12,90 @@
 
 /* ---- The lease ---- */
 
-Test(lease, nothing_runs_without_a_heartbeat)
+Test(lease, counts_from_the_sending)
 {
-    struct lease lease = {.session_ms = 45000, .stop_timeout_ms = 10000};
-    cr_assert_not(lease_is_good(&lease, 0));
-    cr_assert_eq(lease_kill_at_ms(&lease), 0);
-    lease_renew(&lease, 1000);
-    cr_assert(lease_is_good(&lease, 1000));
-    lease_end(&lease);
-    cr_assert_not(lease_is_good(&lease, 1000));
+    cr_assert_not(lease_is_good(&(struct lease){0}, 0));
+    struct lease lease = lease_of(5000, 45000, 10000);
+    cr_assert_eq(lease.kill_at_ms, 5000 + 45000 - LEASE_KILLING_MS);
+    cr_assert_eq(lease.term_at_ms, lease.kill_at_ms - 10000);
+    cr_assert(lease_is_good(&lease, lease.term_at_ms - 1));
+    cr_assert_not(lease_is_good(&lease, lease.term_at_ms));
 }
 
-Test(lease, counts_from_the_sending_of_the_latest)
+Test(lease, ends_before_the_promise_however_short_it_is)
 {
-    struct lease lease = {.session_ms = 45000, .stop_timeout_ms = 10000};
-    lease_renew(&lease, 5000);
-    lease_renew(&lease, 4000);
-    cr_assert_eq(lease_kill_at_ms(&lease), 5000 + 45000 - LEASE_MARGIN_MAX_MS);
-    cr_assert_eq(lease_term_at_ms(&lease), lease_kill_at_ms(&lease) - 10000);
-    cr_assert(lease_is_good(&lease, lease_term_at_ms(&lease) - 1));
-    cr_assert_not(lease_is_good(&lease, lease_term_at_ms(&lease)));
+    for (int64_t valid_ms = 100; valid_ms <= 60000; valid_ms += 100) {
+        struct lease lease = lease_of(100, valid_ms, 3600000);
+        cr_assert_lt(lease.kill_at_ms, 100 + valid_ms);
+        cr_assert_gt(lease.term_at_ms, 100 + valid_ms / 2);
+        cr_assert_eq(lease.kill_at_ms - lease.term_at_ms, valid_ms / 3);
+    }
 }
 
-Test(lease, ends_before_the_session_however_short_it_is)
+/* ---- Times ---- */
+
+static int64_t time_of(const char *text)
 {
-    for (int64_t session_ms = 1000; session_ms <= 60000; session_ms += 500) {
-        struct lease lease = {.session_ms = session_ms, .stop_timeout_ms = 3600000};
-        lease_renew(&lease, 100);
-        int64_t margin_ms = 100 + session_ms - lease_kill_at_ms(&lease);
-        cr_assert_geq(margin_ms, LEASE_MARGIN_MIN_MS);
-        cr_assert_leq(margin_ms, LEASE_MARGIN_MAX_MS);
-        cr_assert_eq(lease_kill_at_ms(&lease) - lease_term_at_ms(&lease), session_ms / 3);
+    struct tm at = {0};
+    cr_assert_not_null(strptime(text, "%F %T", &at));
+    return timegm(&at);
+}
+
+Test(cron, next_time)
+{
+    const char *const rows[][2] = {
+        {"* * * * *", "2025-01-31 10:21:00"},          {"* * * * * *", "2025-01-31 10:20:31"},
+        {"*/15 * * * * *", "2025-01-31 10:20:45"},     {" 20\t10 * * * ", "2025-02-01 10:20:00"},
+        {"5,10-50/20 * * * *", "2025-01-31 10:30:00"}, {"0 0 31 * *", "2025-03-31 00:00:00"},
+        {"0 0 29 Feb *", "2028-02-29 00:00:00"},       {"0 9 * * mon-fri", "2025-02-03 09:00:00"},
+        {"0 0 * * 7", "2025-02-02 00:00:00"},          {"0 0 13 * fri", "2025-02-07 00:00:00"},
+        {"0 0 */13 * fri", "2025-02-14 00:00:00"},     {"59 23 31 12 *", "2025-12-31 23:59:00"},
+    };
+    int64_t friday_s = time_of("2025-01-31 10:20:30");
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct cron cron;
+        cr_assert_null(cron_parse(&cron, rows[i][0]), "%s", rows[i][0]);
+        cr_assert_eq(cron_next(&cron, CRON_MISSED_LATEST, friday_s, friday_s), time_of(rows[i][1]),
+                     "%s", rows[i][0]);
+    }
+}
+
+Test(cron, missed_times)
+{
+    struct cron cron;
+    cr_assert_null(cron_parse(&cron, "30 4 * * *"));
+    int64_t day_s = 86400;
+    int64_t last_s = time_of("2025-01-31 04:30:00");
+    int64_t third_s = last_s + 3 * day_s;
+    cr_assert_eq(cron_next(&cron, CRON_MISSED_ALL, last_s, third_s), last_s + day_s);
+    cr_assert_eq(cron_next(&cron, CRON_MISSED_LATEST, last_s, third_s + day_s - 1), third_s);
+    cr_assert_eq(cron_next(&cron, CRON_MISSED_NONE, last_s, third_s + CRON_LATE_S), third_s);
+    cr_assert_eq(cron_next(&cron, CRON_MISSED_NONE, last_s, third_s + CRON_LATE_S + 1),
+                 third_s + day_s);
+    cr_assert_eq(cron_next(&cron, CRON_MISSED_LATEST, third_s, last_s), third_s + day_s,
+                 "a clock that is behind repeats nothing");
+}
+
+Test(cron, wrong)
+{
+    const char *const texts[] = {"",
+                                 "* * * *",
+                                 "* * * * * * *",
+                                 "60 * * * *",
+                                 "* 24 * * *",
+                                 "* * 0 * *",
+                                 "* * * 13 *",
+                                 "* * * * 8",
+                                 "*/0 * * * *",
+                                 "5-1 * * * *",
+                                 "1, * * * *",
+                                 "1x * * * *",
+                                 "5/2 * * * *",
+                                 "0 0 30 2 *",
+                                 "* * * * monday",
+                                 "99999999999999999999 * * * *"};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        cr_assert_not_null(cron_parse(&(struct cron){0}, texts[i]), "%s", texts[i]);
     }
 }
 
@@ -136,6 +190,19 @@ Test(lines, progress)
     }
 }
 
+Test(lines, load)
+{
+    double load;
+    cr_assert(lines_parse_load(SPAN_LITERAL("load 1000000001"), &load) && load == LINES_LOAD_MAX);
+    cr_assert(lines_parse_load(SPAN_LITERAL("load 2.5"), &load));
+    const char *const others[] = {"",         "load ",      "load .",      "load -1",
+                                  "load nan", "load 1.2.3", "load 5 files"};
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        cr_assert_not(lines_parse_load(span_from_cstr(others[i]), &load), "%s", others[i]);
+    }
+    cr_assert_eq(load, 2.5);
+}
+
 /* ---- The command line ---- */
 
 enum { ARGUMENTS_MAX = 2 * OPTIONS_TOPICS_MAX + 16 };
@@ -183,21 +250,19 @@ Test(options, whole)
         add(&arguments, more[i]);
     }
     cr_assert_eq(parse(&options, &arguments), OPTIONS_RUN);
-    const char *const hosts[][2] = {
-        {"a", "1"}, {"b", "9092"}, {"fd00::1", "65535"}, {"::1", "9092"}, {"10.0.0.1", "92"}};
-    cr_assert_eq(options.addresses_count, 5);
+    const char *const hosts[] = {"a:1", "b:9095", "[fd00::1]:65535", "[::1]:9095", "10.0.0.1:92"};
+    cr_assert_eq(options.nodes.count, 5);
     for (size_t i = 0; i < 5; i++) {
-        cr_assert_str_eq(options.addresses[i].host, hosts[i][0]);
-        cr_assert_str_eq(options.addresses[i].port, hosts[i][1]);
+        cr_assert_str_eq(nodes_address(options.nodes.urls[i]), hosts[i]);
     }
     cr_assert_eq(options.topics_count, 2);
     cr_assert_str_eq(options.topics[1], "y");
     cr_assert_str_eq(options.argv[1], "-c");
     cr_assert_null(options.argv[3]);
-    cr_assert_eq(options.start, START_LATEST);
+    cr_assert_str_eq(options.start, "latest");
     cr_assert(options.is_quiet);
     cr_assert_eq(options.stop_timeout_ms, 10000);
-    cr_assert_eq(options.session_timeout_ms, 0);
+    cr_assert_eq(options.session_ms, 10000);
 }
 
 Test(options, wrong, .init = hush)
@@ -216,7 +281,12 @@ Test(options, wrong, .init = hush)
                                   "--stop-timeout=-1",
                                   "--stop-timeout=1s",
                                   "--commit-interval=86400001",
-                                  "--session-timeout-ms=999",
+                                  "--session-timeout-ms=0",
+                                  "--single=s",
+                                  "--back=5",
+                                  "--missed=all",
+                                  "--cron=daily",
+                                  "--name=\xff",
                                   "--unheard-of",
                                   "--rack="};
     for (size_t i = 0; i < sizeof extras / sizeof extras[0]; i++) {
@@ -247,8 +317,8 @@ Test(options, topics_limit_at_n_and_n_plus_1, .init = hush)
 Test(options, addresses_limit_at_n_and_n_plus_1, .init = hush)
 {
     for (size_t more = 0; more <= 1; more++) {
-        char list[2 * (OPTIONS_ADDRESSES_MAX + 1)];
-        size_t len = 2 * (OPTIONS_ADDRESSES_MAX + more) - 1;
+        char list[2 * (NODES_MAX + 1)];
+        size_t len = 2 * (NODES_MAX + more) - 1;
         for (size_t i = 0; i < len; i++) {
             list[i] = i % 2 == 0 ? 'a' : ',';
         }
@@ -258,5 +328,21 @@ Test(options, addresses_limit_at_n_and_n_plus_1, .init = hush)
         add(&arguments, "--topic=x");
         add(&arguments, "true");
         cr_assert_eq(parse(&options, &arguments), more ? OPTIONS_WRONG : OPTIONS_RUN);
+    }
+}
+
+Test(options, single_limit_at_n_and_n_plus_1, .init = hush)
+{
+    for (size_t more = 0; more <= 1; more++) {
+        char name[OPTIONS_SINGLE_BYTES_MAX + 2] = "";
+        memset(name, 'x', OPTIONS_SINGLE_BYTES_MAX + more);
+        struct options options;
+        struct arguments arguments = {.argc = 0};
+        add(&arguments, "work");
+        add(&arguments, "--single");
+        add(&arguments, name);
+        add(&arguments, "true");
+        cr_assert_eq(parse(&options, &arguments), more ? OPTIONS_WRONG : OPTIONS_RUN);
+        cr_assert(more || strlen(options.topics[0]) == 249);
     }
 }

@@ -6,11 +6,13 @@
 #include <unistd.h>
 
 #include "rpc/ensure.h"
+#include "server/ctl/work/options.h"
+#include "server/ctl/work/runs.h"
 #include "server/ctl/work/task.h"
 
 static const char *const names[ENVIRONMENT_OWN] = {
-    "ROSTER_GROUP",  "ROSTER_TOPIC",    "ROSTER_PARTITION",
-    "ROSTER_OFFSET", "ROSTER_METADATA", "ROSTER_OWNER_EPOCH",
+    "ROSTER_GROUP",    "ROSTER_TOPIC",       "ROSTER_PARTITION", "ROSTER_OFFSET",
+    "ROSTER_METADATA", "ROSTER_OWNER_EPOCH", "ROSTER_SHARD",     "ROSTER_TIME",
 };
 
 static bool is_own(const char *entry)
@@ -52,7 +54,9 @@ static char *span_entry(const char *name, struct span value)
     return out;
 }
 
-void environment_init(struct environment *environment, const char *group, const struct task *task)
+void environment_init(struct environment *environment,
+                      const struct options *options,
+                      const struct task *task)
 {
     size_t count = 0;
     size_t at = 0;
@@ -67,12 +71,15 @@ void environment_init(struct environment *environment, const char *group, const 
         }
     }
     char **own = environment->own;
-    own[0] = entry(names[0], group);
-    own[1] = entry(names[1], task->topic);
-    own[2] = number_entry(names[2], task->partition);
+    const char *slash = strchr(task->shard, '/');
+    own[0] = entry(names[0], options->group);
+    own[1] = span_entry(names[1], span_of(task->shard, (size_t)(slash - task->shard)));
+    own[2] = entry(names[2], slash + 1);
     own[3] = number_entry(names[3], task->position);
     own[4] = span_entry(names[4], buf_span(&task->metadata));
-    own[5] = task->has_owner_epoch ? number_entry(names[5], task->owner_epoch) : NULL;
+    own[5] = number_entry(names[5], task->owner_epoch);
+    own[6] = entry(names[6], slash + 1);
+    own[7] = options->has_cron ? number_entry(names[7], runs_time_s(task)) : NULL;
     for (size_t i = 0; i < ENVIRONMENT_OWN && own[i] != NULL; i++) {
         environment->entries[at++] = own[i];
     }

@@ -2,18 +2,19 @@
 #ifndef CTL_WORK_ENVIRONMENT_H
 #define CTL_WORK_ENVIRONMENT_H
 
+struct options;
 struct task;
 
-enum { ENVIRONMENT_OWN = 6 };
+enum { ENVIRONMENT_OWN = 8 };
 
 struct environment {
     char **entries;             /* ends with NULL */
     char *own[ENVIRONMENT_OWN]; /* the entries that this struct must free */
 };
 
-/* [task] must have a name and a position. Without an ownership epoch there is no
- * ROSTER_OWNER_EPOCH. */
-void environment_init(struct environment *environment, const char *group, const struct task *task);
+void environment_init(struct environment *environment,
+                      const struct options *options,
+                      const struct task *task);
 void environment_close(struct environment *environment);
 
 #endif

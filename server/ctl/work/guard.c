@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -18,7 +19,7 @@
 #include "server/ctl/work/kin.h"
 #include "server/system/clock.h"
 
-enum { CONTROL = STDIN_FILENO, PAUSE_MIN_MS = 1, PAUSE_MAX_MS = 200 };
+enum { CONTROL = STDIN_FILENO, PAUSE_MIN_MS = 2, PAUSE_MAX_MS = 200 };
 
 struct guard {
     struct guard_order order;
@@ -85,23 +86,27 @@ static bool has_ended(const struct guard *g)
            info.si_pid == g->command;
 }
 
-/* Returns when no process is left. Processes of another user cannot be killed; waits for them. */
+/* Returns false if no child is left. */
+static bool reap(struct guard *g)
+{
+    int status;
+    pid_t ended;
+    while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+        g->status = ended == g->command ? status : g->status;
+    }
+    return ended == 0 || errno != ECHILD;
+}
+
+/* Returns when no process is left. Processes of another user cannot be killed; waits for them. The
+ * search for those that have left the process group reads all of /proc, and is rarely needed. */
 static void end_everything(struct guard *g)
 {
-    long pause_ms = PAUSE_MIN_MS;
     kill(-g->command, SIGKILL);
-    for (;;) {
-        int status;
-        pid_t ended;
-        kin_kill(NULL, NULL);
-        while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
-            g->status = ended == g->command ? status : g->status;
+    for (int pause_ms = PAUSE_MIN_MS; reap(g); pause_ms = MIN(2 * pause_ms, PAUSE_MAX_MS)) {
+        if (pause_ms > PAUSE_MIN_MS) {
+            kin_kill(NULL, NULL);
         }
-        if (ended < 0 && errno == ECHILD) {
-            return;
-        }
-        poll(NULL, 0, (int)pause_ms);
-        pause_ms = pause_ms * 2 < PAUSE_MAX_MS ? pause_ms * 2 : PAUSE_MAX_MS;
+        poll(NULL, 0, pause_ms);
     }
 }
 
@@ -204,7 +209,7 @@ int guard_run(int argc, char **argv)
     while (!g.has_order && !g.is_orphan) {
         wait_for_news(&g);
     }
-    if (!g.is_orphan && start(&g, argv + 1)) {
+    if (!g.is_orphan && clock_boottime_ms() < g.order.term_at_ms && start(&g, argv + 1)) {
         while (!obey(&g) && !has_ended(&g)) {
             wait_for_news(&g);
         }

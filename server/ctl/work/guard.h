@@ -5,7 +5,7 @@
  *
  * The guard kills the command and everything that the command has started when
  *   - the time in its last order has come. The worker sends a new order after each accepted
- *     heartbeat. So if the worker hangs or has lost its connection, the command ends in time;
+ *     beat. So if the worker hangs or has lost its connection, the command ends in time;
  *   - the control connection ends, because the worker has died;
  *   - the command has ended. What it has left running must not run beside its successor.
  *
@@ -24,8 +24,8 @@
 #define GUARD_NAME "roster-guard"
 
 /* The worker sends orders on the control connection, which is the guard's descriptor 0. The first
- * order starts the command; the last one counts. Times are those of CLOCK_BOOTTIME, which goes on
- * while the machine sleeps and cannot be set. */
+ * order starts the command, unless its time has passed; the last one counts. Times are those of
+ * CLOCK_BOOTTIME, which goes on while the machine sleeps and cannot be set. */
 struct guard_order {
     int64_t term_at_ms; /* when the command's process group gets SIGTERM */
     int64_t kill_at_ms; /* when everything gets SIGKILL */

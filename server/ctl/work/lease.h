@@ -1,41 +1,33 @@
-/* Says how long commands may run after the last accepted heartbeat, so that they end before the
- * coordinator ends the member's session. Pure; the caller passes the time (CLOCK_BOOTTIME).
+/* Says how long commands may run after the last accepted beat, so that they end before the
+ * cluster's promise does. Pure; the caller passes the time (CLOCK_BOOTTIME).
  *
- *     sending of the last accepted heartbeat
- *     |<------------------ session ------------------->|
- *     |------ commands run ------|--- grace ---|-margin-|
- *                              SIGTERM       SIGKILL
- *
- * The coordinator counts the session from the moment when it gets the heartbeat, which is after
- * it was sent. So commands that end within this time end before another member can get the
- * partition. */
+ *     sending of the last accepted beat
+ *     |<--------------- valid_ms -------------->|
+ *     |------ commands run ------|--- grace ---|-|
+ *                             SIGTERM       SIGKILL */
 #ifndef CTL_WORK_LEASE_H
 #define CTL_WORK_LEASE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+/* All zero: nothing is promised. */
 struct lease {
-    int64_t session_ms;
-    int64_t stop_timeout_ms; /* the time between the signals; at most a third of the session */
-    int64_t sent_ms;         /* when the last accepted heartbeat was sent; 0: there was none */
+    int64_t term_at_ms;
+    int64_t kill_at_ms;
 };
 
-/* The margin is a tenth of the session, within these limits. Killing takes a moment, too. */
-enum { LEASE_MARGIN_MIN_MS = 200, LEASE_MARGIN_MAX_MS = 2000 };
+/* Killing takes a moment, too: this long, or a tenth of the promise if that is less. */
+enum { LEASE_KILLING_MS = 200 };
 
-/* A heartbeat that was sent at [sent_ms] has been accepted. The latest one counts. */
-void lease_renew(struct lease *lease, int64_t sent_ms);
-/* The worker is not a member of the group any more. */
-void lease_end(struct lease *lease);
-
-int64_t lease_term_at_ms(const struct lease *lease);
-int64_t lease_kill_at_ms(const struct lease *lease);
+/* A beat that was sent at [sent_ms] has been accepted. The grace is [stop_timeout_ms], and at most
+ * a third of the promise. */
+struct lease lease_of(int64_t sent_ms, int64_t valid_ms, int64_t stop_timeout_ms);
 
 /* Whether a command may run. */
 static inline bool lease_is_good(const struct lease *lease, int64_t now_ms)
 {
-    return now_ms < lease_term_at_ms(lease);
+    return now_ms < lease->term_at_ms;
 }
 
 #endif

@@ -1,5 +1,7 @@
 #include "server/ctl/work/lines.h"
 
+#include <stdlib.h>
+
 static void take_rest(struct lines *lines, bool is_complete, lines_take *take, void *ctx)
 {
     bool is_whole = is_complete && !lines->is_continuing;
@@ -63,5 +65,24 @@ bool lines_parse_progress(struct span line, struct progress *progress)
     progress->offset = offset;
     progress->metadata =
         at < line.len ? span_of(line.data + at + 1, line.len - at - 1) : SPAN_EMPTY;
+    return true;
+}
+
+bool lines_parse_load(struct span line, double *load)
+{
+    struct span word = SPAN_LITERAL("load ");
+    char number[32] = "";
+    char *end;
+    size_t len = line.len - word.len;
+    if (line.len <= word.len || len >= sizeof number ||
+        memcmp(line.data, word.data, word.len) != 0) {
+        return false;
+    }
+    memcpy(number, line.data + word.len, len);
+    double value = strtod(number, &end);
+    if (strspn(number, "0123456789.") != len || *end != '\0') {
+        return false;
+    }
+    *load = value < LINES_LOAD_MAX ? value : LINES_LOAD_MAX;
     return true;
 }

@@ -1,9 +1,10 @@
-/* Cuts a command's output into lines, and finds the lines that report progress:
+/* Cuts a command's output into lines, and finds the lines that report progress or load:
  *
  *     offset 4711
  *     offset 4711 any text: stored with the offset
+ *     load 2.5
  *
- * The number is the offset at which the next owner goes on: one more than the last that is done.
+ * The offset is that at which the next owner goes on: one more than the last that is done.
  * Such a line counts only if its newline has come, because a killed command may have written half
  * of a number. All other lines are output. Pure. */
 #ifndef CTL_WORK_LINES_H
@@ -17,6 +18,9 @@
 
 /* A longer line is cut into pieces of this length. They are output. */
 enum { LINES_BYTES_MAX = 8192 };
+
+/* A higher load counts as this one. */
+enum { LINES_LOAD_MAX = 1000000000 };
 
 struct lines {
     struct buf rest;    /* the beginning of a line whose end has not come yet */
@@ -38,5 +42,8 @@ struct progress {
 
 /* Returns false if the line does not report progress. */
 bool lines_parse_progress(struct span line, struct progress *progress);
+
+/* Returns false if the line does not report a load, and leaves [*load] alone then. */
+bool lines_parse_load(struct span line, double *load);
 
 #endif

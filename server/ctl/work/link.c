@@ -1,232 +1,252 @@
 #include "server/ctl/work/link.h"
 
+#include <curl/curl.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/buf.h"
+#include "rpc/build.h"
 #include "rpc/ensure.h"
-#include "rpc/frame.h"
-#include "rpc/limits.h"
+#include "server/ctl/work/backoff.h"
+#include "server/system/log.h"
 
-enum { READ_BYTES = 64 * 1024, RESPONSE_BYTES_MAX = RPC_FRAME_BYTES_DEFAULT };
+enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, ANSWER_BYTES_MAX = 256 << 20 };
 
-struct link {
-    uv_tcp_t tcp;
-    uv_timer_t timer; /* the request's timeout; also reports immediate failures from the loop */
-    uv_connect_t connect;
-    struct buf input; /* the part of the response that has arrived */
-    struct arena arena;
-    const char *client_id;
-    const struct api *api; /* of the unanswered request; NULL: there is none */
-    struct link_request request;
-    int32_t correlation_id;
-    bool is_lost;
-    bool is_closed;
-    int closing; /* handles whose close callback has not come yet */
+struct transfer {
+    CURL *curl; /* NULL: none is under way */
+    struct buf answer;
 };
 
-static char read_bytes[READ_BYTES];
+struct link {
+    uv_timer_t timer;
+    CURLM *multi;
+    struct curl_slist *headers;
+    const struct nodes *nodes;
+    size_t at;                  /* the last one of [nodes] that was tried */
+    char node[NODES_URL_BYTES]; /* whom to ask */
+    /* A request that was overtaken runs to its end, so that its connection can be used again. */
+    struct transfer transfers[2];
+    size_t newest;
+    struct link_request request; /* of the newest; only done and ctx are valid */
+    struct backoff pause;
+    int64_t patience_min_ms;
+    int64_t patience_ms;
+    struct log_rate misses;
+};
+
+/* ---- Answers ---- */
+
+static void end_transfer(struct link *link, struct transfer *transfer)
+{
+    if (transfer->curl != NULL) {
+        curl_multi_remove_handle(link->multi, transfer->curl);
+        curl_easy_cleanup(transfer->curl);
+        buf_close(&transfer->answer);
+        *transfer = (struct transfer){0};
+    }
+}
+
+static void choose_node(struct link *link, const char *location)
+{
+    if (location != NULL && strncmp(location, "http://", strlen("http://")) == 0) {
+        const char *end = strchrnul(nodes_address(location), '/');
+        snprintf(link->node, sizeof link->node, "%.*s", (int)(end - location), location);
+        return;
+    }
+    link->at = (link->at + 1) % link->nodes->count;
+    if (strcmp(link->nodes->urls[link->at], link->node) == 0) {
+        link->at = (link->at + 1) % link->nodes->count;
+    }
+    memcpy(link->node, link->nodes->urls[link->at], sizeof link->node);
+}
+
+static void adapt_patience(struct link *link, bool is_late)
+{
+    int64_t least_ms = link->patience_min_ms;
+    int64_t ms = is_late ? link->patience_ms * 3 / 2 : link->patience_ms * 7 / 8;
+    link->patience_ms = ms < least_ms ? least_ms : ms > 4 * least_ms ? 4 * least_ms : ms;
+}
+
+static void give_answer(struct link *link, const struct transfer *transfer, CURLcode code)
+{
+    struct link_answer answer = {.node = link->node};
+    struct log_sentence sentence;
+    const char *location = NULL;
+    if (code == CURLE_OK) {
+        curl_easy_getinfo(transfer->curl, CURLINFO_RESPONSE_CODE, &answer.status);
+        curl_easy_getinfo(transfer->curl, CURLINFO_REDIRECT_URL, &location);
+        answer.body = json_loadb((const char *)transfer->answer.data, transfer->answer.len,
+                                 JSON_ALLOW_NUL, NULL);
+    }
+    const char *message = code == CURLE_OK
+                              ? json_string_value(json_object_get(answer.body, "message"))
+                              : curl_easy_strerror(code);
+    answer.message = log_sentence(&sentence, span_from_cstr(message == NULL ? "" : message));
+    answer.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
+    adapt_patience(link, code == CURLE_OPERATION_TIMEDOUT);
+    if (code != CURLE_OK || answer.status >= 500) {
+        log_limited(&link->misses, LOG_LEVEL_WARN, "no_answer node=%s reason=\"%s\"",
+                    nodes_address(link->node), answer.message);
+    }
+    if (code != CURLE_OK || answer.status >= 500 || location != NULL) {
+        answer.status = 0;
+        answer.pause_ms = backoff_take(&link->pause);
+    }
+    link->request.done(link->request.ctx, &answer);
+    if (answer.status == 0) {
+        choose_node(link, location);
+    } else {
+        backoff_reset(&link->pause);
+    }
+    json_decref(answer.body);
+}
+
+/* ---- libcurl in the loop ---- */
+
+static void act(struct link *link, curl_socket_t socket, int events)
+{
+    int count;
+    curl_multi_socket_action(link->multi, socket, events, &count);
+    for (const CURLMsg *ended; (ended = curl_multi_info_read(link->multi, &count)) != NULL;) {
+        size_t which = ended->easy_handle == link->transfers[0].curl ? 0 : 1;
+        if (which == link->newest) {
+            give_answer(link, &link->transfers[which], ended->data.result);
+        }
+        end_transfer(link, &link->transfers[which]);
+    }
+}
+
+static void on_ready(uv_poll_t *poll, int status, int events)
+{
+    uv_os_fd_t socket = -1;
+    uv_fileno((uv_handle_t *)poll, &socket);
+    events = status < 0 ? UV_READABLE | UV_WRITABLE : events; /* libcurl then finds the error */
+    act(poll->data, socket,
+        (events & UV_READABLE ? CURL_CSELECT_IN : 0) |
+            (events & UV_WRITABLE ? CURL_CSELECT_OUT : 0));
+}
+
+static void on_due(uv_timer_t *timer)
+{
+    act(timer->data, CURL_SOCKET_TIMEOUT, 0);
+}
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct link *link = handle->data;
-    if (--link->closing == 0) {
-        buf_close(&link->input);
-        arena_close(&link->arena);
-        free(link);
+    free(handle);
+}
+
+static int watch_socket(CURL *curl, curl_socket_t socket, int what, void *ctx, void *assigned)
+{
+    struct link *link = ctx;
+    uv_poll_t *poll = assigned;
+    (void)curl;
+    if (what == CURL_POLL_REMOVE) {
+        if (poll != NULL) {
+            uv_close((uv_handle_t *)poll, on_closed);
+        }
+        return 0;
     }
-}
-
-void link_close(struct link *link)
-{
-    ensure(!link->is_closed);
-    link->is_closed = true;
-    link->closing = 2;
-    uv_close((uv_handle_t *)&link->tcp, on_closed);
-    uv_close((uv_handle_t *)&link->timer, on_closed);
-}
-
-/* done() may close the link or send the next request. */
-static void end_request(struct link *link, enum link_end end, const void *response)
-{
-    link->is_lost |= end != LINK_REPLY;
-    if (link->api != NULL && !link->is_closed) {
-        link->api = NULL;
-        uv_timer_stop(&link->timer);
-        link->request.done(link->request.ctx, end, response);
+    if (poll == NULL) {
+        poll = malloc(sizeof *poll);
+        ensure(poll != NULL && uv_poll_init(link->timer.loop, poll, socket) == 0);
+        poll->data = link;
+        curl_multi_assign(link->multi, socket, poll);
+        fcntl(socket, F_SETFD, FD_CLOEXEC); /* a command must not keep the connection open */
     }
+    return uv_poll_start(
+        poll, (what & CURL_POLL_IN ? UV_READABLE : 0) | (what & CURL_POLL_OUT ? UV_WRITABLE : 0),
+        on_ready);
 }
 
-static void on_timer(uv_timer_t *timer)
+static int set_timer(CURLM *multi, long ms, void *ctx)
 {
-    struct link *link = timer->data;
-    end_request(link, link->is_lost ? LINK_LOST : LINK_TIMEOUT, NULL);
+    struct link *link = ctx;
+    (void)multi;
+    uv_update_time(link->timer.loop);
+    /* The loop counts whole milliseconds, and libcurl ignores a timer that comes early. */
+    return ms < 0 ? uv_timer_stop(&link->timer)
+                  : uv_timer_start(&link->timer, on_due, ms == 0 ? 0 : (uint64_t)ms + 2, 0);
 }
 
-/* May be called inside link_send(). So the timer tells the owner, from the loop. */
-static void lose(struct link *link)
+struct link *link_new(uv_loop_t *loop, const struct nodes *nodes, int64_t patience_ms)
 {
-    link->is_lost = true;
-    if (link->api != NULL && !link->is_closed) {
-        uv_timer_start(&link->timer, on_timer, 0, 0);
-    }
+    struct link *link = malloc(sizeof *link);
+    ensure(link != NULL && curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+    *link = (struct link){
+        .timer.data = link,
+        .multi = curl_multi_init(),
+        .headers = curl_slist_append(NULL, "Content-Type: application/json"),
+        .nodes = nodes,
+        .pause = {.first_ms = PAUSE_FIRST_MS, .most_ms = PAUSE_MAX_MS},
+        .patience_min_ms = patience_ms,
+        .patience_ms = patience_ms,
+    };
+    ensure(link->multi != NULL && link->headers != NULL);
+    memcpy(link->node, nodes->urls[0], sizeof link->node);
+    uv_timer_init(loop, &link->timer);
+    curl_multi_setopt(link->multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
+    curl_multi_setopt(link->multi, CURLMOPT_SOCKETDATA, link);
+    curl_multi_setopt(link->multi, CURLMOPT_TIMERFUNCTION, set_timer);
+    curl_multi_setopt(link->multi, CURLMOPT_TIMERDATA, link);
+    return link;
 }
 
-/* ---- Responses ---- */
-
-static void take_response(struct link *link, struct span content)
+void link_free(struct link *link)
 {
-    struct reader reader = reader_of(content);
-    const struct kafka_schema *schema = link->api->response();
-    void *response = arena_alloc(&link->arena, schema->size);
-    bool is_good =
-        frame_read_response(&reader, link->api, link->request.version, link->correlation_id) ==
-            CODEC_OK &&
-        codec_decode(schema, link->request.version, &reader, &link->arena, response) == CODEC_OK;
-    end_request(link, is_good ? LINK_REPLY : LINK_LOST, is_good ? response : NULL);
-    arena_reset(&link->arena, READ_BYTES);
-}
-
-static void take_bytes(struct link *link)
-{
-    struct frame frame;
-    enum frame_status status = frame_parse(buf_span(&link->input), RESPONSE_BYTES_MAX, &frame);
-    if (status == FRAME_INCOMPLETE) {
-        return;
-    }
-    /* There is one response to each request, so further bytes are an error. */
-    if (status == FRAME_INVALID || link->api == NULL ||
-        link->input.len != FRAME_PREFIX_BYTES + frame.size) {
-        end_request(link, LINK_LOST, NULL);
-        return;
-    }
-    struct buf content = link->input;
-    link->input = BUF_EMPTY;
-    take_response(link, span_of(content.data + FRAME_PREFIX_BYTES, frame.size));
-    buf_close(&content);
-}
-
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    (void)handle;
-    (void)suggested;
-    *buf = uv_buf_init(read_bytes, sizeof read_bytes);
-}
-
-static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
-{
-    struct link *link = stream->data;
-    if (count < 0) {
-        uv_read_stop(stream);
-        end_request(link, LINK_LOST, NULL);
-    } else if (count > 0 && !link->is_lost) {
-        buf_append(&link->input, buf->base, (size_t)count);
-        take_bytes(link);
-    }
+    end_transfer(link, &link->transfers[0]);
+    end_transfer(link, &link->transfers[1]);
+    curl_multi_cleanup(link->multi);
+    curl_slist_free_all(link->headers);
+    uv_close((uv_handle_t *)&link->timer, on_closed); /* the link begins with its timer */
 }
 
 /* ---- Requests ---- */
 
-/* The reply may come before libuv reports that the request was written, so the bytes have an owner
- * of their own. */
-struct writing {
-    uv_write_t write;
-    struct link *link;
-    struct buf bytes;
-};
-
-static void on_written(uv_write_t *write, int status)
+static size_t on_data(char *data, size_t size, size_t count, void *ctx)
 {
-    struct writing *writing = write->data;
-    struct link *link = writing->link;
-    buf_close(&writing->bytes);
-    free(writing);
-    if (status != 0 && status != UV_ECANCELED) {
-        lose(link);
-    }
-}
-
-/* Takes over [content]. */
-static void write_bytes(struct link *link, struct buf content)
-{
-    struct writing *writing = calloc(1, sizeof *writing);
-    ensure(writing != NULL);
-    struct buf *bytes = &writing->bytes;
-    *bytes = content;
-    writing->write.data = writing;
-    writing->link = link;
-    uv_buf_t out = uv_buf_init((char *)bytes->data, (unsigned)bytes->len);
-    if (uv_write(&writing->write, (uv_stream_t *)&link->tcp, &out, 1, on_written) != 0) {
-        buf_close(bytes);
-        free(writing);
-        lose(link);
-    }
-}
-
-static void write_request(struct link *link, const struct link_request *request)
-{
-    struct buf bytes = BUF_EMPTY;
-    size_t start = frame_begin_request(&bytes, link->api, request->version, link->correlation_id,
-                                       span_from_cstr(link->client_id));
-    codec_encode(link->api->request(), request->version, request->body, &bytes);
-    frame_end_response(&bytes, start);
-    write_bytes(link, bytes);
-}
-
-void link_try_http(struct link *link)
-{
-    static const char request[] = "GET /livez HTTP/1.0\r\n\r\n";
-    struct buf bytes = BUF_EMPTY;
-    buf_append(&bytes, request, sizeof request - 1);
-    write_bytes(link, bytes);
-}
-
-bool link_speaks_http(const struct link *link)
-{
-    struct span mark = SPAN_LITERAL("HTTP/");
-    return link->input.len >= mark.len && span_equal(span_of(link->input.data, mark.len), mark);
+    struct buf *answer = ctx;
+    buf_append(answer, data, size * count);
+    return answer->len > ANSWER_BYTES_MAX ? 0 : size * count;
 }
 
 void link_send(struct link *link, const struct link_request *request)
 {
-    ensure(link->api == NULL && !link->is_closed);
+    char *url;
     link->request = *request;
-    link->request.body = NULL;
-    link->api = api_find(request->api_key);
-    ensure(link->api != NULL);
-    link->correlation_id++;
-    uv_update_time(link->timer.loop);
-    uv_timer_start(&link->timer, on_timer, (uint64_t)(link->is_lost ? 0 : request->timeout_ms), 0);
-    if (link->is_lost) {
-        return;
+    link->newest = 1 - link->newest;
+    struct transfer *transfer = &link->transfers[link->newest];
+    end_transfer(link, transfer);
+    CURL *curl = transfer->curl = curl_easy_init();
+    ensure(curl != NULL && asprintf(&url, "%s%s", link->node, request->path) > 0);
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    free(url);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, link->headers);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);        /* never waits for a name server */
+    curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a pod comes back at another address */
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(request->wait_ms + link->patience_ms));
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->answer);
+    if (request->body != NULL) {
+        char *text = json_dumps(request->body, JSON_COMPACT);
+        ensure(text != NULL);
+        curl_easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, text);
+        free(text);
     }
-    write_request(link, request);
+    ensure(curl_multi_add_handle(link->multi, curl) == CURLM_OK);
 }
 
-static void on_connected(uv_connect_t *connect, int status)
+char *link_path(const char *before, const char *name, const char *after)
 {
-    struct link *link = connect->data;
-    if (status != 0 && status != UV_ECANCELED) {
-        lose(link);
-    } else if (status == 0 && uv_read_start((uv_stream_t *)&link->tcp, on_alloc, on_read) != 0) {
-        lose(link);
-    }
-}
-
-struct link *link_open(uv_loop_t *loop, const struct sockaddr *address, const char *client_id)
-{
-    struct link *link = calloc(1, sizeof *link);
-    ensure(link != NULL);
-    link->client_id = client_id;
-    arena_init(&link->arena, RPC_CALL_ARENA_BYTES);
-    uv_timer_init(loop, &link->timer);
-    uv_tcp_init(loop, &link->tcp);
-    link->timer.data = link;
-    link->tcp.data = link;
-    link->connect.data = link;
-    if (uv_tcp_connect(&link->connect, &link->tcp, address, on_connected) != 0) {
-        lose(link);
-    } else {
-        uv_tcp_nodelay(&link->tcp, 1);
-    }
-    return link;
+    char *path;
+    char *escaped = curl_easy_escape(NULL, name, 0);
+    ensure(escaped != NULL && asprintf(&path, "%s%s%s", before, escaped, after) > 0);
+    curl_free(escaped);
+    return path;
 }

@@ -1,43 +1,50 @@
-/* A connection to a node, for one request at a time. */
+/* Requests to the workers' port of the leader, by libcurl inside our loop.
+ *
+ * The link remembers whom to ask: the node that answered last, the one that a redirection has
+ * named, or the next one of --bootstrap. It repeats nothing itself, because a promise counts from
+ * the sending of the very beat that was accepted. */
 #ifndef CTL_WORK_LINK_H
 #define CTL_WORK_LINK_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/socket.h>
 #include <uv.h>
+
+#include "server/ctl/nodes.h"
 
 struct link;
 
-/* How a request ended. After LINK_LOST and LINK_TIMEOUT the connection cannot be used any more. */
-enum link_end { LINK_REPLY, LINK_LOST, LINK_TIMEOUT };
-
-/* Called once for each request, from the loop and never from inside link_send(). [response] is the
- * API's struct …_response, valid during the call, or NULL without LINK_REPLY. The function may
- * close the link. */
-typedef void link_done(void *ctx, enum link_end end, const void *response);
+/* Valid during done(). */
+struct link_answer {
+    long status;         /* 0: no leader has answered; ask again after pause_ms */
+    json_t *body;        /* NULL: there was no JSON */
+    const char *node;    /* the URL of the node that was asked */
+    const char *message; /* of an error, fit for a log line */
+    int64_t pause_ms;
+    bool was_closed; /* the node closed the connection without a word */
+};
 
 struct link_request {
-    int16_t api_key;
-    int16_t version;
-    const void *body; /* the API's struct …_request; only read during link_send() */
-    int64_t timeout_ms;
-    link_done *done;
+    const char *method;
+    const char *path;
+    const json_t *body; /* NULL: none */
+    int64_t wait_ms;    /* how long the node may hold the answer */
+    /* Called from the loop, and never from inside link_send(). It must not call the link. */
+    void (*done)(void *ctx, const struct link_answer *answer);
     void *ctx;
 };
 
-/* Begins to connect; a request may be sent at once. */
-struct link *link_open(uv_loop_t *loop, const struct sockaddr *address, const char *client_id);
+/* Borrows [nodes]. A node has [patience_ms] for an answer, and up to four times as long after nodes
+ * have been late. */
+struct link *link_new(uv_loop_t *loop, const struct nodes *nodes, int64_t patience_ms);
+/* The loop must run once more afterwards. */
+void link_free(struct link *link);
 
-/* done() of an unanswered request is not called any more. */
-void link_close(struct link *link);
-
-/* The request before must have been answered. */
+/* Copies [request]. If the request before has no answer yet, its done() is not called any more. */
 void link_send(struct link *link, const struct link_request *request);
 
-/* In place of link_send() on a new link: sends a request of HTTP. link_speaks_http() becomes true
- * when an answer of that protocol has come. */
-void link_try_http(struct link *link);
-bool link_speaks_http(const struct link *link);
+/* Returns [before], the escaped [name] and [after] as one string, which the caller frees. */
+char *link_path(const char *before, const char *name, const char *after);
 
 #endif

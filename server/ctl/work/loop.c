@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -20,30 +21,21 @@ enum { SIGNAL_ECHO_MS = 1000 };
 
 static const int signal_numbers[WORKER_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
-/* ---- Tasks ---- */
+/* A node has a tenth of the session for an answer, within these limits. */
+enum { PATIENCE_MIN_MS = 250, PATIENCE_MAX_MS = 2000 };
 
-static void release(struct worker *worker, struct task **at)
+static int64_t earlier(int64_t a, int64_t b)
 {
-    struct task *task = *at;
-    log_event(LOG_LEVEL_INFO, "released partition=%s", task->label);
-    *at = task->next;
-    task_free(task);
-    worker->tasks_version++; /* the next heartbeat follows at once and gives the partition back */
+    return a < b ? a : b;
 }
+
+/* ---- Tasks ---- */
 
 static int64_t turn_tasks(struct worker *worker, int64_t now_ms)
 {
     int64_t due_ms = INT64_MAX;
-    for (struct task **at = &worker->tasks; *at != NULL;) {
-        struct task *task = *at;
-        int64_t at_ms = task_turn(task, now_ms);
-        if (task_is_over(task)) {
-            release(worker, at);
-            due_ms = now_ms;
-            continue;
-        }
-        due_ms = at_ms < due_ms ? at_ms : due_ms;
-        at = &task->next;
+    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+        due_ms = earlier(due_ms, task_turn(task, now_ms));
     }
     return due_ms;
 }
@@ -52,20 +44,17 @@ static int64_t turn_tasks(struct worker *worker, int64_t now_ms)
 
 static void note_lost_contact(struct worker *worker, int64_t now_ms)
 {
-    if (!worker->is_out_of_touch && worker->member.epoch != 0 &&
-        !lease_is_good(&worker->lease, now_ms)) {
+    if (!worker->is_out_of_touch && worker->member.has_joined &&
+        worker->member.state == MEMBER_BEATING && !lease_is_good(&worker->lease, now_ms)) {
         worker->is_out_of_touch = true;
-        log_event(LOG_LEVEL_WARN,
-                  "contact_lost group=%s last_heartbeat_ms_ago=%lld session_timeout_ms=%lld "
-                  "effect=\"the commands are stopped\"",
-                  worker->options.group, (long long)(now_ms - worker->lease.sent_ms),
-                  (long long)worker->lease.session_ms);
+        log_event(LOG_LEVEL_WARN, "contact_lost group=%s effect=\"the commands are stopped\"",
+                  worker->options.group);
     }
 }
 
 /* ---- Orphans ---- */
 
-static bool is_guard(void *ctx, pid_t pid)
+static bool is_ours(void *ctx, pid_t pid)
 {
     const struct worker *worker = ctx;
     for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
@@ -73,7 +62,7 @@ static bool is_guard(void *ctx, pid_t pid)
             return true;
         }
     }
-    return false;
+    return worker->keeper.process != NULL && worker->keeper.process->pid == pid;
 }
 
 /* Kills the processes that a guard has left because it was killed itself. */
@@ -86,13 +75,13 @@ static int64_t end_orphans(struct worker *worker, int64_t now_ms)
     if (!is_any) {
         return INT64_MAX;
     }
-    if (kin_kill(is_guard, worker) > 0) {
+    if (kin_kill(is_ours, worker) > 0) {
         return now_ms + AGAIN_MS;
     }
     for (struct task *task = worker->tasks; task != NULL; task = task->next) {
         if (task->command != NULL && command_is_orphaned(task->command)) {
-            log_event(LOG_LEVEL_ERROR, "guard_died partition=%s effect=\"its command was killed\"",
-                      task->label);
+            log_event(LOG_LEVEL_ERROR, "guard_died shard=%s effect=\"its command was killed\"",
+                      task->shard);
             command_is_cleared(task->command);
         }
     }
@@ -141,13 +130,10 @@ static int64_t turn_end(struct worker *worker, int64_t now_ms)
     if (!worker->is_ending) {
         return INT64_MAX;
     }
-    if (worker->tasks == NULL && !worker->member.is_known) {
-        worker->is_over = true;
-    } else if (now_ms >= worker->ending_by_ms && !worker->is_over) {
+    if (now_ms >= worker->ending_by_ms) {
         log_event(LOG_LEVEL_ERROR, "not_handed_back group=%s effect=\"%s\"", worker->options.group,
                   "other members get the rest when our session ends");
-        worker->status = WORK_UNFINISHED;
-        worker->is_over = true;
+        _exit(WORK_UNFINISHED); /* the guards kill what is left, and the keeper goes on trying */
     }
     return worker->ending_by_ms;
 }
@@ -162,10 +148,8 @@ static void close_handle(uv_handle_t *handle, void *ctx)
 
 static void close_worker(struct worker *worker)
 {
-    contact_close(&worker->contact);
-    if (worker->tasks != NULL) {
-        _exit(worker->status); /* some commands have not ended; their guards kill them */
-    }
+    member_close(worker);
+    link_free(worker->link);
     uv_close((uv_handle_t *)&worker->prepare, NULL);
     uv_close((uv_handle_t *)&worker->timer, NULL);
     for (size_t i = 0; i < WORKER_SIGNALS; i++) {
@@ -180,29 +164,23 @@ static void on_timer(uv_timer_t *timer)
     (void)timer; /* only wakes the loop, which then calls turn() */
 }
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static void turn(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
+    if (worker->is_over) {
+        close_worker(worker);
+        return;
+    }
     int64_t now_ms = clock_boottime_ms();
     note_lost_contact(worker, now_ms);
     int64_t due_ms = end_orphans(worker, now_ms);
     due_ms = earlier(due_ms, turn_tasks(worker, now_ms));
-    due_ms = earlier(due_ms, contact_turn(&worker->contact, now_ms));
-    if (worker->contact.has_wrong_port) {
-        worker_end(worker, WORK_USAGE, "wrong_port");
-    }
+    due_ms = earlier(due_ms, keeper_turn(&worker->keeper, &worker->loop, &worker->options,
+                                         worker->member.path, now_ms));
     due_ms = earlier(due_ms, member_turn(worker, now_ms));
-    due_ms = earlier(due_ms, offsets_turn(worker, now_ms));
     due_ms = earlier(due_ms, turn_output(worker, now_ms));
     due_ms = earlier(due_ms, turn_end(worker, now_ms));
-    if (worker->is_over) {
-        close_worker(worker);
-    } else if (due_ms == INT64_MAX) {
+    if (due_ms == INT64_MAX) {
         uv_timer_stop(&worker->timer);
     } else {
         uv_update_time(&worker->loop);
@@ -224,12 +202,13 @@ static void open_worker(struct worker *worker)
         worker->signals[i].data = worker;
         uv_signal_start(&worker->signals[i], on_signal, signal_numbers[i]);
     }
-    arena_init(&worker->arena, SIZE_MAX);
-    contact_init(&worker->contact, &worker->loop, &worker->options);
-    member_init(&worker->member);
+    worker->link =
+        link_new(&worker->loop, &worker->options.nodes,
+                 MAX(PATIENCE_MIN_MS, MIN(worker->options.session_ms / 10, PATIENCE_MAX_MS)));
+    keeper_init(&worker->keeper);
+    member_init(worker);
     output_init(&worker->outputs[0], STDOUT_FILENO);
     output_init(&worker->outputs[1], STDERR_FILENO);
-    worker->lease.stop_timeout_ms = worker->options.stop_timeout_ms;
 }
 
 /* We need three descriptors for each command. The commands get the old limit. */
@@ -253,7 +232,6 @@ int loop_run(struct worker *worker)
     output_flush(&worker->outputs[1]);
     output_close(&worker->outputs[0]);
     output_close(&worker->outputs[1]);
-    arena_close(&worker->arena);
     int error = uv_loop_close(&worker->loop);
     ensure(error == 0);
     if (worker->status == EXIT_SUCCESS && worker->has_lost_progress) {

@@ -1,8 +1,7 @@
 /* The event loop of `rosterctl work`.
  *
  * Callbacks only change the worker's state. Once in each turn the loop then does what is due, in
- * this order: commands that lost their guard, tasks, the search for the coordinator, heartbeats,
- * offsets and commits, output. */
+ * this order: commands that lost their guard, tasks, the keeper, beats, output. */
 #ifndef CTL_WORK_LOOP_H
 #define CTL_WORK_LOOP_H
 

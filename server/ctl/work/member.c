@@ -1,247 +1,234 @@
 #include "server/ctl/work/member.h"
 
-#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 
-#include "rpc/codec.h"
-#include "rpc/errors.h"
-#include "rpc/schema.h"
-#include "server/ctl/work/assignment.h"
-#include "server/ctl/work/versions.h"
+#include "rpc/ensure.h"
+#include "server/ctl/kafka_port.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
 #include "server/system/log.h"
 
-/* A join may take long, since the coordinator may wait for the first assignment. Other heartbeats
- * only wait for a majority of the nodes. */
-enum {
-    JOIN_TIMEOUT_MS = 15000,
-    BEAT_TIMEOUT_MIN_MS = 1000,
-    BEAT_TIMEOUT_MAX_MS = 10000,
-    INTERVAL_MS = 5000, /* between heartbeats, until the coordinator tells its own interval */
-    RETRY_MS = 1000,    /* after an error that may pass */
-};
-
-enum { EPOCH_LEAVE = -1, EPOCH_LEAVE_STATIC = -2 };
+enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
+enum { STATUS_NOT_FOUND = 404, STATUS_NOT_NOW = 409, STATUS_GONE = 410, STATUS_LIMIT = 429 };
 
 static struct log_rate refusals;
 
-void member_init(struct member *member)
-{
-    struct uuid id;
-    entropy_fill(id.bytes, sizeof id.bytes);
-    *member = (struct member){.interval_ms = INTERVAL_MS};
-    uuid_format(id, member->id);
-}
-
-/* ---- Replies ---- */
-
-static void take_epoch(struct worker *worker, int32_t epoch)
+void member_init(struct worker *worker)
 {
     struct member *member = &worker->member;
-    if (member->epoch == 0) {
-        log_event(LOG_LEVEL_INFO, "joined group=%s member=%s epoch=%d heartbeat_interval_ms=%lld",
-                  worker->options.group, member->id, epoch, (long long)member->interval_ms);
-    }
-    if (member->epoch != epoch) {
-        /* Only when a heartbeat names the new epoch does the coordinator assign more partitions. */
-        member->beat_at_ms = 0;
-    }
-    member->epoch = epoch;
+    uint16_t r[8];
+    char tail[64];
+    *member = (struct member){.state = worker->options.single != NULL ? MEMBER_DECLARING
+                                                                      : MEMBER_BEATING};
+    entropy_fill(r, sizeof r);
+    snprintf(member->id, sizeof member->id, "%04x%04x-%04x-4%03x-%04x-%04x%04x%04x", r[0], r[1],
+             r[2], r[3] & 0xfff, (r[4] & 0x3fff) | 0x8000, r[5], r[6], r[7]);
+    snprintf(tail, sizeof tail, "/members/%s", member->id);
+    member->path = link_path("/v1/groups/", worker->options.group, tail);
 }
 
-static void accept_beat(struct worker *worker,
-                        const struct consumer_group_heartbeat_response *response,
-                        int64_t sent_ms)
+void member_close(struct worker *worker)
+{
+    share_forget(worker);
+    keeper_dismiss(&worker->keeper);
+    worker->lease = (struct lease){0};
+    worker->is_out_of_touch = false;
+    free(worker->member.path);
+}
+
+/* ---- Answers ---- */
+
+static bool is_wrong_port(const struct link_answer *answer)
+{
+    const char *error = json_string_value(json_object_get(answer->body, "error"));
+    if (answer->status == STATUS_NOT_FOUND) {
+        return error == NULL || strcmp(error, "UNKNOWN_TOPIC_OR_PARTITION") != 0;
+    }
+    return answer->was_closed && kafka_port_answers(answer->node, PROBE_MS);
+}
+
+static void take_refusal(struct worker *worker, const struct link_answer *answer)
 {
     struct member *member = &worker->member;
-    if (response->heartbeat_interval_ms > 0) {
-        member->interval_ms = response->heartbeat_interval_ms;
-    }
-    member->beat_at_ms = sent_ms + member->interval_ms;
-    take_epoch(worker, response->member_epoch);
-    worker_renew(worker, sent_ms);
-    if (response->assignment != NULL) {
-        assignment_take(worker, response);
-    }
-}
-
-/* Whether trying again would not help. */
-static bool is_final(int16_t error)
-{
-    switch (error) {
-        case KAFKA_INVALID_GROUP_ID:
-        case KAFKA_GROUP_AUTHORIZATION_FAILED:
-        case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        case KAFKA_INVALID_REQUEST:
-        case KAFKA_UNSUPPORTED_VERSION:
-        case KAFKA_UNSUPPORTED_ASSIGNOR:
-        case KAFKA_GROUP_ID_NOT_FOUND:
-        case KAFKA_FENCED_INSTANCE_ID:
-            return true;
-        default:
-            return false;
-    }
-}
-
-static void refuse(struct worker *worker, int16_t error, struct span message)
-{
-    struct member *member = &worker->member;
-    struct log_sentence text;
-    const char *name = kafka_error_name(error);
-    bool is_member = member->epoch > 0;
-    if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS || error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
-        error == KAFKA_NOT_COORDINATOR) {
-        contact_lose(&worker->contact, name);
-    } else if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_MEMBER_EPOCH ||
-               (error == KAFKA_GROUP_ID_NOT_FOUND && is_member)) {
-        worker_fence(worker, name);
-    } else if (is_final(error)) {
-        log_event(LOG_LEVEL_ERROR, "refused group=%s error=%s message=\"%s\"",
-                  worker->options.group, name, log_sentence(&text, message));
-        worker_fence(worker, name);
-        member->is_known = false;
-        worker_end(worker, WORK_REFUSED, name);
-    } else {
-        member->beat_at_ms = clock_boottime_ms() + RETRY_MS;
-        log_limited(&refusals, LOG_LEVEL_WARN, "refused group=%s error=%s message=\"%s\"",
-                    worker->options.group, name, log_sentence(&text, message));
-    }
-}
-
-static void on_beaten(void *ctx, enum link_end end, const void *body)
-{
-    struct worker *worker = ctx;
-    const struct consumer_group_heartbeat_response *response = body;
-    int64_t sent_ms = worker->member.sent_ms;
-    worker->member.sent_ms = 0;
-    if (end != LINK_REPLY) {
-        contact_lose(&worker->contact, end == LINK_TIMEOUT ? "no answer" : "connection lost");
-    } else if (response->error_code == KAFKA_NONE) {
-        accept_beat(worker, response, sent_ms);
-    } else {
-        refuse(worker, response->error_code, response->error_message);
-    }
-}
-
-static void on_left(void *ctx, enum link_end end, const void *body)
-{
-    struct worker *worker = ctx;
-    const struct consumer_group_heartbeat_response *response = body;
-    worker->member.sent_ms = 0;
-    if (end != LINK_REPLY) {
-        contact_lose(&worker->contact, end == LINK_TIMEOUT ? "no answer" : "connection lost");
+    const char *group = worker->options.group;
+    long status = answer->status;
+    if (status == STATUS_NOT_FOUND || status == STATUS_NOT_NOW || status == STATUS_LIMIT) {
+        log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"", group,
+                    status, answer->message);
+        member->retry_at_ms += REFUSED_PAUSE_MS;
         return;
     }
-    int16_t error = response->error_code;
-    if (error == KAFKA_NONE || error == KAFKA_UNKNOWN_MEMBER_ID ||
-        error == KAFKA_GROUP_ID_NOT_FOUND) {
-        log_event(LOG_LEVEL_INFO, "left group=%s member=%s", worker->options.group,
-                  worker->member.id);
-        worker->member.is_known = false;
-        worker->is_over = true;
+    member->state = MEMBER_DISMISSED;
+    share_revoke(worker);
+    if (status == STATUS_GONE) {
+        log_event(LOG_LEVEL_WARN, "dismissed group=%s member=%s reason=\"%s\"", group, member->id,
+                  answer->message);
     } else {
-        refuse(worker, error, response->error_message);
+        log_event(LOG_LEVEL_ERROR, "refused group=%s status=%ld reason=\"%s\"", group, status,
+                  answer->message);
+        worker_end(worker, WORK_REFUSED, "refused");
+    }
+}
+
+static void take_beat(struct worker *worker, json_t *answer)
+{
+    struct member *member = &worker->member;
+    if (!member->has_joined) {
+        log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
+    }
+    member->has_joined = worker->has_right_port = true;
+    share_take(worker, answer);
+    member->version = json_integer_value(json_object_get(answer, "version"));
+    worker_renew(worker, member->sent_ms, json_integer_value(json_object_get(answer, "valid_ms")));
+}
+
+static void take_leave(struct worker *worker, const struct link_answer *answer)
+{
+    struct member *member = &worker->member;
+    if (!member->has_failed) {
+        log_event(LOG_LEVEL_INFO, "left group=%s member=%s", worker->options.group, member->id);
+    } else if (member->has_joined) {
+        member->retry_at_ms += answer->status == 0 ? 0 : REFUSED_PAUSE_MS;
+        return;
+    }
+    worker->is_over = worker->is_ending;
+    if (!worker->is_over) {
+        member_close(worker);
+        member_init(worker);
+        /* Two workers of one name dismiss each other, and must not do that at full speed. */
+        member->retry_at_ms = clock_boottime_ms() + REFUSED_PAUSE_MS;
+    }
+}
+
+static void on_answer(void *ctx, const struct link_answer *answer)
+{
+    struct worker *worker = ctx;
+    struct member *member = &worker->member;
+    member->is_open = false;
+    member->has_failed = answer->status / 100 != 2;
+    member->retry_at_ms = clock_boottime_ms() + answer->pause_ms;
+    if (member->state == MEMBER_LEAVING) {
+        take_leave(worker, answer);
+    } else if (!worker->has_right_port && is_wrong_port(answer)) {
+        log_event(LOG_LEVEL_ERROR,
+                  "wrong_port node=%s hint=\"rosterctl work needs the port for workers "
+                  "(workers.listen, by default %d)\"",
+                  nodes_address(answer->node), OPTIONS_PORT);
+        worker_end(worker, WORK_USAGE, "wrong_port");
+    } else if (!member->has_failed && member->state == MEMBER_DECLARING) {
+        member->state = MEMBER_BEATING;
+    } else if (!member->has_failed && json_object_get(answer->body, "valid_ms") != NULL) {
+        take_beat(worker, answer->body);
+    } else if (answer->status != 0) {
+        take_refusal(worker, answer);
     }
 }
 
 /* ---- Requests ---- */
 
-static int64_t timeout_of(const struct worker *worker)
+static void ask(struct worker *worker, struct link_request request, enum share_news carries)
 {
-    int64_t ms = worker->contact.session_ms / 5;
-    if (worker->member.epoch == 0) {
-        return JOIN_TIMEOUT_MS;
-    }
-    ms = ms < BEAT_TIMEOUT_MIN_MS ? BEAT_TIMEOUT_MIN_MS : ms;
-    return ms > BEAT_TIMEOUT_MAX_MS ? BEAT_TIMEOUT_MAX_MS : ms;
+    worker->member.is_open = true;
+    worker->member.carries = carries;
+    request.done = on_answer;
+    request.ctx = worker;
+    link_send(worker->link, &request);
 }
 
-static void send_beat(struct worker *worker,
-                      const struct consumer_group_heartbeat_request *request,
-                      link_done *done)
+static void declare(struct worker *worker)
 {
-    struct member *member = &worker->member;
-    member->sent_ms = clock_boottime_ms();
-    member->contact = worker->contact.losses;
-    link_send(worker->contact.beats, &(struct link_request){
-                                         .api_key = API_ConsumerGroupHeartbeat,
-                                         .version = VERSION_CONSUMER_GROUP_HEARTBEAT,
-                                         .body = request,
-                                         .timeout_ms = timeout_of(worker),
-                                         .done = done,
-                                         .ctx = worker,
-                                     });
-}
-
-static void fill_identity(const struct worker *worker,
-                          int32_t epoch,
-                          struct consumer_group_heartbeat_request *request)
-{
-    codec_set_defaults(consumer_group_heartbeat_request_schema(), request);
-    request->group_id = span_from_cstr(worker->options.group);
-    request->member_id = span_from_cstr(worker->member.id);
-    request->instance_id = span_from_cstr(worker->options.instance_id);
-    request->member_epoch = epoch;
-}
-
-static void beat(struct worker *worker)
-{
-    struct member *member = &worker->member;
-    const struct options *options = &worker->options;
-    struct consumer_group_heartbeat_request request;
-    fill_identity(worker, member->epoch, &request);
-    request.rack_id = span_from_cstr(options->rack);
-    /* At this timeout the coordinator frees all our partitions. If we are cut off while we give one
-     * up, the commands of the others run until their lease ends, so it must cover a session. */
-    int64_t timeout_ms =
-        options->stop_timeout_ms + TASK_REVOCATION_SPARE_MS + worker->contact.session_ms;
-    request.rebalance_timeout_ms = timeout_ms > INT32_MAX ? INT32_MAX : (int32_t)timeout_ms;
-    request.subscribed_topic_names_count = (int32_t)options->topics_count;
-    request.subscribed_topic_names =
-        arena_alloc(&worker->arena, options->topics_count * sizeof(struct span));
-    for (size_t i = 0; i < options->topics_count; i++) {
-        request.subscribed_topic_names[i] = span_from_cstr(options->topics[i]);
-    }
-    request.include_owner_epochs = true;
-    assignment_report(worker, &request);
-    member->sent_version = worker->tasks_version;
-    member->is_known = true;
-    send_beat(worker, &request, on_beaten);
-    arena_reset(&worker->arena, SIZE_MAX);
+    char *path = link_path("/v1/topics/", worker->options.topics[0], "/shards/leader");
+    json_t *body = json_object();
+    ask(worker, (struct link_request){.method = "PUT", .path = path, .body = body}, SHARE_URGENT);
+    json_decref(body);
+    free(path);
 }
 
 static void leave(struct worker *worker)
 {
-    struct consumer_group_heartbeat_request request;
-    bool is_static = worker->options.instance_id != NULL;
-    fill_identity(worker, is_static ? EPOCH_LEAVE_STATIC : EPOCH_LEAVE, &request);
-    send_beat(worker, &request, on_left);
+    char *path;
+    ensure(asprintf(&path, "%s?back_ms=%lld", worker->member.path,
+                    worker->is_ending ? (long long)worker->options.back_ms : 0) > 0);
+    worker->member.state = MEMBER_LEAVING;
+    ask(worker, (struct link_request){.method = "DELETE", .path = path}, SHARE_URGENT);
+    free(path);
+}
+
+static json_t *introduction(const struct options *options)
+{
+    json_t *topics = json_array();
+    for (size_t i = 0; i < options->topics_count; i++) {
+        json_array_append_new(topics, json_string(options->topics[i]));
+    }
+    json_int_t release_ms = options->stop_timeout_ms + WORKER_SPARE_MS + options->session_ms;
+    return json_pack("{so sI sI sI ss* ss* ss* ss*}", "topics", topics, "session_ms",
+                     (json_int_t)options->session_ms, "release_ms", release_ms, "capacity",
+                     (json_int_t)options->capacity, "address", options->address, "name",
+                     options->name, "rack", options->rack, "start", options->start);
+}
+
+static void beat(struct worker *worker, enum share_news news, int64_t now_ms)
+{
+    struct member *member = &worker->member;
+    const struct options *options = &worker->options;
+    /* A quarter of what is left leaves time to notice a silent node, and to find the next leader.
+     */
+    int64_t wait_ms = (worker->lease.term_at_ms - now_ms) / 4;
+    if (news == SHARE_URGENT || member->has_failed || wait_ms < 0) {
+        wait_ms = 0;
+    }
+    if (news != SHARE_QUIET) {
+        wait_ms = MIN(wait_ms, options->commit_interval_ms);
+        member->commit_at_ms = now_ms + options->commit_interval_ms;
+    }
+    if (now_ms >= worker->lease.kill_at_ms) {
+        member->version = 0; /* only a majority answers that, and no leader that has slept */
+    }
+    json_t *body = member->version == 0 ? introduction(options) : json_object();
+    json_object_set_new(body, "version", json_integer(member->version));
+    json_object_set_new(body, "wait_ms", json_integer(wait_ms));
+    json_object_set_new(body, "leaving", json_boolean(worker->is_ending && options->back_ms == 0));
+    share_report(worker, body);
+    member->sent_ms = now_ms;
+    struct link_request request = {
+        .method = "PUT", .path = member->path, .body = body, .wait_ms = wait_ms};
+    ask(worker, request, wait_ms == 0 ? SHARE_URGENT : news);
+    json_decref(body);
+}
+
+static bool can_leave(const struct worker *worker)
+{
+    bool is_dismissed = worker->member.state >= MEMBER_DISMISSED;
+    for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+        if (!task_is_over(task) || (task_is_unsaved(task) && !is_dismissed)) {
+            return false;
+        }
+    }
+    return is_dismissed || worker->is_ending;
 }
 
 int64_t member_turn(struct worker *worker, int64_t now_ms)
 {
     struct member *member = &worker->member;
-    if (member->sent_ms != 0 && member->contact != worker->contact.losses) {
-        member->sent_ms = 0; /* the connection was closed, so the answer will not come */
-        member->beat_at_ms = 0;
-    }
-    if (!contact_is_ready(&worker->contact) || member->sent_ms != 0) {
+    bool leaves = can_leave(worker);
+    enum share_news news = leaves ? SHARE_URGENT : share_news(worker);
+    if (member->is_open && news <= member->carries) {
         return INT64_MAX;
     }
-    if (worker->is_ending && worker->tasks == NULL) {
-        if (member->is_known) {
-            leave(worker);
-        }
-        return INT64_MAX;
+    int64_t due_ms =
+        member->is_open && news == SHARE_PROGRESS ? member->commit_at_ms : member->retry_at_ms;
+    if (now_ms < due_ms) {
+        return due_ms;
     }
-    if (member->epoch == 0 &&
-        (worker->tasks != NULL || worker->is_ending || !worker->offsets.was_asked_for_names)) {
-        return INT64_MAX; /* joins again only when no command of the old membership is left */
+    if (leaves) {
+        leave(worker);
+    } else if (member->state == MEMBER_DECLARING) {
+        declare(worker);
+    } else if (member->state == MEMBER_BEATING) {
+        beat(worker, news, now_ms);
     }
-    if (now_ms < member->beat_at_ms && member->sent_version == worker->tasks_version) {
-        return member->beat_at_ms;
-    }
-    beat(worker);
     return INT64_MAX;
 }

@@ -1,35 +1,43 @@
-/* The membership of the group, kept up by KIP-848's heartbeats. Each heartbeat is a full one, so
- * nothing depends on whether the reply to the one before was lost.
+/* The membership of the group, kept up by beats (docs/WORKERS.md).
  *
- *     OUTSIDE --join (epoch 0)--> INSIDE --leave (-1, static: -2)--> GONE
- *        ^                          |
- *        '-------- fenced ----------'
+ *     DECLARING --> BEATING --410--> DISMISSED --no command runs--> LEAVING --> a new member
+ *     (--single)       '------ the worker ends, and all is saved -----^   '---> the end
  *
- * After it was fenced, the worker joins again when no command runs any more. */
+ * One request counts at a time. A beat that the node holds is overtaken when there is news. */
 #ifndef CTL_WORK_MEMBER_H
 #define CTL_WORK_MEMBER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "rpc/uuid.h"
+#include "server/ctl/work/share.h"
 
 struct worker;
 
+enum member_state { MEMBER_DECLARING, MEMBER_BEATING, MEMBER_DISMISSED, MEMBER_LEAVING };
+
 struct member {
-    char id[UUID_TEXT_LEN + 1];
-    int32_t epoch; /* 0: not a member */
-    int64_t interval_ms;
-    int64_t beat_at_ms;    /* when the next heartbeat is due */
-    int64_t sent_ms;       /* when the unanswered heartbeat was sent; 0: there is none */
-    uint64_t sent_version; /* worker->tasks_version when the last heartbeat was sent */
-    uint64_t contact;      /* contact->losses when the last heartbeat was sent */
-    bool is_known;         /* a join was sent, so the coordinator may know the member */
+    char id[37];
+    char *path; /* of its beats */
+    enum member_state state;
+    bool has_joined;
+    int64_t version;
+
+    /* The last request. */
+    bool is_open; /* it has no answer yet */
+    bool has_failed;
+    enum share_news carries; /* only news that is more urgent overtakes it */
+    int64_t sent_ms;
+
+    int64_t retry_at_ms;
+    int64_t commit_at_ms; /* until then, progress alone overtakes no beat */
 };
 
-void member_init(struct member *member);
+/* Makes a member with a new id. */
+void member_init(struct worker *worker);
+void member_close(struct worker *worker);
 
-/* Sends a heartbeat if one is due. Returns the time when the next one will be. */
+/* Sends a request if one is due. Returns the time when it must be called again. */
 int64_t member_turn(struct worker *worker, int64_t now_ms);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,147 +11,95 @@ enum {
     STOP_TIMEOUT_MS = 10000,
     RESTART_PAUSE_MAX_MS = 60000,
     COMMIT_INTERVAL_MS = 200,
+    SESSION_MS = 10000,
+    INSTANCE_BACK_MS = 45000,
     DAY_MS = 86400000,
 };
 
 void options_print_help(void)
 {
     puts(
-        "Joins a group and runs a command for each partition that it is assigned.\n"
+        "Joins a group and runs a command for each shard that it is assigned.\n"
         "\n"
-        "  rosterctl work --bootstrap HOST:PORT[,...] --group NAME --topic NAME [--topic ...]\n"
-        "                 [options] -- COMMAND [ARGUMENT ...]\n"
+        "  rosterctl work --group NAME --topic NAME [options] -- COMMAND [ARGUMENT ...]\n"
+        "  rosterctl work --single NAME [options] -- COMMAND [ARGUMENT ...]\n"
         "\n"
-        "  -b, --bootstrap LIST      nodes of the cluster, separated by commas (port 9092)\n"
+        "  -b, --bootstrap LIST      nodes, separated by commas; the default port is 9095, the\n"
+        "                            default node is $ROSTER_WORKERS or localhost\n"
         "  --group NAME              the group to join\n"
         "  --topic NAME              the topic to work on; repeat it for several topics\n"
-        "  --start earliest|latest   where to begin without a committed offset (earliest)\n"
-        "  --stop-timeout MS         time between SIGTERM and SIGKILL for a command (10000)\n"
-        "  --max-restart-pause MS    longest pause before a failing command is started again "
-        "(60000)\n"
-        "  --commit-interval MS      shortest time between two commits (200)\n"
-        "  --instance-id ID          keeps the partitions over a restart (static member)\n"
+        "  --single NAME             of all workers with this NAME, one runs its command\n"
+        "  --cron '30 4 * * *'       runs the command once at each of these times (UTC)\n"
+        "  --missed latest|all|none  which times to make up for after an outage (latest)\n"
+        "  --interrupted skip|repeat what to do with a run that was cut short (skip)\n"
+        "  --address TEXT            where others reach this worker; the owners' list shows it\n"
+        "  --name NAME               a lasting name, which no other worker of the group has\n"
+        "  --back MS                 after an orderly end, the shards wait so long for that name\n"
+        "  --instance-id ID          the same as --name ID --back 45000\n"
+        "  --capacity N              how much this worker can take, compared with others (1)\n"
         "  --rack ID                 the rack or zone that operators see for this worker\n"
-        "  --session-timeout-ms MS   length of the session, if the cluster does not tell\n"
-        "                            group.consumer.session.timeout.ms\n"
+        "  --start earliest|latest   where to begin without a saved offset (earliest)\n"
+        "  --session-timeout-ms MS   after so long, others take over from a lost machine (10000)\n"
+        "  --stop-timeout MS         time between SIGTERM and SIGKILL for a command (10000)\n"
+        "  --max-restart-pause MS    longest pause before a failing command runs again (60000)\n"
+        "  --commit-interval MS      how long progress may wait before it is saved (200)\n"
         "  --quiet                   logs only warnings and errors\n"
         "\n"
         "The command gets these environment variables: ROSTER_GROUP, ROSTER_TOPIC,\n"
-        "ROSTER_PARTITION, ROSTER_OFFSET (where to begin), ROSTER_METADATA (the text that was\n"
-        "committed with the offset) and ROSTER_OWNER_EPOCH (a number that rises with each new\n"
-        "owner). It reports progress with a line `offset N [text]` on its standard output: N is\n"
-        "committed, and the next owner begins there. Other lines are passed on with the\n"
-        "partition in front. SIGTERM to its process group asks the command to stop.\n"
+        "ROSTER_SHARD, ROSTER_OFFSET (where to begin), ROSTER_METADATA (the text that was saved\n"
+        "with the offset), ROSTER_OWNER_EPOCH (a number that rises with each new owner), and with\n"
+        "--cron ROSTER_TIME. It reports progress with a line `offset N [text]` on its standard\n"
+        "output: N is saved, and the next owner begins there. A line `load X` says how heavy the\n"
+        "shard is. Other lines are passed on with the shard in front. SIGTERM to its process\n"
+        "group asks the command to stop.\n"
         "\n"
-        "SIGTERM, SIGINT and SIGHUP make rosterctl work stop the commands, commit their last\n"
+        "SIGTERM, SIGINT and SIGHUP make rosterctl work stop the commands, save their last\n"
         "reports and leave the group. Another SIGTERM or SIGINT, at least 1 s later, ends it\n"
         "at once.\n"
         "\n"
         "Exit status: 0 everything was handed back; 1 the cluster refused the worker; 2 wrong\n"
-        "command line; 4 it ended before everything was committed and handed back.");
+        "command line; 4 it ended before everything was saved and handed back.");
 }
 
-static bool complain(const char *what, const char *value)
-{
-    fprintf(stderr, "rosterctl work: %s%s%s\n", what, value == NULL ? "" : ": ",
-            value == NULL ? "" : value);
-    return false;
-}
+/* The functions that read a value return what is wrong with it, or NULL. */
 
-static bool parse_ms(const char *text, int64_t min, int64_t *out)
+static const char *take_number(int64_t min, int64_t *out)
 {
     char *end;
     errno = 0;
-    long long value = strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || value < min || value > DAY_MS) {
-        return complain("this is not a valid number of milliseconds", text);
+    *out = strtoll(optarg, &end, 10);
+    if (errno != 0 || end == optarg || *end != '\0') {
+        return "it is not a whole number";
     }
-    *out = value;
-    return true;
+    return *out < min ? "it is too small" : *out > DAY_MS ? "it is above 86400000" : NULL;
 }
 
-/* host, host:port, [address]:port */
-static bool parse_address(const char *text, size_t len, struct address_option *out)
+static const char *take_text(const char **out)
 {
-    const char *host = text;
-    const char *end = text + len;
-    const char *host_end = NULL;
-    if (len > 0 && *text == '[') {
-        host = text + 1;
-        host_end = memchr(host, ']', (size_t)(end - host));
-    } else {
-        const char *colon = memchr(text, ':', len);
-        host_end = colon == NULL ? end : colon;
-    }
-    if (host_end == NULL || host_end == host || (size_t)(host_end - host) >= sizeof out->host) {
-        return false;
-    }
-    const char *port = host_end + (host_end < end && *host_end == ']');
-    if (port < end && *port == ':') {
-        port++;
-    } else if (port != end) {
-        return false;
-    } else {
-        port = "9092";
-        end = port + 4;
-    }
-    size_t port_len = (size_t)(end - port);
-    if (port_len == 0 || port_len >= sizeof out->port || strspn(port, "0123456789") < port_len) {
-        return false;
-    }
-    memcpy(out->host, host, (size_t)(host_end - host));
-    out->host[host_end - host] = '\0';
-    memcpy(out->port, port, port_len);
-    out->port[port_len] = '\0';
-    return true;
+    json_t *text = json_string(optarg);
+    bool is_good = json_string_length(text) > 0;
+    json_decref(text);
+    *out = optarg;
+    return is_good ? NULL : "it is empty, or not UTF-8";
 }
 
-static bool parse_addresses(const char *text, struct options *options)
+static bool is(const char *word)
 {
-    options->addresses_count = 0;
-    for (const char *at = text;; at++) {
-        size_t len = strcspn(at, ",");
-        if (options->addresses_count == OPTIONS_ADDRESSES_MAX ||
-            !parse_address(at, len, &options->addresses[options->addresses_count])) {
-            return complain("--bootstrap is not a list of host:port", text);
-        }
-        options->addresses_count++;
-        at += len;
-        if (*at == '\0') {
-            return true;
-        }
-    }
-}
-
-static bool add_topic(const char *name, struct options *options)
-{
-    if (*name == '\0') {
-        return complain("--topic needs a name", NULL);
-    }
-    if (options->topics_count == OPTIONS_TOPICS_MAX) {
-        return complain("there are too many --topic options", NULL);
-    }
-    options->topics[options->topics_count++] = name;
-    return true;
-}
-
-static bool parse_start(const char *text, struct options *options)
-{
-    options->start = strcmp(text, "latest") == 0 ? START_LATEST : START_EARLIEST;
-    return options->start == START_LATEST || strcmp(text, "earliest") == 0 ||
-           complain("--start is neither earliest nor latest", text);
-}
-
-static bool take_name(const char *text, const char **out)
-{
-    *out = text;
-    return *text != '\0' || complain("a name must not be empty", NULL);
+    return strcmp(optarg, word) == 0;
 }
 
 static const struct option table[] = {
     {"bootstrap", required_argument, NULL, 'b'},
     {"group", required_argument, NULL, 'g'},
     {"topic", required_argument, NULL, 't'},
+    {"single", required_argument, NULL, '1'},
+    {"cron", required_argument, NULL, 'C'},
+    {"missed", required_argument, NULL, 'm'},
+    {"interrupted", required_argument, NULL, 'I'},
+    {"address", required_argument, NULL, 'a'},
+    {"name", required_argument, NULL, 'n'},
+    {"back", required_argument, NULL, 'B'},
+    {"capacity", required_argument, NULL, 'w'},
     {"instance-id", required_argument, NULL, 'i'},
     {"rack", required_argument, NULL, 'r'},
     {"start", required_argument, NULL, 's'},
@@ -163,62 +112,118 @@ static const struct option table[] = {
     {NULL, 0, NULL, 0},
 };
 
-static bool take(struct options *options, int option)
+static const char *take(struct options *options, int option)
 {
     switch (option) {
         case 'b':
-            return parse_addresses(optarg, options);
+            options->bootstrap = optarg;
+            return NULL;
         case 'g':
-            return take_name(optarg, &options->group);
+            return take_text(&options->group);
         case 't':
-            return add_topic(optarg, options);
+            return options->topics_count == OPTIONS_TOPICS_MAX
+                       ? "there are more than 256 topics"
+                       : take_text(&options->topics[options->topics_count++]);
+        case '1':
+            return strlen(optarg) > OPTIONS_SINGLE_BYTES_MAX ? "it is longer than 242 bytes"
+                                                             : take_text(&options->single);
+        case 'C':
+            options->has_cron = true;
+            return cron_parse(&options->cron, optarg);
+        case 'm':
+            options->missed = is("all")    ? CRON_MISSED_ALL
+                              : is("none") ? CRON_MISSED_NONE
+                                           : CRON_MISSED_LATEST;
+            return is("latest") || is("all") || is("none") ? NULL : "it is not latest, all or none";
+        case 'I':
+            options->repeats_interrupted = is("repeat");
+            return is("skip") || is("repeat") ? NULL : "it is neither skip nor repeat";
+        case 'a':
+            return take_text(&options->address);
         case 'i':
-            return take_name(optarg, &options->instance_id);
+            options->back_ms = options->back_ms == 0 ? INSTANCE_BACK_MS : options->back_ms;
+            return take_text(&options->name);
+        case 'n':
+            return take_text(&options->name);
+        case 'B':
+            return take_number(0, &options->back_ms);
+        case 'w':
+            return take_number(1, &options->capacity);
         case 'r':
-            return take_name(optarg, &options->rack);
+            return take_text(&options->rack);
         case 's':
-            return parse_start(optarg, options);
+            options->start = optarg;
+            return is("earliest") || is("latest") ? NULL : "it is neither earliest nor latest";
         case 'T':
-            return parse_ms(optarg, 0, &options->stop_timeout_ms);
+            return take_number(0, &options->stop_timeout_ms);
         case 'p':
-            return parse_ms(optarg, 1, &options->restart_pause_max_ms);
+            return take_number(1, &options->restart_pause_max_ms);
         case 'c':
-            return parse_ms(optarg, 0, &options->commit_interval_ms);
+            return take_number(0, &options->commit_interval_ms);
         case 'S':
-            return parse_ms(optarg, 1000, &options->session_timeout_ms);
-        case 'q':
-            options->is_quiet = true;
-            return true;
+            return take_number(1, &options->session_ms);
         default:
-            return false; /* getopt_long() has printed the reason */
+            options->is_quiet = true;
+            return NULL;
     }
 }
 
-static bool is_complete(const struct options *options)
+static const char *complete(struct options *options)
 {
-    if (options->addresses_count == 0 || options->group == NULL || options->topics_count == 0) {
-        return complain("--bootstrap, --group and --topic are required", NULL);
+    if (options->single != NULL) {
+        if (options->group != NULL || options->topics_count > 0) {
+            return "--single stands in place of --group and --topic";
+        }
+        snprintf(options->single_topic, sizeof options->single_topic, "single.%s", options->single);
+        options->group = options->single;
+        options->topics[options->topics_count++] = options->single_topic;
     }
-    return options->argv[0] != NULL || complain("a command is missing", NULL);
+    if (options->group == NULL || options->topics_count == 0) {
+        return "--group and --topic are required, or --single";
+    }
+    if (options->back_ms > 0 && options->name == NULL) {
+        return "--back needs --name";
+    }
+    if (!options->has_cron &&
+        (options->missed != CRON_MISSED_LATEST || options->repeats_interrupted)) {
+        return "--missed and --interrupted need --cron";
+    }
+    return options->argv[0] == NULL ? "a command is missing" : NULL;
+}
+
+static enum options_result refuse(const char *option, const char *value, const char *wrong)
+{
+    fprintf(stderr, "rosterctl work: --%s '%s': %s\n", option, value, wrong);
+    return OPTIONS_WRONG;
 }
 
 enum options_result options_parse(struct options *options, int argc, char **argv)
 {
+    const char *nodes = getenv("ROSTER_WORKERS");
+    const char *wrong;
     *options = (struct options){
+        .bootstrap = nodes != NULL ? nodes : "localhost",
+        .capacity = 1,
         .stop_timeout_ms = STOP_TIMEOUT_MS,
         .restart_pause_max_ms = RESTART_PAUSE_MAX_MS,
         .commit_interval_ms = COMMIT_INTERVAL_MS,
+        .session_ms = SESSION_MS,
     };
     optind = 0; /* getopt_long() may have read the words before these */
-    int option;
-    while ((option = getopt_long(argc, argv, "+hb:", table, NULL)) != -1) {
-        if (option == 'h') {
-            return OPTIONS_HELP;
+    for (int option, row = 0; (option = getopt_long(argc, argv, "+hb:", table, &row)) != -1;) {
+        if (option == 'h' || option == '?') {
+            return option == 'h' ? OPTIONS_HELP : OPTIONS_WRONG; /* getopt_long() has said why */
         }
-        if (!take(options, option)) {
-            return OPTIONS_WRONG;
+        if ((wrong = take(options, option)) != NULL) {
+            return refuse(table[row].name, optarg, wrong);
         }
     }
     options->argv = argv + optind;
-    return is_complete(options) ? OPTIONS_RUN : OPTIONS_WRONG;
+    if ((wrong = nodes_parse(&options->nodes, options->bootstrap, OPTIONS_PORT)) != NULL) {
+        return refuse("bootstrap", options->bootstrap, wrong);
+    }
+    if ((wrong = complete(options)) != NULL) {
+        fprintf(stderr, "rosterctl work: %s\n", wrong);
+    }
+    return wrong == NULL ? OPTIONS_RUN : OPTIONS_WRONG;
 }

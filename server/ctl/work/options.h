@@ -6,34 +6,37 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum {
-    OPTIONS_ADDRESSES_MAX = 64,
-    OPTIONS_TOPICS_MAX = 256,
-    OPTIONS_HOST_BYTES_MAX = 254,
-};
+#include "server/ctl/nodes.h"
+#include "server/ctl/work/cron.h"
 
-struct address_option {
-    char host[OPTIONS_HOST_BYTES_MAX];
-    char port[6];
-};
+enum { OPTIONS_PORT = 9095, OPTIONS_TOPICS_MAX = 256, OPTIONS_SINGLE_BYTES_MAX = 242 };
 
-enum start_option { START_EARLIEST, START_LATEST };
-
+/* A text that was not given is NULL. */
 struct options {
-    struct address_option addresses[OPTIONS_ADDRESSES_MAX];
-    size_t addresses_count;
+    const char *bootstrap;
+    struct nodes nodes;
     const char *topics[OPTIONS_TOPICS_MAX];
     size_t topics_count;
     const char *group;
-    const char *instance_id; /* NULL: a dynamic member */
-    const char *rack;        /* NULL: none */
-    char **argv;             /* the command; ends with NULL */
-    enum start_option start;
+    const char *single; /* the group and the topic are named after it */
+    char single_topic[sizeof "single." + OPTIONS_SINGLE_BYTES_MAX];
+    const char *name;
+    const char *address;
+    const char *rack;
+    const char *start;
+    char **argv; /* the command; ends with NULL */
+    int64_t capacity;
+    int64_t back_ms;
     int64_t stop_timeout_ms;
     int64_t restart_pause_max_ms;
     int64_t commit_interval_ms;
-    int64_t session_timeout_ms; /* 0: use the coordinator's */
-    bool is_quiet;              /* log only warnings and errors */
+    int64_t session_ms;
+    bool is_quiet; /* log only warnings and errors */
+
+    bool has_cron;
+    struct cron cron;
+    enum cron_missed missed;
+    bool repeats_interrupted;
 };
 
 enum options_result { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_WRONG };

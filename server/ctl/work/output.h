@@ -1,6 +1,6 @@
-/* Passes the commands' output on to our own, with the partition in front of each line:
+/* Passes the commands' output on to our own, with the shard in front of each line:
  *
- *     jobs-3: fetched 17 pages
+ *     jobs/3: fetched 17 pages
  *
  * Never blocks. It keeps what cannot be written at once. When it has kept too much
  * (output_is_full()), the worker stops reading from the commands, so that they wait as for any slow

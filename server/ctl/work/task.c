@@ -8,34 +8,31 @@
 #include "rpc/ensure.h"
 #include "server/ctl/work/environment.h"
 #include "server/ctl/work/lines.h"
+#include "server/ctl/work/runs.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 
-/* A guard that is later than this is killed. The lease's margin is longer. */
+/* A guard that is later than this is killed. LEASE_KILLING_MS leaves time for that. */
 enum { RESTART_FIRST_MS = 500, GUARD_LATE_MS = 100 };
 
-static void set_label(struct task *task, const char *topic)
-{
-    free(task->label);
-    int len = snprintf(NULL, 0, "%s-%d", topic, task->partition);
-    task->label = malloc((size_t)len + 1);
-    ensure(task->label != NULL);
-    snprintf(task->label, (size_t)len + 1, "%s-%d", topic, task->partition);
-}
+/* A turn of the loop starts commands for so long at most, so that beats go on meanwhile. */
+enum { STARTS_MS = 50 };
 
-struct task *task_new(struct worker *worker, struct uuid topic_id, int32_t partition)
+static struct log_rate mistakes;
+
+struct task *task_new(struct worker *worker, const char *shard, int64_t owner_epoch)
 {
-    struct task *task = calloc(1, sizeof *task);
+    struct task *task = malloc(sizeof *task);
     ensure(task != NULL);
-    task->worker = worker;
-    task->topic_id = topic_id;
-    task->partition = partition;
-    task->restarts = (struct backoff){.first_ms = RESTART_FIRST_MS,
-                                      .most_ms = worker->options.restart_pause_max_ms};
-    char id[UUID_TEXT_LEN + 1];
-    uuid_format(topic_id, id);
-    set_label(task, id);
+    *task = (struct task){
+        .worker = worker,
+        .shard = strdup(shard),
+        .owner_epoch = owner_epoch,
+        .load = -1,
+        .restarts = {.first_ms = RESTART_FIRST_MS, .most_ms = worker->options.restart_pause_max_ms},
+    };
+    ensure(task->shard != NULL);
     return task;
 }
 
@@ -43,46 +40,23 @@ void task_free(struct task *task)
 {
     ensure(task->command == NULL);
     buf_close(&task->metadata);
-    free(task->label);
+    free(task->shard);
     free(task);
 }
 
-void task_name(struct task *task, const char *topic)
+void task_report(struct task *task, int64_t offset, struct span metadata)
 {
-    task->topic = topic;
-    set_label(task, topic);
-}
-
-static void set_metadata(struct task *task, struct span metadata)
-{
+    if (offset < task->position) {
+        log_limited(&mistakes, LOG_LEVEL_WARN, "offset_ignored shard=%s offset=%lld hint=\"%s\"",
+                    task->shard, (long long)offset,
+                    "offsets only rise; rosterctl group seek sets one back");
+        return;
+    }
+    task->position = offset;
     task->metadata.len = 0;
     buf_append(&task->metadata, metadata.data, metadata.len);
-}
-
-void task_begin_at(struct task *task, int64_t offset, struct span metadata)
-{
-    ensure(task->state == TASK_POSITIONING);
-    task->position = offset;
-    set_metadata(task, metadata);
-    task->state = TASK_RESTING;
-    task->rest_until_ms = 0;
-}
-
-void task_drop_uncommitted(struct task *task, const char *reason)
-{
-    if (task_is_uncommitted(task)) {
-        log_event(LOG_LEVEL_ERROR, "not_committed partition=%s offset=%lld reason=\"%s\"",
-                  task->label, (long long)task->position, reason);
-        task->committed = task->reported;
-        task->worker->has_lost_progress = true;
-    }
-}
-
-void task_is_deleted(struct task *task)
-{
-    log_event(LOG_LEVEL_INFO, "deleted partition=%s offset=%lld", task->label,
-              (long long)task->position);
-    task->committed = task->reported;
+    task->reported++;
+    task->has_reported = true;
 }
 
 /* ---- The command ---- */
@@ -91,13 +65,11 @@ static void on_line(void *ctx, int fd, struct span line, bool is_whole)
 {
     struct task *task = ctx;
     struct progress progress;
-    if (fd == STDOUT_FILENO && is_whole && lines_parse_progress(line, &progress)) {
-        task->position = progress.offset;
-        set_metadata(task, progress.metadata);
-        task->reported++;
-        task->has_reported = true;
-    } else {
-        output_put(&task->worker->outputs[fd == STDOUT_FILENO ? 0 : 1], task->label, line);
+    bool may_report = fd == STDOUT_FILENO && is_whole;
+    if (may_report && !task->worker->options.has_cron && lines_parse_progress(line, &progress)) {
+        task_report(task, progress.offset, progress.metadata);
+    } else if (!may_report || !lines_parse_load(line, &task->load)) {
+        output_put(&task->worker->outputs[fd == STDOUT_FILENO ? 0 : 1], task->shard, line);
     }
 }
 
@@ -114,31 +86,32 @@ static void describe_status(int status, char *text, size_t size)
 static void on_end(void *ctx, int status)
 {
     struct task *task = ctx;
+    bool has_cron = task->worker->options.has_cron;
+    int64_t now_ms = clock_boottime_ms();
+    bool was_stopped = task->state == TASK_STOPPING || !lease_is_good(&task->worker->lease, now_ms);
+    bool is_interrupted = WIFSIGNALED(status) || (was_stopped && status != 0);
     char how[24];
-    int64_t pause_ms = 0;
     describe_status(status, how, sizeof how);
-    task->command = NULL;
-    if (task->state == TASK_RUNNING) {
-        if (status == 0 || task->has_reported) {
-            backoff_reset(&task->restarts);
-        }
-        pause_ms = backoff_take(&task->restarts);
-        log_event(status == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
-                  "ended partition=%s %s offset=%lld starts_again_in_ms=%lld", task->label, how,
-                  (long long)task->position, (long long)pause_ms);
-    } else {
-        log_event(LOG_LEVEL_INFO, "stopped partition=%s %s offset=%lld", task->label, how,
-                  (long long)task->position);
+    if (status == 0 || task->has_reported) {
+        backoff_reset(&task->restarts);
     }
+    bool pauses = !was_stopped && (!has_cron || is_interrupted);
+    int64_t pause_ms = pauses ? backoff_take(&task->restarts) : 0;
+    log_event(status == 0 || was_stopped ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+              "%s shard=%s %s offset=%lld pause_ms=%lld", was_stopped ? "stopped" : "ended",
+              task->shard, how, (long long)task->position, (long long)pause_ms);
+    task->command = NULL;
     task->state = TASK_RESTING;
-    task->is_stale = false;
-    task->rest_until_ms = clock_boottime_ms() + pause_ms;
+    task->rest_until_ms = now_ms + pause_ms;
+    if (has_cron) {
+        runs_end(task, is_interrupted, how);
+    }
 }
 
 static struct guard_order order_of(const struct task *task)
 {
     const struct lease *lease = &task->worker->lease;
-    struct guard_order order = {lease_term_at_ms(lease), lease_kill_at_ms(lease)};
+    struct guard_order order = {lease->term_at_ms, lease->kill_at_ms};
     if (task->state == TASK_STOPPING) {
         order.term_at_ms = 0;
         if (task->stop_kill_at_ms < order.kill_at_ms) {
@@ -160,7 +133,7 @@ static void start(struct task *task, int64_t now_ms)
 {
     struct worker *worker = task->worker;
     struct environment environment;
-    environment_init(&environment, worker->options.group, task);
+    environment_init(&environment, &worker->options, task);
     struct command_spec spec = {
         .argv = worker->options.argv,
         .env = environment.entries,
@@ -176,13 +149,13 @@ static void start(struct task *task, int64_t now_ms)
     task->has_reported = false;
     if (task->command != NULL) {
         task->state = TASK_RUNNING;
-        log_event(LOG_LEVEL_INFO, "started partition=%s guard=%d offset=%lld owner_epoch=%lld",
-                  task->label, (int)command_guard_pid(task->command), (long long)task->position,
-                  task->has_owner_epoch ? (long long)task->owner_epoch : -1LL);
+        log_event(LOG_LEVEL_INFO, "started shard=%s guard=%d offset=%lld owner_epoch=%lld",
+                  task->shard, (int)command_guard_pid(task->command), (long long)task->position,
+                  (long long)task->owner_epoch);
     } else {
         task->rest_until_ms = now_ms + backoff_take(&task->restarts);
-        log_event(LOG_LEVEL_ERROR, "cannot_start partition=%s reason=\"%s\" tries_again_in_ms=%lld",
-                  task->label, uv_strerror(error), (long long)(task->rest_until_ms - now_ms));
+        log_event(LOG_LEVEL_ERROR, "cannot_start shard=%s reason=\"%s\" tries_again_in_ms=%lld",
+                  task->shard, uv_strerror(error), (long long)(task->rest_until_ms - now_ms));
     }
 }
 
@@ -190,42 +163,27 @@ static void start(struct task *task, int64_t now_ms)
 
 static bool is_wanted(const struct task *task)
 {
-    return task->is_assigned && !task->worker->is_ending;
+    return !task->is_revoked && !task->worker->is_ending;
 }
 
 bool task_is_over(const struct task *task)
 {
-    return task->state == TASK_HELD && !is_wanted(task) && !task_is_uncommitted(task) &&
-           task->sent == 0;
-}
-
-static void stop(struct task *task, int64_t now_ms)
-{
-    task->state = TASK_STOPPING;
-    task->stop_kill_at_ms = now_ms + task->worker->options.stop_timeout_ms;
-    task_renew(task);
-}
-
-static void hold(struct task *task, int64_t now_ms)
-{
-    task->state = TASK_HELD;
-    task->commit_by_ms = now_ms + TASK_COMMIT_PATIENCE_MS;
+    return task->state == TASK_RESTING && !is_wanted(task);
 }
 
 static int64_t rest(struct task *task, int64_t now_ms)
 {
-    if (!is_wanted(task)) {
-        hold(task, now_ms);
-        return now_ms;
-    }
-    if (!lease_is_good(&task->worker->lease, now_ms)) {
+    if (!is_wanted(task) || !lease_is_good(&task->worker->lease, now_ms)) {
         return INT64_MAX;
     }
-    if (now_ms >= task->rest_until_ms) {
+    if (now_ms < task->rest_until_ms) {
+        return task->rest_until_ms;
+    }
+    int64_t wait_ms = task->worker->options.has_cron ? runs_wait_ms(task, clock_wall_ms()) : 0;
+    if (wait_ms == 0 && clock_boottime_ms() < now_ms + STARTS_MS) {
         start(task, now_ms);
     }
-    return task->state == TASK_RESTING ? task->rest_until_ms
-                                       : lease_term_at_ms(&task->worker->lease);
+    return now_ms + wait_ms;
 }
 
 /* When the lease ends without being renewed, the guard stops the command by itself. The worker then
@@ -233,64 +191,29 @@ static int64_t rest(struct task *task, int64_t now_ms)
 static int64_t run(struct task *task, int64_t now_ms)
 {
     const struct lease *lease = &task->worker->lease;
-    command_turn(task->command, now_ms);
-    if (task->state == TASK_RUNNING &&
-        (!is_wanted(task) || task->is_stale || !lease_is_good(lease, now_ms))) {
-        stop(task, now_ms);
-    }
     if (task->state == TASK_RUNNING) {
-        return lease_term_at_ms(lease);
+        if (is_wanted(task) && lease_is_good(lease, now_ms)) {
+            return lease->term_at_ms;
+        }
+        task->state = TASK_STOPPING;
+        task->stop_kill_at_ms = now_ms + task->worker->options.stop_timeout_ms;
+        task_renew(task);
     }
-    int64_t late_ms = order_of(task).kill_at_ms + GUARD_LATE_MS;
-    if (now_ms >= late_ms) {
+    int64_t kill_at_ms = order_of(task).kill_at_ms;
+    if (now_ms < kill_at_ms) {
+        return kill_at_ms;
+    }
+    task->stop_kill_at_ms = kill_at_ms; /* a later promise may be for other shards */
+    if (now_ms >= kill_at_ms + GUARD_LATE_MS) {
         command_kill_guard(task->command);
-        return INT64_MAX;
     }
-    return late_ms;
-}
-
-static int64_t keep(struct task *task, int64_t now_ms)
-{
-    if (is_wanted(task)) {
-        task->state = TASK_RESTING;
-        task->rest_until_ms = now_ms;
-        return now_ms;
-    }
-    if (now_ms >= task->commit_by_ms && task->sent == 0) {
-        task_drop_uncommitted(task, "the commit took too long");
-    }
-    return task_is_uncommitted(task) ? task->commit_by_ms : INT64_MAX;
+    return now_ms + GUARD_LATE_MS;
 }
 
 int64_t task_turn(struct task *task, int64_t now_ms)
 {
-    switch (task->state) {
-        case TASK_POSITIONING:
-            if (!is_wanted(task)) {
-                hold(task, now_ms);
-                return now_ms;
-            }
-            return INT64_MAX;
-        case TASK_RESTING:
-            return rest(task, now_ms);
-        case TASK_RUNNING:
-        case TASK_STOPPING:
-            return run(task, now_ms);
-        case TASK_HELD:
-            return keep(task, now_ms);
-    }
-    ensure(false);
-}
-
-void task_fence(struct task *task)
-{
-    task->is_assigned = false;
-    task->sent = 0;
-    task_drop_uncommitted(task, "not a member of the group any more");
     if (task->command != NULL) {
-        struct guard_order now = {0, 0};
-        task->state = TASK_STOPPING;
-        task->stop_kill_at_ms = 0;
-        command_order(task->command, &now);
+        command_turn(task->command, now_ms);
     }
+    return task->state == TASK_RESTING ? rest(task, now_ms) : run(task, now_ms);
 }

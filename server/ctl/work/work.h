@@ -1,4 +1,4 @@
-/* `rosterctl work`: joins a group and runs a command for each partition that it is assigned. */
+/* `rosterctl work`: joins a group and runs a command for each shard that it is assigned. */
 #ifndef CTL_WORK_WORK_H
 #define CTL_WORK_WORK_H
 

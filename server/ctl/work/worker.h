@@ -1,4 +1,4 @@
-/* The state of `rosterctl work`: one member of one group, and a task for each partition that it
+/* The state of `rosterctl work`: one member of one group, and a task for each shard that it
  * owns. loop.c runs it. */
 #ifndef CTL_WORK_WORKER_H
 #define CTL_WORK_WORKER_H
@@ -8,16 +8,18 @@
 #include <sys/resource.h>
 #include <uv.h>
 
-#include "rpc/arena.h"
-#include "server/ctl/work/contact.h"
+#include "server/ctl/work/keeper.h"
 #include "server/ctl/work/lease.h"
+#include "server/ctl/work/link.h"
 #include "server/ctl/work/member.h"
-#include "server/ctl/work/offsets.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/output.h"
 #include "server/ctl/work/task.h"
 
 enum { WORKER_SIGNALS = 3, WORKER_OUTPUTS = 2 };
+
+/* How long saving and handing back may take after the end of a command. */
+enum { WORKER_SPARE_MS = 15000 };
 
 struct worker {
     uv_loop_t loop;
@@ -25,33 +27,26 @@ struct worker {
     uv_timer_t timer;
     uv_signal_t signals[WORKER_SIGNALS];
     struct options options;
-    struct contact contact;
+    struct link *link;
     struct lease lease;
     struct member member;
-    struct offsets offsets;
+    struct keeper keeper;
     struct output outputs[WORKER_OUTPUTS]; /* our standard output and standard error */
     struct rlimit files;                   /* the limit on open files that the commands get */
-    struct arena arena;                    /* holds the request that is being made */
+    json_t *share;                         /* the last "shards" that were told */
     struct task *tasks;
-    uint64_t tasks_version;  /* rises when a task is added or removed */
+    bool has_right_port;     /* a beat was accepted */
     bool is_ending;          /* hands everything back */
     bool is_over;            /* the loop ends */
-    bool has_lost_progress;  /* a report could not be committed */
-    bool is_out_of_touch;    /* the lease has run out, though the coordinator has not refused us */
+    bool has_lost_progress;  /* a last report could not be saved */
+    bool is_out_of_touch;    /* the lease has run out, though the cluster has not refused us */
     int64_t ending_by_ms;    /* when the loop ends at the latest */
     int64_t signalled_at_ms; /* time of the first signal; 0: there was none */
     int status;              /* the exit status, if nothing fails from now on */
 };
 
-/* Finds the task of a partition, or NULL. */
-struct task *worker_task(struct worker *worker, struct uuid topic_id, int32_t partition);
-void worker_add_task(struct worker *worker, struct task *task);
-
-/* The coordinator has accepted a heartbeat that was sent at [sent_ms]. */
-void worker_renew(struct worker *worker, int64_t sent_ms);
-
-/* The coordinator says that we are not a member of the group any more. All commands are killed. */
-void worker_fence(struct worker *worker, const char *reason);
+/* The leader has accepted a beat that was sent at [sent_ms]. */
+void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
 
 /* Begins to hand everything back. [status] is the exit status. */
 void worker_end(struct worker *worker, int status, const char *reason);

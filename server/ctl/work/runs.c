@@ -1,0 +1,80 @@
+#include "server/ctl/work/runs.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "server/ctl/work/worker.h"
+#include "server/system/log.h"
+
+enum { SECOND_MS = 1000, BEGUN = 0, OVER = 1 };
+
+struct date {
+    char text[32];
+};
+
+static struct date date_of(int64_t time_s)
+{
+    struct date date;
+    struct tm at;
+    strftime(date.text, sizeof date.text, "%FT%TZ", gmtime_r(&(time_t){(time_t)time_s}, &at));
+    return date;
+}
+
+static void note(struct task *task, int64_t time_s, int stage, const char *what)
+{
+    char text[80];
+    snprintf(text, sizeof text, "%s %s", date_of(time_s).text, what);
+    task_report(task, time_s * SECOND_MS + stage, span_from_cstr(text));
+    task->has_run = stage == BEGUN;
+}
+
+int64_t runs_time_s(const struct task *task)
+{
+    return task->position / SECOND_MS;
+}
+
+void runs_end(struct task *task, bool is_interrupted, const char *how)
+{
+    task->has_run = false;
+    if (!is_interrupted) {
+        note(task, runs_time_s(task), OVER, how);
+    }
+}
+
+static void take_up_interrupted(struct task *task)
+{
+    bool repeats = task->worker->options.repeats_interrupted;
+    log_event(LOG_LEVEL_WARN, "run_interrupted shard=%s time=%s effect=\"it is %s\"", task->shard,
+              date_of(runs_time_s(task)).text, repeats ? "repeated" : "not repeated");
+    note(task, runs_time_s(task), repeats ? BEGUN : OVER, repeats ? "begun" : "interrupted");
+}
+
+static void begin_if_due(struct task *task, int64_t now_s)
+{
+    const struct options *options = &task->worker->options;
+    int64_t first_s = cron_next(&options->cron, CRON_MISSED_ALL, runs_time_s(task), now_s);
+    int64_t next_s = cron_next(&options->cron, options->missed, runs_time_s(task), now_s);
+    if (next_s > first_s) {
+        log_event(LOG_LEVEL_WARN, "runs_missed shard=%s first=%s next_run=%s", task->shard,
+                  date_of(first_s).text, date_of(next_s).text);
+    }
+    if (next_s <= now_s) {
+        note(task, next_s, BEGUN, "begun");
+    } else if (next_s > first_s) {
+        note(task, now_s, OVER, "missed");
+    }
+}
+
+int64_t runs_wait_ms(struct task *task, int64_t wall_ms)
+{
+    if (task->position <= 0) {
+        note(task, wall_ms / SECOND_MS, OVER, "new");
+    } else if (!task->has_run && task->position % SECOND_MS == BEGUN) {
+        take_up_interrupted(task);
+    }
+    if (!task->has_run) {
+        begin_if_due(task, wall_ms / SECOND_MS);
+    }
+    /* Somebody may set the clock, so the task looks at it each second. */
+    return task->has_run && !task_is_unsaved(task) ? 0 : SECOND_MS - wall_ms % SECOND_MS;
+}

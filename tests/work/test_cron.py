@@ -1,0 +1,90 @@
+"""`rosterctl work --cron`: which times get a run, after a crash and after an outage.
+
+Most jobs here are due once a year, half a year from now. A test writes their past into the offset.
+"""
+
+import calendar
+import signal
+import time
+import unittest
+
+import rig
+
+NOTE = "echo $ROSTER_TIME >>$T/runs; "
+LAST = time.gmtime(time.time() - 180 * 86400)
+YEARLY = f"0 0 1 {LAST.tm_mon} *"
+PAST = [calendar.timegm((LAST.tm_year - years, LAST.tm_mon, 1, 0, 0, 0)) for years in (3, 2, 1, 0)]
+BEGUN, OVER = 0, 1
+
+
+class Cron(rig.WorkTest):
+    session_ms = 45_000
+
+    def job(self, offset, *options, script=NOTE, cron=YEARLY):
+        self.coordinator.offsets["jobs/0"] = offset
+        self.coordinator.assign({"jobs/0": 1})
+        return self.work(script, "--cron", cron, *options)
+
+    def runs(self, worker, until=PAST[-1]):
+        """Ends the worker when it is through with the time [until]. Returns the times of runs."""
+        self.wait(lambda: self.coordinator.offsets["jobs/0"] >= until * 1000 + OVER, "not through")
+        worker.signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(), 0)
+        return list(map(int, (worker.trace("runs") or "").split()))
+
+    def test_a_new_job_has_missed_nothing(self):
+        self.assertEqual(self.runs(self.job(0, "--missed", "all")), [])
+
+    def test_a_run_waits_for_its_time(self):
+        due = int(time.time()) + 2
+        worker = self.job((due - 1) * 1000 + OVER, script="date +%s >>$T/runs", cron="* * * * * *")
+        self.assertGreaterEqual(self.runs(worker, due)[0], due)
+
+    def test_the_latest_missed_time_runs(self):
+        worker = self.job(PAST[0] * 1000 + OVER, script=NOTE + "echo offset 9000000000000")
+        self.assertEqual(self.runs(worker), PAST[-1:])
+        self.assertEqual(self.coordinator.offsets["jobs/0"], PAST[-1] * 1000 + OVER)
+        self.assertIn(f"runs_missed shard=jobs/0 first={LAST.tm_year - 2}-", worker.log())
+
+    def test_all_missed_times_run_once_though_they_fail(self):
+        worker = self.job(PAST[0] * 1000 + OVER, "--missed", "all", "--interrupted", "repeat",
+                          script=NOTE + "exit 3")
+        self.assertEqual(self.runs(worker), PAST[1:])
+        self.assertRegex(self.coordinator.texts["jobs/0"], "-01T00:00:00Z status=3$")
+
+    def test_no_missed_time_runs(self):
+        self.assertEqual(self.runs(self.job(PAST[0] * 1000 + OVER, "--missed", "none")), [])
+
+    def after_a_crash(self, *options):
+        first = self.job(PAST[-2] * 1000 + OVER, *options, script=NOTE + "sleep 600")
+        first.wait_trace("runs")
+        first.signal(signal.SIGKILL)
+        first.wait_log("worker_died")
+        self.assertEqual(self.coordinator.offsets["jobs/0"], PAST[-1] * 1000 + BEGUN)
+        second = self.work(NOTE, "--cron", YEARLY, *options, name="second")
+        second.wait_log("run_interrupted shard=jobs/0")
+        return self.runs(second)
+
+    def test_an_interrupted_run_is_skipped(self):
+        self.assertEqual(self.after_a_crash(), [PAST[-1]])
+
+    def test_an_interrupted_run_is_repeated(self):
+        self.assertEqual(self.after_a_crash("--interrupted", "repeat"), [PAST[-1]] * 2)
+
+    def test_a_run_that_sigterm_ends_is_interrupted(self):
+        worker = self.job(PAST[-2] * 1000 + OVER, script=NOTE + "exec sleep 600")
+        worker.wait_trace("runs")
+        self.runs(worker, PAST[-2])
+        self.assertEqual(self.coordinator.offsets["jobs/0"], PAST[-1] * 1000 + BEGUN)
+
+    def test_a_run_starts_only_when_its_beginning_is_stored(self):
+        self.coordinator.refusal = "the state is full"
+        worker = self.job(PAST[-2] * 1000 + OVER)
+        worker.wait_log("progress_refused", 2)
+        self.assertNotIn("started", worker.log())
+        self.coordinator.refusal = None
+        self.assertEqual(self.runs(worker), PAST[-1:])
+
+
+if __name__ == "__main__":
+    unittest.main()
