@@ -14,6 +14,7 @@ import atomic
 import dumps as dumps_module
 import health
 import log as log_module
+import owners
 import porcupine
 import regress
 import replicas
@@ -113,9 +114,9 @@ def check_registers(history, registers):
         yield from atomic.check_group(those, origin)
 
 
-def judge(history, dumps=(), logs=None, path=None, earlier=()):
+def judge(history, dumps=(), logs=None, path=None, earlier=(), fleet=None):
     """Runs all checkers. [path] is history.jsonl for Porcupine; None: leave that out. [earlier]:
-    dumps.Log."""
+    dumps.Log. [fleet]: owners.read()."""
     result = Judgement(history)
     result.run("C0 form", lambda: history.problems)
     generations = Generations(history)
@@ -148,10 +149,11 @@ def judge(history, dumps=(), logs=None, path=None, earlier=()):
             result.invalid.append(f"Porcupine could not judge: {reason}")
     result.run("C5 replicas", lambda: replicas.check(history, dumps, logs))
     result.run("C6 health", lambda: health.check(history, logs))
+    result.run("C7 owners", lambda: owners.check(fleet or {}))
     result.violations += list(durability(history, result.violations))
     result.violations.sort(key=lambda v: (v.begin, v.invariant))
-    result.counts = vacuity.count(history, logs)
-    result.invalid += vacuity.check(history, logs)
+    result.counts = vacuity.count(history, logs, fleet)
+    result.invalid += vacuity.check(history, logs, fleet)
     return result
 
 
@@ -207,7 +209,7 @@ def check_directory(directory, with_porcupine=True):
     history = History(form.read(path), options)
     dumps, logs = read_dumps(directory), read_logs(directory)
     result = judge(history, dumps, logs, path if with_porcupine else None,
-                   read_earlier(directory))
+                   read_earlier(directory), owners.read(directory))
     (directory / "results.json").write_text(json.dumps(result.as_dict(), indent=1) + "\n")
     (directory / "report.html").write_text(report.render(history, result), encoding="utf-8")
     return result

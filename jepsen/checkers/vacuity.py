@@ -7,6 +7,7 @@ faults.
 
 import re
 
+import owners
 from verdict import MS, S
 
 DEFAULTS = {"ok_per_s_calm": 50, "faults": 1, "final_reads": 1, "history_events": 1}
@@ -15,7 +16,7 @@ INSTALLED = re.compile(r"snapshots_installed=(\d+)")
 SETTLE = 2 * S
 
 
-def count(history, logs=None):
+def count(history, logs=None, fleet=None):
     leaders = [node for _, node, _ in history.leaders()]
     started = {}
     for event in history.observed:
@@ -38,6 +39,7 @@ def count(history, logs=None):
         "ok": sum(op.kind == "ok" for op in history.ops),
         "acknowledged": sum(op.kind == "ok" for op in commits),
         "final_reads": _final_reads(history),
+        **owners.count(fleet or {}),
     }
 
 
@@ -47,9 +49,9 @@ def floors(options):
     return base
 
 
-def check(history, logs=None):
+def check(history, logs=None, fleet=None):
     """Each [text] is a reason why the run is invalid."""
-    counts = count(history, logs)
+    counts = count(history, logs, fleet)
     reasons = []
     for name, floor in sorted(floors(history.options).items()):
         if name not in counts:

@@ -34,6 +34,7 @@ from wire import Connection
 
 CLIENT_PORT = 9092
 PEER_PORT = 9093
+WORKERS_PORT = 9095
 RESTART_S = 1.0
 REJOIN_S = 60.0
 PIECES_TRIED_MAX = 4
@@ -71,9 +72,11 @@ def leads_to(path, goal):
 class Programs:
     """The programs of one build."""
 
-    def __init__(self, build, rosterd=None):
+    def __init__(self, build, rosterd=None, rosterctl=None):
         build = pathlib.Path(build).resolve()
         self.rosterd = pathlib.Path(rosterd or build / "server/rosterd").resolve()
+        self.rosterctl = pathlib.Path(rosterctl or build / "server/rosterctl").resolve()
+        self.hand = build / "jepsen/hand"
         self.chaosnet = build / "jepsen/chaosnet"
         self.lossfs = build / "jepsen/disk/lossfs"
         self.logdump = build / "jepsen/logdump/logdump"
@@ -121,6 +124,8 @@ class Lab(Cluster):
             "cluster.nodes": ",".join(f"{j}@{name}:{PEER_PORT}" for j, name in self.names.items()),
             "data.dir": self.data(i),
             "listeners": f"PLAINTEXT://{address(self.names[i])}:{CLIENT_PORT}",
+            "workers.listen": f"{address(self.names[i])}:{WORKERS_PORT}",
+            "workers.advertised": f"{self.names[i]}:{WORKERS_PORT}",
             "peer.listen": address(self.names[i]),
         }
         lines = [line for line in self.config(i).read_text().splitlines()

@@ -34,6 +34,7 @@ for _path in (HERE.parent, HERE.parent.parent / "tests" / "lib"):
         sys.path.insert(0, str(_path))
 
 import clients  # noqa: E402
+import fleet  # noqa: E402
 import timing  # noqa: E402
 import wire  # noqa: E402
 
@@ -53,7 +54,9 @@ WORKLOADS = {
     "W7": simple.Simple,
     "W8": None,  # real clients: clients.Crew
     "W9": abuse.Abuse,
+    "W10": None,  # rosterctl work: fleet.Fleet, which needs the lab
 }
+W10_GROUPS = ("shards",) * 5 + ("single", "cron", "cron")
 W8_TOPICS = {"w8": 6}
 TOPIC_S = 30.0
 CALL_S = 60.0 * timing.PATIENCE
@@ -93,12 +96,15 @@ def start(lab, suite, seed, history, out):
                                     list(_of(suite, "clients", [])), seed,
                                     pathlib.Path(out) / "clients")
         running.crew.start()
+    if "W10" in names:
+        running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), W10_GROUPS,
+                                    ("kill", "term", "stop", "remove"))
     return running
 
 
 class Running:
     def __init__(self, world, names):
-        self.world, self.crew = world, None
+        self.world, self.crew, self.fleet = world, None, None
         self.workloads = [WORKLOADS[name](world) for name in names if WORKLOADS[name]]
         self.topics = {}
         for load in self.workloads:
@@ -207,6 +213,8 @@ class Running:
         self.loop.call_soon_threadsafe(setattr, self.world, "is_calm", True)
         if self.crew is not None:
             self.crew.calm()
+        if self.fleet is not None:
+            self.fleet.calm()
 
     def final_reads(self):
         """Reads in every place: each group's offsets from the coordinator, and from each node
@@ -238,6 +246,8 @@ class Running:
         """Ends the witness and the programs. Open requests become info."""
         if self.crew is not None:
             self.crew.stop()
+        if self.fleet is not None:
+            self.fleet.finish()
         self._call(self._stop())
         self.loop.call_soon_threadsafe(self.loop.stop)
         self.thread.join()

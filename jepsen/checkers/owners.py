@@ -1,0 +1,121 @@
+"""C7: what the commands under `rosterctl work` did (../fleet). All processes of a group append to
+one journal, so its order is that in which things happened:
+
+    NANOSECONDS WHAT WORKER SHARD OWNER_EPOCH NUMBER
+
+    begin       a command has its shard's lock, and begins at the offset NUMBER
+    run         the same with --cron, for the time NUMBER
+    conflict    a command has found the lock taken
+    did         a command is about to report the offset NUMBER
+    saved       the cluster has told a reader the offset NUMBER
+    kill, term, stop, cut, remove    the worker is struck; spared: that has ended early
+    stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
+
+The workers' log says with which offset a shard was released.
+"""
+
+import collections
+import re
+
+from verdict import Violation
+
+Line = collections.namedtuple("Line", "time what worker shard epoch number")
+STRIKES = ("kill", "term", "stop", "cut", "remove")
+RELEASED = re.compile(r" released shard=\S+/(\S+) owner_epoch=(\d+) saved=(\d+)$", re.M)
+DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR refused).*$", re.M)
+
+
+def parse(text):
+    return [Line(int(time), what, worker, shard, int(epoch), int(number))
+            for time, what, worker, shard, epoch, number in map(str.split, text.splitlines())]
+
+
+def read(directory):
+    """Returns {group: (the lines of its journal, its log)}."""
+    return {path.stem: (parse(path.read_text()), path.with_suffix(".log").read_text())
+            for path in sorted(directory.glob("fleet/*.journal"))}
+
+
+class Shard:
+    """Each method judges the line of its name, and yields (invariant, complaint)."""
+
+    def __init__(self):
+        self.owner = Line(0, "", None, "", 0, 0)
+        self.released = {}  # owner epoch -> the offset that was saved with it
+        self.stored = self.read = self.done = self.time = 0
+
+    def conflict(self, line):
+        yield "I14", f"{line.worker} starts a command while that of {self.owner.worker} runs"
+
+    def take(self, line):
+        before, self.owner = self.owner, line
+        if line.epoch < before.epoch + (line.worker != before.worker):
+            yield "I15", (f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
+                          f"had {before.epoch}")
+
+    def begin(self, line):
+        least = max(self.stored, self.read,
+                    *(offset for epoch, offset in self.released.items() if epoch < line.epoch))
+        if line.number < least:
+            yield "I16", f"{line.worker} begins at {line.number}, though {least} was saved"
+        if line.number > self.done:
+            yield "I16", f"{line.worker} begins at {line.number}, but only {self.done} is done"
+        if line.epoch != self.owner.epoch:
+            self.stored = line.number
+        yield from self.take(line)
+
+    def run(self, line):
+        if line.number <= self.time:
+            yield "I17", f"{line.worker} runs the time {line.number} after {self.time} was run"
+        self.time = line.number
+        yield from self.take(line)
+
+    def did(self, line):
+        self.done = max(self.done, line.number)
+        return ()
+
+    def saved(self, line):
+        if line.number < self.read:
+            yield "I16", f"the stored offset falls from {self.read} to {line.number}"
+        self.read = line.number
+
+
+def check(groups):
+    for group, (lines, log) in groups.items():
+        shards = collections.defaultdict(Shard)
+        for shard, epoch, offset in RELEASED.findall(log):
+            shards[shard].released[int(epoch)] = int(offset)
+        for text in DAMAGE.findall(log):
+            yield Violation("I12", "C7", f"{group}: a worker says: {text[:300]}")
+        for line in lines:
+            if line.what == "stuck":
+                yield Violation("I9", "C7", f"{group} does not get on", [], line.time, line.time)
+            elif line.shard != "-":
+                for invariant, text in getattr(shards[line.shard], line.what)(line):
+                    yield Violation(invariant, "C7", f"{group}/{line.shard}: {text}", [], line.time,
+                                    line.time)
+
+
+def takeovers(groups):
+    """Returns {strike: for each one, the nanoseconds until others worked on all of the worker's
+    shards}. Faults that have ended before that are left out."""
+    found = collections.defaultdict(list)
+    for lines, _ in groups.values():
+        owners, strike = {}, None
+        for line in lines:
+            if line.what in (*STRIKES, "spared"):
+                strike = line if line.what in STRIKES and line.worker in owners.values() else None
+            elif line.what in ("begin", "run"):
+                owners[line.shard] = line.worker
+                if strike and strike.worker not in owners.values():
+                    found[strike.what].append(line.time - strike.time)
+                    strike = None
+    return found
+
+
+def count(groups):
+    lines = [(group, line) for group, (some, _) in groups.items() for line in some]
+    epochs = {(group, line.shard, line.epoch) for group, line in lines if line.epoch}
+    return {"strikes": sum(line.what in STRIKES for _, line in lines),
+            "handovers": len(epochs) - len({key[:2] for key in epochs}),
+            "cron_runs": sum(line.what == "run" for _, line in lines)}

@@ -1,0 +1,41 @@
+"""C7 on journals that were written by hand."""
+
+import unittest
+
+import owners
+
+BEFORE = "begin a 0 5 0; did a 0 5 1; did a 0 5 2; "
+
+
+def group(story, log=""):
+    text = "".join(f"{time} {line}\n" for time, line in enumerate(story.split(";")))
+    return {"g": (owners.parse(text), log)}
+
+
+class Owners(unittest.TestCase):
+    def test_verdicts(self):
+        released = "INFO released shard=t/0 owner_epoch=5 saved=2\n"
+        for wanted, story, log in (
+                ([], "begin b 0 6 1", ""),
+                ([], "begin a 0 5 2; begin b 0 6 1", ""),  # a restart proves nothing stored
+                ([], "saved - 0 0 2; begin b 0 6 2", released),
+                ([], "run a 1 5 70; run b 1 6 72", ""),
+                (["I9"], "stuck - - 0 0", ""),
+                (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
+                (["I14"], "conflict b 0 6 2", ""),
+                (["I15"], "begin b 0 5 2", ""),
+                (["I15"], "begin a 0 4 2", ""),
+                (["I16"], "begin b 0 6 3", ""),
+                (["I16"], "begin b 0 6 1", released),
+                (["I16"], "begin b 0 6 2; begin c 0 7 1", ""),
+                (["I16"], "saved - 0 0 2; begin b 0 6 1", ""),
+                (["I16"], "saved - 0 0 2; saved - 0 0 1", ""),
+                (["I17"], "run a 1 5 70; run b 1 6 70", "")):
+            found = [violation.invariant for violation in owners.check(group(BEFORE + story, log))]
+            self.assertEqual(found, wanted, story)
+
+    def test_a_takeover_ends_with_the_last_shard(self):
+        groups = group(BEFORE + "begin a 1 5 0; kill a - 0 0; begin b 0 6 2; begin c 1 6 0; "
+                       "stop b - 0 0; spared b - 0 0; begin c 0 7 2")
+        self.assertEqual(owners.takeovers(groups), {"kill": [2]})
+        self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0})

@@ -1,0 +1,191 @@
+"""W10: groups of `rosterctl work`, whose workers are struck one after the other.
+
+Each group has a thread, which waits until the shards are shared evenly, strikes a worker that has
+some, and waits for the takeover. It writes GROUP.journal and GROUP.log for checkers/owners.py.
+"""
+
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import random
+import signal
+import subprocess
+import threading
+import time
+
+import groups
+import timing
+
+WORKERS, SHARDS, TOPIC = 3, 4, "w10"
+SESSION_S = 3
+WAIT_S = 10 * timing.PATIENCE
+Worker = collections.namedtuple("Worker", "process place")
+
+
+class Group:
+    """[kind]: "shards", "single" or "cron". [places]: one for each worker."""
+
+    def __init__(self, fleet, name, kind, places):
+        self.fleet, self.lab, self.name, self.kind = fleet, fleet.lab, name, kind
+        self.places, self.chance = places, random.Random(f"{fleet.seed}/{name}")
+        self.journal = fleet.out / f"{name}.journal"
+        self.journal.touch()
+        self.names = (f"w{number}" for number in itertools.count(1))
+        self.workers, self.owners, self.read_bytes = {}, {}, 0
+
+    def note(self, what, worker="-", shard="-", number=0):
+        with open(self.journal, "a", encoding="ascii") as file:
+            file.write(f"{time.monotonic_ns()} {what} {worker} {shard} 0 {number}\n")
+
+    def hire(self, place):
+        name = next(self.names)
+        nodes = self.chance.sample(list(self.lab.nodes), len(self.lab.nodes))
+        work = {"shards": ["--group", self.name, "--topic", TOPIC],
+                "single": ["--single", self.name],
+                "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"]}
+        argv = [self.lab.programs.rosterctl, "work", "-b", ",".join(nodes), *work[self.kind],
+                "--name", name, f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
+                "--", self.lab.programs.hand, self.journal, name,
+                self.chance.choice(("polite", "polite", "stubborn"))]
+        with open(self.journal.with_suffix(".log"), "ab") as log:
+            process = subprocess.Popen(self.lab.client_command(place, argv), stdout=log, stderr=log)
+        self.workers[name] = Worker(process, place)
+
+    def shares(self):
+        """Returns {worker: on how many shards it has given the last sign of life}."""
+        with open(self.journal, "rb") as file:
+            file.seek(self.read_bytes)
+            for line in itertools.takewhile(lambda line: line.endswith(b"\n"), file):
+                self.read_bytes += len(line)
+                _, what, worker, shard, *_ = line.decode().split()
+                if what in ("begin", "did", "run"):
+                    self.owners[shard] = worker
+        return collections.Counter(self.owners.values())
+
+    def is_even(self):
+        shares, count = self.shares(), SHARDS if self.kind == "shards" else 1
+        counts = [shares[name] for name in self.workers]
+        return sum(counts) == count and max(counts) - min(counts) <= 1
+
+    def wait(self, probe):
+        deadline = time.monotonic() + WAIT_S
+        while not probe():
+            if time.monotonic() > deadline:
+                raise Stuck
+            time.sleep(0.05)
+
+    def settle(self):
+        self.shares()
+        self.owners.clear()
+        self.wait(self.is_even)
+
+    def live(self):
+        for place in self.places:
+            self.hire(place)
+        try:
+            self.settle()
+            while strike := self.fleet.draw(self.chance):
+                time.sleep(self.chance.uniform(0, self.fleet.rest_s))
+                name = self.chance.choice(sorted(set(self.owners.values())))
+                self.note(strike, name)
+                getattr(self, strike)(name)
+                self.settle()
+        except Stuck:
+            self.note("stuck")
+
+    # The strikes
+
+    def kill(self, name, number=signal.SIGKILL):
+        worker = self.workers.pop(name)
+        worker.process.send_signal(number)
+        self.wait(lambda: worker.process.poll() is not None and not self.shares()[name])
+        self.hire(worker.place)
+
+    def term(self, name):
+        self.kill(name, signal.SIGTERM)
+
+    def stop(self, name):
+        self.workers[name].process.send_signal(signal.SIGSTOP)
+        self.last(name)
+        self.workers[name].process.send_signal(signal.SIGCONT)
+
+    def cut(self, name):
+        """Packets are lost in both directions, or only the answers are. The worker must have its
+        place to itself."""
+        place, net = [self.workers[name].place], self.lab.net
+        self.chance.choice((net.both, net.set))(list(self.lab.nodes), place, drop=1)
+        self.last(name)
+        net.both(list(self.lab.nodes), place, drop=0)
+
+    def remove(self, name):
+        """An operator removes the member while it runs."""
+        self.fleet.ask(lambda client: client.leave(self.name, [("", name)]))
+        time.sleep(1)
+
+    def last(self, name):
+        """Half of these faults last until others have taken over, and the rest end earlier."""
+        if self.chance.random() < 0.5:
+            self.wait(lambda: not self.shares()[name])
+        else:
+            time.sleep(self.chance.uniform(0.3, 1) * SESSION_S)
+            self.note("spared", name)
+
+
+class Stuck(Exception):
+    """A group does not get on."""
+
+
+class Fleet:
+    """[kinds]: of the groups. [strikes]: names of Group's methods, of which [count] happen at most,
+    each after a pause of up to [rest_s]."""
+
+    def __init__(self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0):
+        self.lab, self.seed, self.out = lab, seed, out / "fleet"
+        self.strikes, self.left, self.rest_s, self.lock = strikes, count, rest_s, threading.Lock()
+        self.out.mkdir()
+        lab.create_topic(TOPIC, SHARDS)
+        places = itertools.cycle(lab.client_places)
+        self.groups = [Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
+                       for i, kind in enumerate(kinds)]
+        pool = concurrent.futures.ThreadPoolExecutor(len(kinds) + 1)
+        self.lives = [pool.submit(group.live) for group in self.groups]
+        self.reader = pool.submit(self.read)
+
+    def draw(self, chance):
+        with self.lock:
+            self.left -= 1
+            is_over = self.left < 0 or not threading.main_thread().is_alive()
+            return None if is_over else chance.choice(self.strikes)
+
+    def ask(self, call):
+        """Tries a call of Kafka's protocol once. Returns None if there was no answer."""
+        with groups.Coordinator(self.lab) as coordinator, contextlib.suppress(OSError):
+            return call(coordinator.client) if coordinator.find() else None
+        return None
+
+    def read(self):
+        """Writes down the offsets that the cluster has stored, again and again."""
+        def fetch(client):
+            for group in self.groups:
+                error, offsets = client.fetch(group.name)
+                for (topic, shard), offset in offsets.items() if error == 0 else ():
+                    group.note("saved", shard=shard if topic == TOPIC else "leader", number=offset)
+
+        while concurrent.futures.wait(self.lives, 0.5).not_done:
+            self.ask(fetch)
+
+    def calm(self):
+        with self.lock:
+            self.left = 0
+
+    def finish(self):
+        """Waits for the last strike, and until all shards are worked on again. Ends the workers."""
+        for future in (*self.lives, self.reader):
+            future.result()
+        processes = [worker.process for group in self.groups for worker in group.workers.values()]
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
+            process.terminate()
+        for process in processes:
+            process.wait()
