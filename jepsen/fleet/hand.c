@@ -29,8 +29,8 @@ static void note(const char *what, long long number)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    dprintf(journal, "%lld%09ld %s %s %s %s %lld\n", (long long)now.tv_sec, now.tv_nsec, what, worker,
-            told("ROSTER_SHARD"), told("ROSTER_OWNER_EPOCH"), number);
+    dprintf(journal, "%lld%09ld %s %s %s %s %lld\n", (long long)now.tv_sec, now.tv_nsec, what,
+            worker, told("ROSTER_SHARD"), told("ROSTER_OWNER_EPOCH"), number);
 }
 
 int main(int argc, char **argv)

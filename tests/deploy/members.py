@@ -1,6 +1,6 @@
 """Members at work while their cluster is restarted, upgraded and changed: a classic group of
-librdkafka's consumers, and a server-assigned group of `rosterctl work`. Sessions have the default
-length."""
+librdkafka's consumers, and a server-assigned group of `rosterctl work`. Sessions have Kafka's
+default length."""
 
 import json
 import threading
@@ -20,8 +20,9 @@ class Members:
         self.stopping = threading.Event()
         run(f"{self.ctl} topic create jobs --partitions {PARTITIONS}")
         bootstrap = ",".join(f"{host}:9092" for host in hosts)
-        self.workers = [spawn(f"rosterctl work -b {bootstrap} --group assigned --topic jobs -- "
-                              f"sh -c '{COUNT}'", "workers.log") for _ in range(MEMBERS)]
+        self.workers = [spawn(f"rosterctl work -b {','.join(hosts)} --group assigned --topic jobs "
+                              f"--session-timeout-ms 45000 -- sh -c '{COUNT}'", "workers.log")
+                        for _ in range(MEMBERS)]
         self.threads = [threading.Thread(target=self.consume, args=[bootstrap], daemon=True)
                         for _ in range(MEMBERS)]
         for thread in self.threads:

@@ -153,9 +153,11 @@ void share_take(struct worker *worker, json_t *answer)
     }
     for (struct task **at = &worker->tasks, *task; (task = *at) != NULL;) {
         const json_t *refusal = json_object_get(json_object_get(answer, "refused"), task->shard);
-take_outcome(task, refusal);
+        take_outcome(task, refusal);
         if (task->releases > 0) {
-            log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard, (long long)task->owner_epoch, task->reported > 0 && refusal == NULL ? (long long)task->position : -1);
+            log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
+                      (long long)task->owner_epoch,
+                      task->reported > 0 && refusal == NULL ? (long long)task->position : -1);
             *at = task->next;
             task_free(task);
             continue;
