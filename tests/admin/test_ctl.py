@@ -149,16 +149,9 @@ class Ctl(ask.AdminTest):
         for words in (("cluster",), ("topic", "create", "t")):
             self.assertIn(f"{kafka} is a port for Kafka clients",
                           self.ctl(*words, status=USAGE, bootstrap=kafka).stderr)
-        self.assertIn("work needs the port for Kafka clients",
-                      self.ctl("work", "-b", self.bootstrap, *work, status=USAGE).stderr)
-        log = self.cluster.node_dir(1) / "worker.log"
-        with open(log, "wb") as file:
-            worker = subprocess.Popen([ROSTERCTL, "work", "-b", kafka, *work], stderr=file)
-        try:
-            self.wait(lambda: "rosterctl topic create jobs" in log.read_text(), 30, "no hint")
-        finally:
-            worker.kill()
-            worker.wait()
+        for port in (kafka, self.bootstrap):
+            self.assertIn("work needs the port for workers",
+                          self.ctl("work", "-b", port, *work, status=USAGE).stderr)
 
     def test_topics_and_shards(self):
         self.assertEqual(self.ctl("topic", "create", "jobs", "--partitions", "2").stdout,

@@ -11,7 +11,7 @@ import unittest
 
 import ask
 import test_work
-from test_work import ROSTERCTL, SETTINGS, journal, now
+from test_work import ROSTERCTL, journal, now
 
 SHARDS, AHEAD = 10, 20  # the parent ends this many items ahead
 
@@ -44,9 +44,11 @@ class Story(test_work.Copies, ask.AdminTest):
             self.assertGreaterEqual(runs[child][0].first.begin, runs[parent][-1].last_sign)
 
     def test_ten_shards(self):
-        self.cluster = self.start(3, SETTINGS)
-        self.prepare(SHARDS)
-        self.start_copy()
+        self.cluster = self.start(3)
+        self.prepare(0)
+        first = self.start_copy()
+        self.wait(lambda: "rosterctl topic create" in self.said(first), 10, "no hint")
+        self.cluster.create_topic("jobs", SHARDS)
         self.settle(10)
         self.start_copy()
         self.start_copy()

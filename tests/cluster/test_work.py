@@ -3,13 +3,7 @@
 Three copies work on twelve shards (behaviour 17). Workers, leaders, and both at once are killed
 with SIGKILL. At any time exactly one copy works on each shard: each run of the script holds its
 shard's lock and writes down what it does, and tests/work/journal.py judges this. No progress is
-lost, and no shard is left alone for longer than
-
-    group.consumer.session.timeout.ms               3000   since the killed copy's last heartbeat
-    + one election, twice raft.election.timeout.ms   600
-    + two of group.consumer.heartbeat.interval.ms   1000   until the next owner is told
-
-These are the figures when times are judged. Otherwise the first two are longer (lib/timing.py).
+lost, and no shard is left alone for longer than an election and a second.
 """
 
 import os
@@ -32,8 +26,10 @@ import journal  # noqa: E402
 
 ROSTERCTL = os.environ.get("ROSTERCTL", str(base.ROOT / ".build/dev/server/rosterctl"))
 SHARDS, COPIES = 12, 3
-SESSION_MS, BEAT_MS, ELECTION_MS = timing.SESSION_MS, 500, timing.ELECTION_MS
-LIMIT_S = (SESSION_MS + 2 * ELECTION_MS + 2 * BEAT_MS) / 1000
+LIMIT_S = 2 * timing.ELECTION_MS / 1000 + 1
+# No session ends here, so only a keeper can free the shards of a killed copy in time.
+SESSION_MS = 600_000
+WORKERS_PORTS = 80  # they follow the other ports of the cluster
 # While there is a leader, a position is committed this long after the script has reported it.
 COMMITTED_S = 1.0 * timing.PATIENCE
 ALONE_S = LIMIT_S * timing.PATIENCE
@@ -41,24 +37,25 @@ ALONE_S = LIMIT_S * timing.PATIENCE
 SCRIPT = """#!/bin/sh
 note() {
     read now _ </proc/uptime
-    echo "$1 $ROSTER_PARTITION $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
+    echo "$1 $ROSTER_SHARD $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
 }
 next=$ROSTER_OFFSET
-exec 9>"$J/lock.$ROSTER_PARTITION"
+exec 9>"$J/lock.$ROSTER_SHARD"
 flock -n 9 || { note conflict; exit 1; }
 trap 'stop=1' TERM
 while [ -z "$stop" ]; do
     note begin; sleep 0.1; note end
     next=$((next + 1)); echo "offset $next"
 done
+while [ -e "$J/linger.$NAME" ]; do sleep 0.1; done
 """
 
-SETTINGS = {
-    "group.consumer.min.session.timeout.ms": SESSION_MS,
-    "group.consumer.session.timeout.ms": SESSION_MS,
-    "group.consumer.min.heartbeat.interval.ms": BEAT_MS,
-    "group.consumer.heartbeat.interval.ms": BEAT_MS,
-}
+SINGLE = """#!/bin/sh
+[ $NAME = w1 ] && text='ts=5 more' || text=$(printf %05000d 0)
+trap 'echo offset $((ROSTER_OFFSET + 7)) $text; exit' TERM
+echo $ROSTER_OWNER_EPOCH $NAME $ROSTER_SHARD $ROSTER_OFFSET $ROSTER_METADATA >>$J/journal
+while :; do sleep 0.1; done
+"""
 
 
 def now():
@@ -75,29 +72,37 @@ class Copies:
 
     def tearDown(self):
         for process in self.copies.values():
-            process.kill()
+            process.terminate()
+        for process in self.copies.values():
             process.wait()
         super().tearDown()
 
+    def make(self, n, settings=None):
+        return super().make(n, settings, workers_base=self.ports.base + WORKERS_PORTS)
+
     def prepare(self, shards):
-        self.cluster.create_topic("jobs", shards)
+        if shards:
+            self.cluster.create_topic("jobs", shards)
         self.place = self.cluster.directory / "work"
         self.place.mkdir()
         script = self.place / "shard"
         script.write_text(SCRIPT)
         script.chmod(0o755)
 
-    def start_copy(self, *options):
+    def start_copy(self, *options, work=("--group", "g", "--topic", "jobs")):
         self.number += 1
         name = f"w{self.number}"
         with open(self.place / f"{name}.err", "wb") as err:
             self.copies[name] = subprocess.Popen(
-                [ROSTERCTL, "work", "--bootstrap", self.cluster.bootstrap(), "--group", "g",
-                 "--topic", "jobs", "--commit-interval", "0", *options,
+                [ROSTERCTL, "work", "-b", ",".join(map(self.cluster.workers, self.cluster.ids)),
+                 *work, "--commit-interval=0", f"--session-timeout-ms={SESSION_MS}", *options,
                  "--", str(self.place / "shard")],
                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=err,
                 env={**os.environ, "NAME": name, "J": str(self.place)})
         return name
+
+    def said(self, name):
+        return (self.place / f"{name}.err").read_text()
 
     def text(self):
         path = self.place / "journal"
@@ -152,7 +157,7 @@ class Work(Copies, base.ClusterTest):
         self.assertEqual(found, [], self.logs())
 
     def begin(self):
-        self.cluster = self.start(3, SETTINGS)
+        self.cluster = self.start(3)
         self.prepare(SHARDS)
         for _ in range(COPIES):
             self.start_copy()
@@ -169,7 +174,7 @@ class Work(Copies, base.ClusterTest):
         self.wait_shared()
 
         leader = self.kill_leader()
-        time.sleep(LIMIT_S)
+        self.cluster.wait_leader()
         self.wait_shared()
         self.judge()
         self.cluster.restart(leader)
@@ -216,23 +221,55 @@ class Work(Copies, base.ClusterTest):
         self.end()
 
     def test_an_operator_removes_a_copy(self):
-        """An operator removes a copy whose commands run and which does not hear of it: first by its
-        instance id, then by its member id with a failover. No command finds its shard locked."""
-        self.cluster = self.start(3, SETTINGS)
+        """An operator removes a copy whose commands take long to end: first by its name, then by
+        its member id with a failover. It keeps its shards until they have ended, and their last
+        progress counts."""
+        self.cluster = self.start(3)
         self.prepare(SHARDS)
-        removed, other = self.start_copy("--instance-id", "i"), self.start_copy()
-        for has_failover in (False, True):
+        removed = self.start_copy("--name", "i", "--stop-timeout", "200000")
+        other, linger = self.start_copy(), self.place / f"linger.{removed}"
+        for count in (1, 2):
+            self.wait(lambda: self.said(removed).count(" joined ") == count, 10, "no join")
             self.wait_shared()
+            self.wait(lambda: self.running(removed) == self.running(other) == SHARDS // 2, 10,
+                      "shards still move")
+            linger.touch()
+            member = re.findall(r" joined .* member=(\S+)", self.said(removed))[-1]
+            who = ("", "i") if count == 1 else (member, None)
             with groups.Coordinator(self.cluster) as coordinator:
-                log = (self.place / f"{removed}.err").read_text()
-                who = (re.search(r" member=(\S+)", log)[1], None) if has_failover else ("", "i")
-                self.copies[removed].send_signal(signal.SIGSTOP)
-                self.assertEqual(coordinator.ask(lambda client: client.leave("g", [who])), (0, [0]))
-            leader = self.kill_leader() if has_failover else None
-            self.wait(lambda: self.shares()[other] == SHARDS, 20, "the shards have not moved")
-            self.assertEqual(journal.read(self.text())[1], [], self.logs())
-            self.copies[removed].send_signal(signal.SIGCONT)
-        self.cluster.restart(leader)
+                coordinator.ask(lambda client: client.leave("g", [who]))
+            self.wait(lambda: self.said(removed).count(" dismissed ") == count, 10, "not removed")
+            if count == 2:
+                self.kill_leader()
+                self.cluster.wait_leader()
+            time.sleep(1)  # a node that does not keep the promise needs some milliseconds
+            taken = self.running(other)
+            linger.unlink()
+            self.assertEqual(taken, SHARDS // 2, self.logs())
+        self.wait(lambda: self.said(removed).count(" joined ") == 3, 10, "no join")
+        self.wait_shared()
+        self.end()
+
+    def running(self, name):
+        return self.said(name).count(" started ") - self.said(name).count(" stopped ")
+
+    def test_single(self):
+        """A second copy waits. When the first has ended it goes on in a later term, with the saved
+        offset and text. Of a text that is too long, only the offset is saved."""
+        self.cluster = self.start(1)
+        self.prepare(0)
+        (self.place / "shard").write_text(SINGLE)
+        for count in (1, 2, 3):
+            name = self.start_copy(work=("--single", "one"))
+            self.wait(lambda: " joined " in self.said(name), 10, "no join")
+            if owner := self.copies.pop(f"w{count - 1}", None):
+                self.assertEqual(self.running(name), 0)
+                owner.terminate()
+                self.assertEqual(owner.wait(), 0, self.logs())
+            self.wait(lambda: name in self.text(), 10, "no takeover")
+        terms, runs = zip(*(line.split(" ", 1) for line in self.text().splitlines()))
+        self.assertEqual(runs, ("w1 leader 0", "w2 leader 7 ts=5 more", "w3 leader 14"))
+        self.assertEqual(list(terms), sorted(set(terms), key=int))
 
 
 if __name__ == "__main__":

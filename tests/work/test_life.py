@@ -87,11 +87,18 @@ class Life(rig.WorkTest):
         self.wait(lambda: self.coordinator.offsets == {"jobs/0": 5}, "it is not saved")
         worker.wait_log("offset_ignored shard=jobs/0 offset=4")
 
-    def test_a_shard_that_it_never_saw_is_released(self):
-        self.coordinator.held["jobs/0"] = 7
-        worker = self.work(FOREVER)
-        self.wait(lambda: not self.coordinator.held, "it is not released")
-        self.assertNotIn("started", worker.log())
+    def test_full_beats(self):
+        """The worker never saw these shards. One beat releases 5,000, or 256 KiB of them."""
+        for count, width, most in ((5000, 4, 5000), (5001, 4, 5000), (1025, 250, 1024)):
+            self.coordinator.held = {f"jobs/{i:0{width}}": 7 for i in range(count)}
+            worker = self.work(FOREVER)
+            self.wait(lambda: not self.coordinator.held, "they are not released")
+            worker.signal(signal.SIGTERM)
+            self.assertEqual(worker.wait(), 0)
+            self.assertNotIn("started", worker.log())
+            self.assertEqual(most, max(len(beat.body.get("released", ()))
+                                       for beat in self.coordinator.of("beat")
+                                       if beat.member in worker.log()))
 
     def test_failing_command_is_started_again_with_growing_pauses(self):
         """Each pause is twice as long as the one before, up to the limit. After progress the pauses

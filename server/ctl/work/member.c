@@ -14,6 +14,8 @@
 enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum { STATUS_NOT_FOUND = 404, STATUS_NOT_NOW = 409, STATUS_GONE = 410, STATUS_LIMIT = 429 };
 
+static const char topic_hint[] =
+    " hint=\"rosterctl topic create and rosterctl shard create make one, too\"";
 static struct log_rate refusals;
 
 void member_init(struct worker *worker)
@@ -56,8 +58,8 @@ static void take_refusal(struct worker *worker, const struct link_answer *answer
     const char *group = worker->options.group;
     long status = answer->status;
     if (status == STATUS_NOT_FOUND || status == STATUS_NOT_NOW || status == STATUS_LIMIT) {
-        log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"", group,
-                    status, answer->message);
+        log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"%s", group,
+                    status, answer->message, status == STATUS_NOT_FOUND ? topic_hint : "");
         member->retry_at_ms += REFUSED_PAUSE_MS;
         return;
     }
@@ -112,6 +114,11 @@ static void on_answer(void *ctx, const struct link_answer *answer)
     member->retry_at_ms = clock_boottime_ms() + answer->pause_ms;
     if (member->state == MEMBER_LEAVING) {
         take_leave(worker, answer);
+    } else if (member->state == MEMBER_DISMISSED) {
+        member->state = answer->status == 0 ? MEMBER_DISMISSED : MEMBER_LEAVING;
+        if (answer->status == STATUS_GONE) {
+            share_take_farewell(worker);
+        }
     } else if (!worker->has_right_port && is_wrong_port(answer)) {
         log_event(LOG_LEVEL_ERROR,
                   "wrong_port node=%s hint=\"rosterctl work needs the port for workers "
@@ -223,7 +230,9 @@ int64_t member_turn(struct worker *worker, int64_t now_ms)
     if (now_ms < due_ms) {
         return due_ms;
     }
-    if (leaves) {
+    if (leaves && member->state == MEMBER_DISMISSED && now_ms < worker->lease.kill_at_ms) {
+        beat(worker, news, now_ms); /* progress still counts while the promise lasts */
+    } else if (leaves) {
         leave(worker);
     } else if (member->state == MEMBER_DECLARING) {
         declare(worker);

@@ -5,6 +5,10 @@
 #include "server/ctl/work/worker.h"
 #include "server/system/log.h"
 
+/* A longer text is saved before the release, so that the offset can be sent again without it if the
+ * node finds it too long. */
+enum { SHORT_TEXT_BYTES = 256 };
+
 static struct log_rate refusals;
 
 static int64_t number_of(const json_t *object, const char *key)
@@ -14,7 +18,8 @@ static int64_t number_of(const json_t *object, const char *key)
 
 static bool is_to_release(const struct task *task)
 {
-    return task->is_revoked && task_is_over(task);
+    return task->is_revoked && task_is_over(task) &&
+           (task->metadata.len <= SHORT_TEXT_BYTES || !task_is_unsaved(task));
 }
 
 /* ---- Beats ---- */
@@ -24,7 +29,7 @@ enum share_news share_news(const struct worker *worker)
     enum share_news news = SHARE_QUIET;
     for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
         bool is_new = task->reported > task->sent;
-        if ((is_to_release(task) && task->releases == 0) ||
+        if ((is_to_release(task) && (task->releases == 0 || task->is_left_out)) ||
             (is_new && (task_is_over(task) || worker->options.has_cron))) {
             return SHARE_URGENT;
         }
@@ -33,12 +38,14 @@ enum share_news share_news(const struct worker *worker)
     return news;
 }
 
-static void put(json_t *beat, const char *list, const struct task *task, json_t *value)
+/* Returns about how many bytes that adds. */
+static size_t put(json_t *beat, const char *list, const struct task *task, json_t *value)
 {
     if (json_object_get(beat, list) == NULL) {
         json_object_set_new(beat, list, json_object());
     }
     json_object_set_new(json_object_get(beat, list), task->shard, value);
+    return strlen(task->shard) + json_dumpb(value, NULL, 0, JSON_ENCODE_ANY);
 }
 
 static json_t *progress_of(const struct task *task)
@@ -52,19 +59,34 @@ static json_t *progress_of(const struct task *task)
                      (json_int_t)task->position, "text", text);
 }
 
+static size_t report(struct task *task, json_t *beat)
+{
+    size_t bytes = task_is_unsaved(task) ? put(beat, "progress", task, progress_of(task)) : 0;
+    if (is_to_release(task)) {
+        task->releases++;
+        return bytes + put(beat, "released", task, json_integer(task->owner_epoch));
+    }
+    return bytes + (task->load >= 0 ? put(beat, "load", task, json_real(task->load)) : 0);
+}
+
 void share_report(struct worker *worker, json_t *beat)
 {
-    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
-        task->sent = task->reported;
-        task->releases += is_to_release(task);
-        if (task_is_unsaved(task)) {
-            put(beat, "progress", task, progress_of(task));
+    size_t count = 0;
+    size_t bytes = 0;
+    struct task **cut = &worker->tasks;
+    struct task **end = &worker->tasks;
+    for (struct task *task; (task = *end) != NULL; end = &task->next) {
+        task->is_left_out = count++ >= SHARE_BEAT_SHARDS || bytes >= SHARE_BEAT_BYTES;
+        task->sent = task->is_left_out ? task->saved : task->reported;
+        if (!task->is_left_out) {
+            bytes += report(task, beat);
+            cut = &task->next;
         }
-        if (task->releases > 0) {
-            put(beat, "released", task, json_integer(task->owner_epoch));
-        } else if (task->load >= 0) {
-            put(beat, "load", task, json_real(task->load));
-        }
+    }
+    if (cut != end) { /* those that were left out come first in the next beat */
+        *end = worker->tasks;
+        worker->tasks = *cut;
+        *cut = NULL;
     }
 }
 
@@ -74,7 +96,7 @@ static void give_up(struct task *task, const char *reason)
 {
     log_event(LOG_LEVEL_WARN, "not_saved shard=%s offset=%lld reason=\"%s\"", task->shard,
               (long long)task->position, reason);
-    task->saved = task->reported;
+    task->reported = task->sent = task->saved = 0;
     task->worker->has_lost_progress |= task->worker->is_ending;
 }
 
@@ -88,7 +110,11 @@ static void take_outcome(struct task *task, const json_t *refusal)
         return;
     }
     log_sentence(&reason, span_from_cstr(json_string_value(refusal)));
-    if (task_is_over(task) && task->sent == task->reported) {
+    if (strstr(reason.bytes, "offset.metadata.max.bytes") != NULL && task->releases == 0) {
+        log_limited(&refusals, LOG_LEVEL_WARN, "text_dropped shard=%s reason=\"%s\"", task->shard,
+                    reason.bytes);
+        task_report(task, task->position, SPAN_EMPTY);
+    } else if (task_is_over(task) && task->sent == task->reported) {
         give_up(task, reason.bytes);
     } else {
         log_limited(&refusals, LOG_LEVEL_WARN,
@@ -154,7 +180,7 @@ void share_take(struct worker *worker, json_t *answer)
     for (struct task **at = &worker->tasks, *task; (task = *at) != NULL;) {
         const json_t *refusal = json_object_get(json_object_get(answer, "refused"), task->shard);
         take_outcome(task, refusal);
-        if (task->releases > 0) {
+        if (task->releases > 0 && !task->is_left_out) {
             log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
                       (long long)task->owner_epoch,
                       task->reported > 0 && refusal == NULL ? (long long)task->position : -1);
@@ -175,6 +201,13 @@ void share_take(struct worker *worker, json_t *answer)
 }
 
 /* ---- The end ---- */
+
+void share_take_farewell(struct worker *worker)
+{
+    for (struct task *task = worker->tasks; task != NULL; task = task->next) {
+        take_outcome(task, NULL);
+    }
+}
 
 void share_revoke(struct worker *worker)
 {

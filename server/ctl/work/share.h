@@ -8,6 +8,9 @@
 
 struct worker;
 
+/* A beat is full with so many shards, or so many bytes about them. The next one has the rest. */
+enum { SHARE_BEAT_SHARDS = 5000, SHARE_BEAT_BYTES = 256 * 1024 };
+
 /* What the tasks have to say, and no beat has carried yet. */
 enum share_news {
     SHARE_QUIET,
@@ -22,6 +25,9 @@ void share_report(struct worker *worker, json_t *beat);
 
 /* The beat of the last share_report() was accepted with [answer]. */
 void share_take(struct worker *worker, json_t *answer);
+
+/* That beat was the last one of a dismissed member. It is stored, though the answer is 410. */
+void share_take_farewell(struct worker *worker);
 
 /* Stops all commands for good. */
 void share_revoke(struct worker *worker);

@@ -31,6 +31,7 @@ struct task {
     int64_t owner_epoch;
     enum task_state state;
     bool is_revoked;
+    bool is_left_out;  /* the last beat had no room for it */
     uint64_t releases; /* how many beats have released the shard */
 
     int64_t position; /* the offset that was told or reported last */
