@@ -1,9 +1,4 @@
 # The admin port. It is a library of its own, because simulated nodes have no HTTP.
-set(OPENAPI ${PROJECT_SOURCE_DIR}/docs/openapi.json)
-add_custom_command(OUTPUT openapi_file.c
-    COMMAND ${CMAKE_COMMAND} -DIN=${OPENAPI} -DOUT=openapi_file.c
-        -P ${CMAKE_CURRENT_SOURCE_DIR}/openapi.cmake
-    DEPENDS ${OPENAPI} openapi.cmake)
 add_library(admin STATIC
     admin.c
     backup.c
@@ -30,7 +25,6 @@ add_library(admin STATIC
     metrics/survey.c
     named_shards.c
     openapi.c
-    ${CMAKE_CURRENT_BINARY_DIR}/openapi_file.c
     probes.c
     shard_change.c
     shard_holders.c
@@ -40,3 +34,4 @@ add_library(admin STATIC
     topic_page.c
     topics.c)
 target_link_libraries(admin PUBLIC backup http)
+embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)

@@ -3,7 +3,7 @@
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
 
-/* Made by the build (openapi.cmake). */
+/* Made by the build (http/embed.cmake). */
 extern const unsigned char openapi_file[];
 extern const unsigned long openapi_file_len;
 

@@ -20,3 +20,12 @@ add_library(http STATIC
     shape.c
     writer.c)
 target_link_libraries(http PUBLIC shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+
+# Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.
+function(embed target name file)
+    set(script ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/embed.cmake)
+    add_custom_command(OUTPUT ${name}.c
+        COMMAND ${CMAKE_COMMAND} -DIN=${file} -DNAME=${name} -P ${script}
+        DEPENDS ${file} ${script})
+    target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${name}.c)
+endfunction()
