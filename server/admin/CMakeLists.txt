@@ -32,6 +32,13 @@ add_library(admin STATIC
     topic.c
     topic_change.c
     topic_page.c
-    topics.c)
+    topics.c
+    web.c)
 target_link_libraries(admin PUBLIC backup http)
 embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web_files.def)
+file(STRINGS web_files.def rows REGEX "^WEB_FILE")
+foreach(row IN LISTS rows)
+    string(REGEX MATCH "\"([^\"]+)\".* ([a-z_]+)" found ${row})
+    embed(admin ${CMAKE_MATCH_2} ${CMAKE_CURRENT_SOURCE_DIR}/web/${CMAKE_MATCH_1})
+endforeach()

@@ -1,6 +1,7 @@
 #include "server/admin/group_topics.h"
 
 #include "rpc/reader.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
 #include "server/http/exchange.h"
 
@@ -140,6 +141,10 @@ bool group_topics_next(const struct group_topics *topics, struct group_place *pl
             place->partition = id == topics->from ? first : 0;
         }
         place->topic = id;
+        if (topic != NULL && !span_is_null(topics->exchange->query.shard)) {
+            int32_t only = shard_names_find(topic, topics->exchange->query.shard);
+            place->partition = only >= place->partition ? only : topic->partitions_count;
+        }
         if (topic != NULL && place->partition < topic->partitions_count) {
             return true;
         }

@@ -24,7 +24,8 @@ struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t gro
 void group_topics_add_committed(struct group_topics *topics);
 void group_topics_add_assigned(struct group_topics *topics);
 
-/* Goes through the partitions of these topics, from where the page begins. Zeroed, it stands
+/* Goes through the partitions of these topics, from where the page begins, or only through
+ * those that the query names as `shard`. Zeroed, it stands
  * before the first one. */
 struct group_place {
     int32_t index; /* in [ids] */

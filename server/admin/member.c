@@ -17,7 +17,7 @@ struct member_copy {
 
     /* In a server-assigned group. */
     const char *state; /* NULL: the group is a classic one */
-    struct span rack, regex;
+    struct span rack, regex, address;
     struct span names; /* of topics, each behind two bytes with its length */
     struct runs owned, revoking, target;
 };
@@ -67,6 +67,7 @@ static void copy_consumer(struct arena *arena,
     copy->state = consumer->is_away ? "away" : states[consumer->state];
     copy->rack = arena_copy(arena, consumer->rack_id);
     copy->regex = arena_copy(arena, consumer->regex);
+    copy->address = arena_copy(arena, consumer->worker.address);
     copy->names = copy_names(arena, consumer);
     copy->owned = copy_held(arena, consumer_owned(member));
     copy->revoking = copy_held(arena, consumer_revoking(member));
@@ -220,6 +221,7 @@ int32_t member_show(struct exchange *exchange, const struct member_copy *member)
     shape_set(json, "instance_id", shape_text(member->instance_id));
     shape_set(json, "client_id", shape_text(member->client_id));
     shape_set(json, "host", shape_text(member->host));
+    shape_set(json, "address", shape_text(member->address));
     shape_set(json, "session_timeout_ms", json_integer(member->session_timeout_ms));
     shape_set(json, "rebalance_timeout_ms", json_integer(member->rebalance_timeout_ms));
     shape_set(json, "is_leader", json_boolean(member->is_leader));

@@ -8,6 +8,7 @@ struct exchange;
 
 typedef void view(struct exchange *exchange, const void *response);
 
+view web_show;
 view probes_livez;
 view probes_startedz;
 view probes_readyz;

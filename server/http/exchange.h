@@ -75,6 +75,7 @@ struct exchange {
     struct span tail;     /* follows the text; many exchanges may share it */
     const char *location; /* the Location header, or NULL */
     const char *allow;    /* the Allow header, or NULL */
+    const char *policy;   /* the Content-Security-Policy header, or NULL */
     bool retry_later;     /* adds the Retry-After header */
 };
 

@@ -165,6 +165,8 @@ void incoming_run(struct exchange *exchange)
         refusal_by_stop(exchange);
     } else if (route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD) {
         route->show(exchange, NULL);
+    } else if (exchange->query.is_stale) {
+        exchange_show_in_slices(exchange, route->show);
     } else if (refusal_by_follower(exchange)) {
         return;
     } else if (route->begin == NULL) {

@@ -59,6 +59,10 @@ bool outgoing_queue(struct exchange *exchange)
     if (exchange->allow != NULL) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, exchange->allow);
     }
+    if (exchange->policy != NULL) {
+        MHD_add_response_header(response, "Content-Security-Policy", exchange->policy);
+        MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    }
     if (exchange->retry_later) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
     }

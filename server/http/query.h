@@ -17,6 +17,8 @@ struct query {
     struct span state;
     struct span type;
     struct span topic;
+    struct span shard;
+    bool is_stale; /* the node that is asked answers from its own facts */
     int64_t at_ms; /* since 1970; -1: not given, like those below */
     int64_t version;
     int32_t wait_ms;

@@ -49,9 +49,9 @@ class Bad(ask.AdminTest):
         return answer
 
     def test_paths(self):
-        for target in ("/", "//", "/v1", "/v1/", "/v1/topics/", "/v1/topics//shards",
+        for target in ("/web", "//", "/v1", "/v1/", "/v1/topics/", "/v1/topics//shards",
                        "/v2/cluster",
-                       "/livez/", "/V1/cluster", "/v1/groups/a/b", "/v1/groups/a/offsets/", "/?",
+                       "/livez/", "/V1/cluster", "/v1/groups/a/b", "/v1/groups/a/offsets/", "/x?",
                        "/%2e%2e/etc/passwd", "/../../etc/passwd"):
             self.refused("GET", target, 404, "/openapi.json")
         for target in ("/v1/groups/%", "/v1/groups/%4", "/v1/groups/%zz", "/v1/topics/a%g0"):

@@ -83,7 +83,7 @@ class Conformance(ask.AdminTest):
         where = f"{method} {path} {answer.status}"
         if content is None:
             self.assertEqual(answer.body, b"", where)
-        elif (kind := next(iter(content))).startswith("text/plain"):
+        elif (kind := next(iter(content))).startswith("text/"):
             self.assertEqual(answer.headers["Content-Type"], f"{kind}; charset=utf-8", where)
         elif "application/octet-stream" in content:
             self.assertIn(answer.headers["Content-Type"], content, where)
@@ -101,7 +101,7 @@ class Conformance(ask.AdminTest):
             **names):
         target = path
         for name, value in {"group": "g", "topic": "jobs", "partition": "0", "name": "a",
-                            **names}.items():
+                            "file": "app.js", **names}.items():
             target = target.replace("{%s}" % name, ask.quote(value))
         return self.check(ask.send(cluster.admin_ports[node], method, target + query, body,
                                    headers), method, path)
@@ -132,7 +132,7 @@ class Conformance(ask.AdminTest):
                 self.ask(cluster, leader, method, path, self.body_for(method, path))
             if "404" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path, "none"),
-                         group="none", topic="none")
+                         group="none", topic="none", file="none")
             if "307" in operation["responses"]:
                 self.ask(cluster, follower, method, path, self.body_for(method, path))
         leader = self.changes(cluster, leader, follower)

@@ -321,6 +321,7 @@ def shards(count):
 ROUTES = (
     *(("GET", path, "", "", None) for path in (
         "/livez", "/startedz", "/readyz", "/node", "/openapi.json", "/v1/cluster")),
+    *(("GET", path, "", "", None) for path in ("/", "/web/{file}")),
     ("GET", "/metrics", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
     ("PUT", "/node/backup", "", "", None),
@@ -359,6 +360,7 @@ def ask_route(route, e, measured):
         e.add_groups([group])
     bodies = [make and make(e, i) for i in range(AT_ONCE)]
     with measured():
+        path = path.replace("{file}", "style.css")
         ask_admin(e, method, path.format(group=group, topic=topic, partition=0) + query, bodies)
     delete_topics(e, [[topic]])
 

@@ -128,13 +128,10 @@ struct span draft_name(struct draft *draft, const struct member *member)
 static struct span shard_name(struct draft *draft, uint64_t id, int32_t partition)
 {
     const struct topic *topic = state_topic_by_id(draft->state, id);
-    struct shard_digits digits;
-    if (topic == NULL || partition >= topic->partitions_count) {
+    if (topic == NULL || topic->labels == NULL || partition >= topic->partitions_count) {
         return SPAN_NULL;
     }
-    struct span name = shard_names_of(topic, partition, &digits);
-    return (uintptr_t)name.data - (uintptr_t)&digits < sizeof digits ? SPAN_NULL
-                                                                     : draft_text(draft, name);
+    return draft_text(draft, shard_names_label(topic, partition).name);
 }
 
 /* ---- Moves ---- */

@@ -1,0 +1,47 @@
+/* GET / and /web/{file}: the web page. The build makes its files (web/) a part of the program. */
+#include "rpc/errors.h"
+#include "server/admin/views.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+
+/* The page loads only from this port, and no other page may frame it. The browser also refuses to
+ * turn any text into HTML, so a mistake in a script cannot run what a client has chosen as a name.
+ */
+static const char policy[] =
+    "default-src 'none'; script-src 'self'; style-src 'self'; "
+    "img-src 'self'; connect-src 'self'; base-uri 'none'; "
+    "form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'";
+
+#define WEB_FILE(name, type, bytes)     \
+    extern const unsigned char bytes[]; \
+    extern const unsigned long bytes##_len;
+#include "server/admin/web_files.def"
+#undef WEB_FILE
+
+static const struct {
+    const char *name;
+    const char *type;
+    const unsigned char *bytes;
+    const unsigned long *len;
+} files[] = {
+#define WEB_FILE(name, type, bytes) {name, type "; charset=utf-8", bytes, &bytes##_len},
+#include "server/admin/web_files.def"
+#undef WEB_FILE
+};
+
+void web_show(struct exchange *exchange, const void *response)
+{
+    struct span name =
+        span_is_null(exchange->parts[0]) ? SPAN_LITERAL("index.html") : exchange->parts[0];
+    (void)response;
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (span_equal(name, span_from_cstr(files[i].name))) {
+            exchange->policy = policy;
+            answer_text(exchange, 200, files[i].type, span_of(files[i].bytes, *files[i].len));
+            return;
+        }
+    }
+    answer_error(exchange, 404, KAFKA_INVALID_REQUEST,
+                 "The web page has no such file. It begins at /.");
+}

@@ -1,0 +1,71 @@
+// Shows the view that the link names, and reads it anew every second while somebody can see it.
+import { Refusal, get, link, place, request } from './api.js'
+import { h, update } from './dom.js'
+import { group } from './group.js'
+import { groups } from './groups.js'
+import { nodes, pageOf } from './nodes.js'
+import { badge } from './parts.js'
+
+const PAUSE_MS = 1000
+const views = new Map(Object.entries({ groups, group, nodes }))
+const [header, trouble, main] = ['header', '#trouble', 'main'].map(s => document.querySelector(s))
+
+let cluster // the last answer to /node
+let round = 0 // only the newest round may show what it has read
+let timer
+
+function showFrame(view, problem) {
+  const tab = (name, text) =>
+    h('a', { href: `#view=${name}`, 'aria-current': name.startsWith(view) && 'page' }, text)
+  const others = cluster?.nodes.filter(node => node.id !== cluster.node && node.admin) ?? []
+  update(header,
+    h('a.brand', { href: '#' }, h('img', { src: 'web/icon.svg', alt: '' }), 'Roster'),
+    h('nav', tab('groups', 'Groups'), tab('nodes', 'Nodes')),
+    h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node}`),
+    problem ? badge('bad', 'Not live') : badge('good', 'Live'))
+  update(trouble, problem && h('p',
+    `${problem} What you see may be out of date. The page keeps trying. `,
+    others.map(node => h('a.button', { href: pageOf(node) }, `Open node ${node.id}`))))
+}
+
+async function load(view) {
+  try {
+    const [node, ready] = await Promise.all([get('node'), request('readyz')])
+    cluster = node
+    const problem = cluster.leader === null ? 'This node knows of no leader.'
+      : !ready.ok && 'This node is not in step with the cluster.'
+    return { content: await views.get(view)(cluster, place()), problem }
+  } catch (error) {
+    if (!(error instanceof Refusal)) {
+      console.warn(error)
+      return { problem: 'This node does not answer.' }
+    }
+    const text = error.cause === 'GROUP_ID_NOT_FOUND'
+      ? 'There is no such group. It appears here when its first member joins.' : error.message
+    return { content: h('section', h('p.none', text)) }
+  }
+}
+
+async function refresh() {
+  clearTimeout(timer)
+  const mine = ++round
+  const view = views.has(place().view) ? place().view : 'groups'
+  const began = performance.now()
+  const { content, problem } = await load(view)
+  if (mine !== round) return
+  showFrame(view, problem)
+  if (content) {
+    if (main.firstChild?.dataset.key !== view) scrollTo(0, 0)
+    update(main, h('div', { 'data-key': view }, content))
+    document.title = `${main.querySelector('h1')?.textContent ?? 'Not found'} · Roster`
+  }
+  // A view that is costly to read is read less often.
+  const pauseMs = Math.max(PAUSE_MS, problem ? 0 : 3 * (performance.now() - began))
+  if (!document.hidden) timer = setTimeout(refresh, pauseMs)
+}
+
+addEventListener('hashchange', refresh)
+document.addEventListener('visibilitychange', refresh)
+main.addEventListener('input', ({ target }) =>
+  location.replace(link({ [target.name]: target.value, pages: null })))
+refresh()

@@ -1,0 +1,41 @@
+// The nodes of the cluster, as the one sees them that has served the page.
+import { h } from './dom.js'
+import { badge, choice, figures, number, search, table } from './parts.js'
+
+const ROLES = { leader: 'Leader', follower: 'Follower', guest: 'Not a member', down: 'Unreachable' }
+const MOODS = { leader: 'good', follower: 'idle', guest: 'busy', down: 'bad' }
+
+const address = at => (at ? `${at.host.includes(':') ? `[${at.host}]` : at.host}:${at.port}` : '–')
+const mebibytes = bytes => `${number(Math.ceil(bytes / 2 ** 20))} MiB`
+
+// The present view, served by another node.
+export const pageOf = node => `http://${address(node.admin)}/${location.hash}`
+
+export function nodes(cluster, { text = '', role }) {
+  const roleOf = node =>
+    !node.is_up ? 'down' : cluster.guests.includes(node) ? 'guest' : node.is_leader ? 'leader' : 'follower'
+  const matches = node => (!role || role === roleOf(node)) &&
+    `node ${node.id} ${address(node.admin)} ${node.rack ?? ''}`.toLowerCase().includes(text.toLowerCase())
+  const all = cluster.nodes.length
+  return [
+    h('h1', 'Nodes'),
+    h('p.lead', `Every node has the whole state. The cluster needs ${(all >> 1) + 1} of its ${all} to work.`),
+    figures({
+      Leader: cluster.leader === null ? 'None' : `Node ${cluster.leader}`,
+      'Nodes up': `${cluster.nodes.filter(node => node.is_up).length} of ${all}`,
+      [`State, of ${mebibytes(cluster.totals.state_bytes_max)}`]: mebibytes(cluster.totals.state_bytes),
+      Version: cluster.own.version,
+    }),
+    h('section',
+      h('div.tools', search('text', 'Node, address or rack…'), choice('role', 'Any role', ROLES)),
+      table([...cluster.nodes, ...cluster.guests].filter(matches), {
+        Node: node => [h('a.name', { href: node.admin && pageOf(node) }, `Node ${node.id}`),
+          node.id === cluster.node && h('small', 'serves this page')],
+        Role: node => badge(MOODS[roleOf(node)], ROLES[roleOf(node)]),
+        'For workers': node => address(node.workers),
+        'For Kafka clients.wide': node => node.listeners.map(address).join(', '),
+        'Rack.wide': node => node.rack || '–',
+        'Log position.number.wide': node => number(node.index),
+      }, 'No node matches.')),
+  ]
+}

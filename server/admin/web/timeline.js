@@ -1,0 +1,79 @@
+// The last rebalances of a group, the newest first.
+import { h } from './dom.js'
+import { ago, badge, clientOf, count, duration, nameOf, who } from './parts.js'
+
+const UNFOLDED = 2 // so many show their moves from the start
+
+const DEEDS = {
+  join: 'joined',
+  leave: 'left',
+  session: 'fell silent',
+  change: 'asked for a rebalance',
+  rejoin: 'was too slow, and was removed',
+  sync: 'did not fetch its share in time',
+  operator: 'was removed by an operator',
+}
+const EVENTS = {
+  topics: 'The shards changed',
+  takeover: 'A new leader went on with a rebalance',
+  load: 'The load was uneven',
+  size: 'The group was too large',
+}
+const PHASES = {
+  plan: 'planning',
+  release: 'old owners let go',
+  take: 'new owners take over',
+  settle: 'members catch up',
+  join: 'members gather',
+  sync: 'one of them plans',
+}
+
+function headline({ cause, member, members_before, members_after }) {
+  if (!(cause in DEEDS)) return EVENTS[cause] ?? `Cause: ${cause}`
+  const deed = cause === 'leave' && members_after === members_before ? 'began to leave' : DEEDS[cause]
+  return [member ? who(nameOf(member)) : 'A member', ` ${deed}`,
+    cause === 'session' && member?.session_timeout_ms && ` for ${duration(member.session_timeout_ms)}`]
+}
+
+const shardsOf = ({ topic, name, partition, count }) =>
+  `${topic ?? '(deleted)'}/${name ?? (count > 1 ? `${partition}–${partition + count - 1}` : partition)}`
+
+function showMoves({ moves, moved, has_more_moves, outcome }, open) {
+  if (moved === null) return h('p.faint', 'Roster cannot tell which shards moved.')
+  if (moves.length + moved === 0) return outcome === 'done' && h('p.faint', 'No shard moved.')
+  const ways = new Map()
+  for (const move of moves) {
+    const key = JSON.stringify([move.from, move.to])
+    ways.set(key, [...ways.get(key) ?? [], move])
+  }
+  return h('details', { open },
+    h('summary', moved > 0 ? `${count(moved, 'shard')} got a new owner` : 'Shards were given up'),
+    [...ways.values()].map(way => h('div.way',
+      h('div', who(way[0].from), h('span.faint', ' → '), who(way[0].to)),
+      way.map(move => h('code', shardsOf(move))))),
+    has_more_moves && h('p.faint', 'Only the first moves are listed.'))
+}
+
+function showRebalance(rebalance, nowMs, isOpen) {
+  const { began_at, epoch, member, members_before, members_after, outcome, took_ms } = rebalance
+  const phases = rebalance.phases.filter(phase => phase.took_ms > 0)
+  return h(`li.${outcome}`, { 'data-key': epoch },
+    h('div.title', h('h3', headline(rebalance)),
+      h('time.faint', { datetime: began_at, title: began_at }, ago(nowMs - Date.parse(began_at)))),
+    h('small', [new Date(began_at).toLocaleTimeString(), member && clientOf(member),
+      `${members_before} → ${count(members_after, 'member')}`].filter(Boolean).join(' · ')),
+    phases.length > 0 && h('div.took',
+      h('div.bar', phases.map(({ phase, took_ms }) => h(`i.${phase}`, { 'data-grow': took_ms }))),
+      h('b', duration(took_ms)),
+      outcome === 'running' && badge('busy', 'Under way'),
+      outcome === 'overtaken' && badge('idle', 'Overtaken')),
+    h('div.legend', phases.map(({ phase, took_ms }) => h(`span.${phase}`, `${PHASES[phase]} ${duration(took_ms)}`))),
+    showMoves(rebalance, isOpen))
+}
+
+export const timeline = ({ rebalances, is_kept }, nowMs) => h('section.timeline',
+  h('h2', 'Last rebalances'),
+  rebalances.length > 0
+    ? h('ol', rebalances.map((rebalance, i) => showRebalance(rebalance, nowMs, i < UNFOLDED)))
+    : h('p.none', is_kept ? 'None is remembered. Shards are dealt out anew when members come and go.'
+      : 'The cluster keeps them once you have run “rosterctl upgrade finish”.'))
