@@ -1,0 +1,41 @@
+"""A real Roster for a test."""
+
+import json
+import os
+import subprocess
+
+from .client import Client, path_of
+
+
+class Throwaway:
+    """Starts `rosterd --throwaway`, which ends with close() or with this process.
+
+    The program is `rosterd`, else $ROSTERD, else it is looked for on the PATH. `client` calls it.
+    `workers`, `admin` and `kafka` are its addresses.
+    """
+
+    def __init__(self, rosterd=None):
+        command = [rosterd or os.environ.get("ROSTERD", "rosterd"), "--throwaway"]
+        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        line = self._process.stdout.readline()
+        if not line:
+            self._process.communicate()
+            raise RuntimeError(f"{command[0]} ended with status {self._process.returncode}")
+        told = json.loads(line)
+        self.workers, self.admin, self.kafka = told["workers"], told["admin"], told["kafka"]
+        self.client = Client([self.workers])
+
+    def expire(self, member):
+        """Ends a member's session now, without regard to its promise."""
+        self.client.call("POST", path_of("expire", member))
+
+    def close(self):
+        self.client.close()
+        self._process.terminate()
+        self._process.communicate()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()

@@ -1,0 +1,77 @@
+"""Keeps a process in a group."""
+
+import signal
+import threading
+
+from .member import REST_S, Member, log
+
+
+class Worker:
+    """Calls `work(shard)` in a thread of its own for each shard that this process owns.
+
+    `work` must return soon after `shard.is_mine()` has become false. If it still runs when the
+    cluster's promise ends, THE PROCESS IS KILLED. If it returns or raises while the shard stays
+    here, it is called again.
+
+    address     what those who look up an owner are told
+    session_ms  how long the shards of a silent machine wait for it
+    capacity    how much load this worker takes, compared with the others
+    name        a name that outlasts restarts
+    back_ms     how long the shards wait for the next worker of that name, once this one has ended
+    """
+
+    def __init__(self, client, group, topics, work, *, address=None, session_ms=None,
+                 capacity=None, name=None, back_ms=0):
+        given = {"topics": topics, "address": address, "session_ms": session_ms,
+                 "capacity": capacity, "name": name}
+        about = {key: value for key, value in given.items() if value is not None}
+        self._new_member = lambda: Member(client, group, about, work, back_ms)
+        self._member = self._new_member()
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=self._live, name="roster", daemon=True)
+        self._error = None
+
+    @property
+    def member(self):
+        """The present member's id. A worker that was removed joins again with another one."""
+        return self._member.id
+
+    def run(self):
+        """Works until SIGTERM, SIGINT or stop(). Other threads than the main one use `with`."""
+        handlers = {number: signal.signal(number, lambda *_: self.stop())
+                    for number in (signal.SIGTERM, signal.SIGINT)}
+        try:
+            self._thread.start()
+            self._wait()
+        finally:
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
+
+    def stop(self):
+        """Begins to hand all shards over and to leave. It does not wait."""
+        self._stopping.set()
+        self._member.leave()
+
+    def __enter__(self):
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+        self._wait()
+
+    def _wait(self):
+        while self._thread.is_alive():
+            self._thread.join(0.5)  # A signal that another thread gets does not wake this one.
+        if self._error:
+            raise self._error
+
+    def _live(self):
+        try:
+            while not self._stopping.is_set():
+                self._member.live()
+                if not self._stopping.wait(REST_S):
+                    self._member = self._new_member()
+        except Exception as error:
+            log.error("the worker has ended: %s", error)
+            self._error = error

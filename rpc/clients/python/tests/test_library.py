@@ -1,0 +1,59 @@
+"""What the conformance suite does not reach. The other libraries have the same tests."""
+
+import queue
+import unittest
+
+import roster
+
+GROUP, TEXT = "night crew", 'page "4"\n\\ é'
+
+
+class Library(unittest.TestCase):
+    def setUp(self):
+        self.node = roster.Throwaway()
+        self.addCleanup(self.node.close)
+        self.client = self.node.client
+        self.client.create_shards("bots", ["alice", "bob"])
+
+    def test_owners_are_seen_and_flushed_progress_outlasts_a_session(self):
+        client, starts = self.client, queue.Queue()
+
+        def work(shard):
+            if shard.name == "alice":
+                start = shard.offset, shard.text, shard.time_ms
+                shard.save(7, TEXT, 1700)
+                shard.report_load(1.5)
+                starts.put((*start, shard.flush()))
+            shard.sleep(3600)
+
+        watch = client.watch(GROUP)
+        self.assertEqual(next(watch), {})
+        with roster.Worker(client, GROUP, ["bots"], work, address="here:80", session_ms=300000):
+            self.assertEqual(starts.get(), (0, "", None, True))
+            self.assertEqual(next(o for o in watch if len(o) == 2), client.owners(GROUP))
+            client.delete_shards("bots", ["bob"])
+            self.assertEqual(list(next(o for o in watch if len(o) < 2)), ["bots/alice"])
+            owner = client.owner(GROUP, "bots/alice")
+            self.assertEqual(owner["address"], "here:80")
+            self.node.expire(owner["member"])
+            self.assertEqual(starts.get(), (7, TEXT, 1700, True))
+        self.assertIsNone(client.owner(GROUP, "bots/alice"))
+
+    def test_work_that_fails_is_called_again(self):
+        names = queue.Queue()
+
+        def work(shard):
+            names.put(shard.name)
+            shard.save(-1)
+
+        with self.assertLogs("roster"), roster.Worker(self.client, GROUP, ["bots"], work):
+            for _ in range(3):
+                names.get()
+
+    def test_a_mistake_ends_the_worker(self):
+        with self.assertLogs("roster"), self.assertRaisesRegex(roster.Refused, "^400: .*session"):
+            roster.Worker(self.client, GROUP, ["bots"], print, session_ms=1).run()
+
+
+if __name__ == "__main__":
+    unittest.main()
