@@ -4,6 +4,7 @@ add_library(admin STATIC
     backup.c
     cluster.c
     cluster_change.c
+    dry_run.c
     feature_level.c
     group.c
     group_delete.c

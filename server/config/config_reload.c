@@ -15,6 +15,8 @@ static const char *const reloadable[] = {
     "group.initial.rebalance.quiet.ms",
     "group.max.size",
     "group.consumer.max.size",
+    "group.balance.interval.ms",
+    "group.balance.max.percent",
     "coordinator.max.groups",
     "offsets.rewind.policy",
     "offsets.retention.minutes",

@@ -53,6 +53,7 @@ add_library(core STATIC
     classic/removal.c
     classic/sync_group.c
     consumer/applicant.c
+    consumer/balance.c
     consumer/batch.c
     consumer/catalog.c
     consumer/census.c
@@ -69,10 +70,14 @@ add_library(core STATIC
     consumer/consumer_shards.c
     consumer/dismissal.c
     consumer/hold.c
+    consumer/group_plan.c
     consumer/job.c
     consumer/job_assign.c
+    consumer/job_compare.c
+    consumer/job_loads.c
     consumer/job_subscriptions.c
     consumer/lost_topic.c
+    consumer/loads.c
     consumer/patterns.c
     consumer/reconcile.c
     consumer/target.c

@@ -34,6 +34,12 @@ enum {
     LIMIT_SHARD_WAIT_MS = 25000,   /* none: a longer wait is cut */
     LIMIT_SHARD_REST_MS = 3600000, /* of a number. Apply uses it, so it must never change */
 
+    /* Balance by load (consumer/balance.h). */
+    LIMIT_CALM_ROUNDS = 2,          /* after a join or a takeover no shard moves for its load */
+    LIMIT_PINNED_ROUNDS = 10,       /* nor does one that has done so */
+    LIMIT_LOAD_MEMORY_MS = 1800000, /* then a load that is not reported any more is forgotten */
+    LIMIT_PLANNED_MOVES = 1000,     /* a dry run lists so many, but counts all */
+
     /* A member's protocols, or its assignment, must fit into one entry of the log. JoinGroup
      * answers GROUP_MAX_SIZE_REACHED, SyncGroup UNKNOWN_SERVER_ERROR. */
     LIMIT_MEMBER_BYTES = 768 << 10,
@@ -132,7 +138,7 @@ enum {
     LIMIT_BRAKE_CALLS = 1000,       /* calls of a group that wait so: COORDINATOR_NOT_AVAILABLE */
     LIMIT_BRAKE_CLIENTS = 8,        /* clients of a group that have a count of their own */
 
-    LIMIT_ASSIGNORS = 2 /* all that Roster has */
+    LIMIT_ASSIGNORS = 2 /* all that clients can ask for */
 };
 
 /* ListOffsets gives this number to a tool that asks how high an offset may be (local/latest.h). It
@@ -173,6 +179,8 @@ struct coordinator_limits {
     int32_t consumer_group_size_max;         /* group.consumer.max.size: GROUP_MAX_SIZE_REACHED */
     int64_t consumer_metadata_bytes_max;     /* group.consumer.max.metadata.bytes: the same */
     int32_t consumer_assignment_interval_ms; /* group.consumer.assignment.interval.ms */
+    int32_t balance_interval_ms;             /* group.balance.interval.ms */
+    int32_t balance_percent;                 /* group.balance.max.percent */
     int32_t consumer_migration; /* group.consumer.migration.policy: enum limits_migration */
     /* group.consumer.assignors. The first is the default. The strings outlive the coordinator. */
     const char *consumer_assignors[LIMIT_ASSIGNORS];

@@ -12,12 +12,14 @@ add_executable(rosterctl
     group_export.c
     group_history.c
     group_import.c
+    group_plan.c
     group_rows.c
     group_seek.c
     group_start.c
     groups.c
     list.c
     main.c
+    named_shards.c
     output.c
     plan.c
     recover.c

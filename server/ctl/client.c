@@ -325,6 +325,12 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
     }
 }
 
+static bool is_dry_run(const char *method, const char *path, const json_t *body)
+{
+    return strcmp(method, "POST") == 0 && (json_is_true(json_object_get(body, "dry_run")) ||
+                                           strcmp(strrchr(path, '/'), "/plan") == 0);
+}
+
 enum ctl_status client_ask(struct client *client,
                            const char *method,
                            const char *path,
@@ -332,7 +338,7 @@ enum ctl_status client_ask(struct client *client,
                            json_t **answer)
 {
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    bool is_change = strcmp(method, "GET") != 0 && !json_is_true(json_object_get(body, "dry_run"));
+    bool is_change = strcmp(method, "GET") != 0 && !is_dry_run(method, path, body);
     const struct request request = {
         .method = method, .path = path, .body = text, .is_change = is_change};
     enum outcome outcome = insist(client, &request, SIZE_MAX);

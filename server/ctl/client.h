@@ -23,7 +23,7 @@ void client_free(struct client *client);
 
 /* Makes one request, with [body] if that is not NULL. With CTL_OK, [*answer] is the JSON that
  * came, or NULL if there was none; the caller frees it. Otherwise the reason has been printed to
- * stderr. A POST whose body says "dry_run" is no change. */
+ * stderr. A POST whose body says "dry_run", or that asks for a plan, is no change. */
 enum ctl_status client_ask(struct client *client,
                            const char *method,
                            const char *path,

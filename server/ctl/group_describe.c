@@ -99,7 +99,11 @@ static void print_row(struct table *table, const char *group, const struct group
 {
     table_cell(table, group);
     table_cell(table, row->topic == NULL ? "-" : row->topic);
-    number_cell(table, row->topic == NULL ? -1 : row->partition);
+    if (json_object_get(row->offset, "name") != NULL) {
+        table_cell(table, ctl_text(row->offset, "name"));
+    } else {
+        number_cell(table, row->topic == NULL ? -1 : row->partition);
+    }
     table_cell(table, ctl_text(row->offset, "committed"));
     table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));

@@ -42,6 +42,11 @@ static bool parse_to(struct seek *seek, const char *text)
     return seek->number >= 0;
 }
 
+static const char *name_of(const json_t *row)
+{
+    return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
+}
+
 static enum ctl_status add_row(struct seek *seek, const json_t *row)
 {
     const json_t *found = json_object_get(row, seek->to == TO_END ? "end" : "committed_then");
@@ -52,8 +57,7 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
         return CTL_OK; /* the partition stays without an offset */
     }
-    ctl_complain("%s:%s: %s. Nothing was changed.", ctl_text(row, "topic"),
-                 ctl_text(row, "partition"),
+    ctl_complain("%s:%s: %s. Nothing was changed.", ctl_text(row, "topic"), name_of(row),
                  seek->to == TO_END ? "no end was reported; report it with rosterctl topic end"
                                     : "the group had no offset at that time, or the leader does "
                                       "not remember it; name a later time, or other partitions");
@@ -81,16 +85,19 @@ static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, js
     return status;
 }
 
-static void explain_empty(const struct seek *seek, const char *scope, size_t partitions)
+static void explain_empty(const struct seek *seek, const char *scope, const json_t *rows)
 {
     if (scope == NULL) {
         ctl_complain("the group has no partition to seek in; name TOPIC or TOPIC:PARTITION");
     } else if (seek->to == TO_TIME) {
         ctl_complain("the group has no offset in %s; rosterctl group describe lists its offsets",
                      scope);
+    } else if (json_array_size(rows) == 0 ||
+               json_object_get(json_array_get(rows, 0), "name") != NULL) {
+        ctl_complain("there is no shard %s; rosterctl shards lists their names", scope);
     } else {
         ctl_complain("there is no partition %s; the topic's partitions are 0 to %zu", scope,
-                     partitions - 1);
+                     json_array_size(rows) - 1);
     }
 }
 
@@ -105,12 +112,12 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
         const json_t *row = json_array_get(rows, i);
         if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
-            (colon == NULL || strcmp(ctl_text(row, "partition"), colon + 1) == 0)) {
+            (colon == NULL || strcmp(name_of(row), colon + 1) == 0)) {
             status = add_row(seek, row);
         }
     }
     if (status == CTL_OK && json_array_size(seek->plan) == before) {
-        explain_empty(seek, scope, json_array_size(rows));
+        explain_empty(seek, scope, rows);
         status = CTL_REFUSED;
     }
     json_decref(rows);

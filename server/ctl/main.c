@@ -37,6 +37,9 @@ enum {
     OPTION_TYPE,
     OPTION_TOPIC,
     OPTION_PARTITIONS,
+    OPTION_CHILDREN,
+    OPTION_WEIGHT,
+    OPTION_WITHOUT,
     OPTION_EXECUTE,
     OPTION_FORCE,
     OPTION_TIMEOUT,
@@ -52,6 +55,9 @@ static const struct option options[] = {
     {"type", required_argument, NULL, OPTION_TYPE},
     {"partitions", required_argument, NULL, OPTION_PARTITIONS},
     {"topic", required_argument, NULL, OPTION_TOPIC},
+    {"children", required_argument, NULL, OPTION_CHILDREN},
+    {"weight", required_argument, NULL, OPTION_WEIGHT},
+    {"without", required_argument, NULL, OPTION_WITHOUT},
     {"execute", no_argument, NULL, OPTION_EXECUTE},
     {"force", no_argument, NULL, OPTION_FORCE},
     {"help", no_argument, NULL, 'h'},
@@ -83,6 +89,9 @@ static void print_help(void)
         "      --type TYPE                lists only classic or only consumer groups\n"
         "      --topic TOPIC              lists only groups that use this topic\n"
         "      --partitions N             partitions of a new topic (1)\n"
+        "      --children NAME[,NAME]     names the children of a split or merge\n"
+        "      --weight N                 what the shards count for in the balance; 0: none\n"
+        "      --without MEMBER           plans as if this member had left\n"
         "      --execute                  makes seek and import change what they show\n"
         "      --force                    deletes a topic with the offsets of its groups;\n"
         "                                 allows a risky change of nodes, and a doubtful\n"
@@ -151,6 +160,15 @@ static bool take_option(struct line *line, int option, int index)
             return true;
         case OPTION_TOPIC:
             line->ctl.topic = optarg;
+            return true;
+        case OPTION_CHILDREN:
+            line->ctl.children = optarg;
+            return true;
+        case OPTION_WEIGHT:
+            line->ctl.weight = optarg;
+            return true;
+        case OPTION_WITHOUT:
+            line->ctl.without = optarg;
             return true;
         case OPTION_EXECUTE:
             line->ctl.executes = true;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/facts/shard_names.h"
 #include "server/ctl/client.h"
 
 static bool parse_number(const char *text, const char *until, int64_t most, int64_t *out)
@@ -21,20 +22,19 @@ static bool parse_number(const char *text, const char *until, int64_t most, int6
 /* Returns NULL if the operand is wrong, after printing why. */
 static json_t *read_shard(const char *text, bool needs_end)
 {
-    const char *mark = strchr(text, '=');
+    const char *mark = strrchr(text, '=');
     const char *end = text + strlen(text);
-    int64_t partition;
+    size_t len = (size_t)((mark == NULL ? end : mark) - text);
     int64_t offset = -1;
-    if (!parse_number(text, mark == NULL ? end : mark, INT32_MAX, &partition) ||
-        (mark == NULL && needs_end) ||
+    if (!shard_names_is_legal(span_of(text, len)) || (mark == NULL && needs_end) ||
         (mark != NULL && !parse_number(mark + 1, end, INT64_MAX, &offset))) {
-        ctl_complain("write PARTITION=END%s, with numbers, not %s",
+        ctl_complain("write PARTITION=END%s, not %s; PARTITION is a number or a name, END a number",
                      needs_end ? "" : ", or PARTITION if its end was reported", text);
         return NULL;
     }
     json_t *shard = json_object();
     ensure(shard != NULL);
-    json_object_set_new(shard, "partition", json_integer(partition));
+    json_object_set_new(shard, "name", json_stringn(text, len));
     json_object_set_new(shard, "end", offset < 0 ? json_null() : json_integer(offset));
     return shard;
 }
@@ -56,12 +56,48 @@ static json_t *read_shards(int count, char **texts, bool needs_end)
     return body;
 }
 
-static void print(const json_t *answer, const char *done)
+static json_t *read_children(const char *text)
+{
+    json_t *children = json_array();
+    for (size_t len; *text != '\0'; text += len + (text[len] == ',')) {
+        len = strcspn(text, ",");
+        json_array_append_new(children, json_stringn(text, len));
+    }
+    return children;
+}
+
+/* A node of an earlier release knows no names, so the shards of a numbered topic go as numbers. */
+static enum ctl_status use_numbers(struct ctl *ctl, const char *topic, json_t *shards)
+{
+    json_t *page = NULL;
+    char *path = client_path("/v1/topics/", topic, "/shards?limit=1");
+    enum ctl_status status = client_ask(ctl->client, "GET", path, NULL, &page);
+    const json_t *first = json_array_get(json_object_get(page, "shards"), 0);
+    for (size_t i = 0; json_object_get(first, "phase") == NULL && i < json_array_size(shards);
+         i++) {
+        json_t *shard = json_array_get(shards, i);
+        const char *name = ctl_text(shard, "name");
+        int64_t partition;
+        if (parse_number(name, name + strlen(name), INT32_MAX, &partition)) {
+            json_object_del(shard, "name");
+            json_object_set_new(shard, "partition", json_integer(partition));
+        }
+    }
+    json_decref(page);
+    free(path);
+    return status;
+}
+
+static void print(const json_t *answer, const char *done, const char *names)
 {
     size_t i;
     const json_t *child;
     const json_t *children = json_object_get(answer, "children");
     printf("topic %s: %s", ctl_text(answer, "topic"), done);
+    if (names != NULL) {
+        printf(", children %s\n", names);
+        return;
+    }
     json_array_foreach(children, i, child)
     {
         printf("%s%lld", i == 0 ? ", children " : " and ", (long long)json_integer_value(child));
@@ -77,20 +113,26 @@ enum ctl_status shards_change(struct ctl *ctl,
                               char **argv)
 {
     char after[32];
-    json_t *answer;
+    json_t *answer = NULL;
     json_t *body = read_shards(argc - 1, argv + 1, needs_end);
     if (body == NULL) {
         return CTL_USAGE;
     }
     snprintf(after, sizeof after, "/shards/%s", change);
     char *path = client_path("/v1/topics/", argv[0], after);
-    enum ctl_status status = client_ask(ctl->client, "POST", path, body, &answer);
+    if (ctl->children != NULL) {
+        json_object_set_new(body, "children", read_children(ctl->children));
+    }
+    enum ctl_status status = use_numbers(ctl, argv[0], json_object_get(body, "shards"));
+    if (status == CTL_OK) {
+        status = client_ask(ctl->client, "POST", path, body, &answer);
+    }
     free(path);
     json_decref(body);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(answer);
     } else if (status == CTL_OK) {
-        print(answer, done);
+        print(answer, done, ctl->children);
     }
     json_decref(answer);
     return status;

@@ -4,8 +4,8 @@
 
 #include "server/ctl/ctl.h"
 
-/* [argv] has the topic, then shards as "3" or "3=17". [change] is the last segment of the admin
- * port's path. [done] is printed after success. */
+/* [argv] has the topic, then shards as "3", "3=17" or "alice=17". [change] is the last segment of
+ * the admin port's path. [done] is printed after success. */
 enum ctl_status shards_change(struct ctl *ctl,
                               const char *change,
                               const char *done,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/facts/shard_names.h"
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/table.h"
@@ -30,8 +31,8 @@ enum ctl_status topic_holders_run(struct ctl *ctl, int argc, char **argv)
     json_t *found;
     char *after;
     (void)argc;
-    if (argv[1][0] == '\0' || strspn(argv[1], "0123456789") != strlen(argv[1])) {
-        ctl_complain("the partition must be a number, not %s", argv[1]);
+    if (!shard_names_is_legal(span_from_cstr(argv[1]))) {
+        ctl_complain("the partition must be a number or a shard's name, not %s", argv[1]);
         return CTL_USAGE;
     }
     ensure(asprintf(&after, "/shards/%s/holders", argv[1]) > 0);

@@ -1,11 +1,17 @@
 /* rosterctl topic import: creates a topic, and repeats the changes that have led to the shards of
  * an export. Children get the next numbers, so their order tells the order of the changes. The walk
- * is made twice; the first one only checks the file. */
+ * is made twice; the first one only checks the file.
+ *
+ * Named shards keep their numbers, which the exports of groups refer to. So each vacant number gets
+ * a stand-in, which is deleted at the end. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/limits.h"
 #include "server/ctl/client.h"
+#include "server/ctl/named_shards.h"
 
 enum { PART_SHARDS = 100 }; /* in one request */
 
@@ -15,6 +21,7 @@ struct import {
     char *keeper; /* the group that keeps sealed shards from being retired */
     const json_t *shards;
     bool sends;
+    bool is_named;
     bool has_keeper;
     enum ctl_status status;
 };
@@ -54,7 +61,85 @@ static void send(struct import *im, const char *method, char *path, json_t *body
     free(path);
 }
 
-static void change(struct import *im, const char *route, const json_t *partitions)
+/* ---- Names ---- */
+
+static json_t *names_of(const struct import *im, size_t first, size_t end)
+{
+    json_t *names = json_array();
+    for (size_t p = first; p < end; p++) {
+        json_t *name = json_incref(field(im, p, "name"));
+        json_array_append_new(names, name != NULL ? name : json_sprintf("~vacant~%zu", p));
+    }
+    return names;
+}
+
+/* Takes over [names]. */
+static void send_names(struct import *im, const char *verb, json_t *names, int64_t weight)
+{
+    int64_t count = 0;
+    if (im->sends && im->status == CTL_OK) {
+        im->status = named_shards_send(im->ctl, im->topic, verb, names, weight, &count);
+    }
+    json_decref(names);
+}
+
+static void check_names(struct import *im)
+{
+    json_t *names = names_of(im, 0, json_array_size(im->shards));
+    json_t *seen = json_object();
+    for (size_t p = 0; p < json_array_size(names); p++) {
+        const char *name = json_string_value(json_array_get(names, p));
+        json_int_t weight = json_integer_value(field(im, p, "weight"));
+        need(im,
+             name != NULL && shard_names_is_legal(span_from_cstr(name)) &&
+                 json_object_get(seen, name) == NULL,
+             p, "needs a valid name of its own");
+        need(im, weight >= 0 && weight <= LIMIT_SHARD_WEIGHT, p, "has no valid weight");
+        json_object_set_new(seen, name, json_true());
+    }
+    json_decref(seen);
+    json_decref(names);
+}
+
+/* The calls that make named shards would add them to a topic that exists. */
+static void check_absent(struct import *im)
+{
+    json_t *found = NULL;
+    char *path = client_path("/v1/topics?prefix=", im->topic, "");
+    im->status = client_pages(im->ctl->client, path, "topics", &found);
+    const json_t *topics = json_object_get(found, "topics");
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        if (strcmp(ctl_text(json_array_get(topics, i), "topic"), im->topic) == 0) {
+            ctl_complain("the topic %s exists already. Nothing was changed.", im->topic);
+            im->status = CTL_REFUSED;
+        }
+    }
+    json_decref(found);
+    free(path);
+}
+
+static void weigh_and_delete(struct import *im)
+{
+    json_t *names = names_of(im, 0, json_array_size(im->shards));
+    json_t *deleted = json_array();
+    for (size_t first = 0, p = 0; p < json_array_size(names); p++) {
+        json_int_t weight = json_integer_value(field(im, p, "weight"));
+        if (weight != json_integer_value(field(im, p + 1, "weight"))) {
+            send_names(im, "create", names_of(im, weight == 0 ? p + 1 : first, p + 1), weight);
+            first = p + 1;
+        }
+        if (strcmp(ctl_text(json_array_get(im->shards, p), "phase"), "live") != 0) {
+            json_array_append(deleted, json_array_get(names, p));
+        }
+    }
+    send_names(im, "delete", deleted, -1);
+    json_decref(names);
+}
+
+/* ---- Lineage ---- */
+
+/* Takes over [children], which may be NULL. */
+static void change(struct import *im, const char *route, const json_t *partitions, json_t *children)
 {
     json_t *ends = json_array();
     json_t *kept = json_array();
@@ -75,7 +160,7 @@ static void change(struct import *im, const char *route, const json_t *partition
     }
     json_decref(kept);
     send(im, "POST", client_path("/v1/topics/", im->topic, route),
-         json_pack("{so}", "shards", ends));
+         json_pack("{so so*}", "shards", ends, "children", children));
 }
 
 /* These two add the partitions that begin at [first], and return where the next ones begin. */
@@ -86,7 +171,9 @@ static size_t add_roots(struct import *im, size_t first)
            json_array_size(field(im, count, "parents")) == 0) {
         count++;
     }
-    if (first == 0) {
+    if (im->is_named) {
+        send_names(im, "create", names_of(im, first, count), -1);
+    } else if (first == 0) {
         send(im, "POST", client_path("/v1/topics", "", ""),
              json_pack("{ss si}", "topic", im->topic, "partitions", (int)count));
     } else {
@@ -108,8 +195,10 @@ static size_t add_children(struct import *im, size_t first)
                number_at(field(im, p, "children"), 0) == first;
     }
     need(im, fits, first, "has parents that no split or merge can have given it");
-    change(im, count == 1 ? "/shards/split" : "/shards/merge", parents);
-    return first + (count == 1 ? 2 : 1);
+    size_t end = first + (count == 1 ? 2 : 1);
+    change(im, count == 1 ? "/shards/split" : "/shards/merge", parents,
+           im->is_named ? names_of(im, first, end) : NULL);
+    return end;
 }
 
 /* Reports the ends of active shards, or seals the others that have no children. */
@@ -124,7 +213,7 @@ static void end_leaves(struct import *im, bool is_active)
             json_array_append_new(part, json_integer((json_int_t)p));
         }
         if (json_array_size(part) >= (p + 1 == count ? 1 : PART_SHARDS)) {
-            change(im, is_active ? "/shards/end" : "/shards/seal", part);
+            change(im, is_active ? "/shards/end" : "/shards/seal", part, NULL);
             json_array_clear(part);
         }
     }
@@ -147,6 +236,9 @@ static void walk(struct import *im)
     }
     end_leaves(im, false);
     end_leaves(im, true);
+    if (im->is_named) {
+        weigh_and_delete(im);
+    }
 }
 
 static void print(const struct import *im)
@@ -186,7 +278,12 @@ enum ctl_status topic_import_run(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     ensure(asprintf(&im.keeper, "import.%s", im.topic) > 0);
+    im.is_named = field(&im, 0, "phase") != NULL;
+    check_names(&im);
     walk(&im);
+    if (im.is_named && im.status == CTL_OK) {
+        check_absent(&im);
+    }
     if (ctl->executes) {
         im.sends = true;
         walk(&im);

@@ -77,13 +77,15 @@ class Alone(unittest.TestCase):
                               (("-b", "a,,b", "cluster"), "separated by commas"),
                               (("-b", ",".join(["h"] * 65), "cluster"), "more than 64"),
                               (("topic", "create", "t", "--partitions", "0"), "above 0"),
-                              (("topic", "split", "t", "x"), "PARTITION=END"),
+                              (("topic", "split", "t", "x/y"), "PARTITION=END"),
                               (("topic", "split", "t", "1="), "PARTITION=END"),
                               (("topic", "split", "t", "=1"), "PARTITION=END"),
                               (("topic", "merge", "t", "1"), "usage"),
-                              (("topic", "end", "t", "1"), "write PARTITION=END, with numbers"),
+                              (("topic", "end", "t", "1"), "write PARTITION=END, not 1"),
+                              (("shard", "create", "t", "a b"), "cannot be a shard's name"),
+                              (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
                               (("group", "start", "g", "now"), "latest or earliest"),
-                              (("topic", "holders", "t", "x"), "partition must be a number")):
+                              (("topic", "holders", "t", "x/y"), "partition must be a number")):
             done = rosterctl(*words)
             self.assertEqual(done.returncode, USAGE, (words, done))
             self.assertIn(phrase, done.stderr, words)

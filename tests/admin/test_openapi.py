@@ -210,6 +210,8 @@ class Conformance(ask.AdminTest):
             return {"topic": topic, "partitions": 2}
         if path.endswith("/shards"):
             return {"delete": ["a"]}
+        if path.endswith("/plan"):
+            return {}
         if path.endswith("/merge"):
             return {"shards": [{"partition": 0, "end": 9}, {"partition": 1, "end": 9}]}
         if "/shards/" in path and not path.endswith("/holders"):
@@ -259,6 +261,7 @@ class Conformance(ask.AdminTest):
             self.assertEqual(found.status, 200, found)
         for path in ("/v1/topics/{topic}/shards", "/v1/topics/{topic}/shards/{partition}/holders"):
             self.assertEqual(self.ask(cluster, leader, "GET", path, topic="story").status, 200)
+        self.ask(cluster, leader, "POST", "/v1/groups/{group}/plan", {}, group="assigned")
         path = "/v1/groups/{group}/offsets"
         self.ask(cluster, leader, "GET", path, query="?at=0")
         self.ask(cluster, leader, "POST", path, {**self.body_for("POST", path), "dry_run": True},

@@ -46,6 +46,9 @@ core_test(call test_call_list.c test_effect.c)
 core_test(offsets test_past.c)
 core_test(live test_member_id.c)
 core_test(consumer test_job.c test_reconcile.c)
+core_test(worker crew.c test_balance.c test_names.c)
+target_link_libraries(test_worker PRIVATE core_rig)
+set_tests_properties(core.worker PROPERTIES LABELS long)
 core_test(assignor
     brute.c
     instance.c
@@ -53,7 +56,8 @@ core_test(assignor
     test_large.c
     test_range.c
     test_small.c
-    test_story.c)
+    test_story.c
+    test_weighted.c)
 add_test(NAME assignor.searches COMMAND test_assignor --filter "@(${LONG_SEARCHES})")
 set_tests_properties(assignor.searches PROPERTIES LABELS long)
 

@@ -89,8 +89,10 @@ class Release(OperatedTest):
         self.assertEqual(self.levels()["feature_level"], RELEASED_LEVEL)
         self.run_as(base.ROSTERD, 3)
         self.assertIn("upgrade finish", self.ctl("cluster", "remove", 2, 3, status=1))
+        self.assertIn("upgrade finish", self.ctl("shard", "create", "named", "a", status=1))
         self.wait(lambda: self.finish().returncode == 0, 10, "the level cannot be raised")
         self.assertEqual(self.levels()["feature_level"], PRESENT_LEVEL)
+        self.ctl("shard", "create", "named", "a")
         self.work()
         cluster.kill(3, signal.SIGTERM)
         old = subprocess.run([self.released, "--config", cluster.config(3)], capture_output=True,

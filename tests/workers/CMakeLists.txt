@@ -1,6 +1,7 @@
 # The workers' port of real nodes (with ports as in tests/cluster).
 foreach(name
         beats
+        names
         throwaway)
     add_test(NAME workers.${name}
         COMMAND /usr/bin/python3 -W ignore -m unittest -v test_${name}

@@ -115,3 +115,15 @@ void apply_consumer_target_staged(struct apply *apply, const void *body)
     }
     state_account_group(state, group, group->members_count);
 }
+
+void apply_consumer_uneven(struct apply *apply, const void *body)
+{
+    const struct record_consumer_uneven *record = body;
+    struct group_slot *slot = apply_find_consumer(apply, record->group);
+    if (slot != NULL && apply_consumer_can_raise(apply, slot->facts, record->epoch, false)) {
+        struct group *group = state_edit_group(apply->state, slot);
+        chronicle_cause(apply->state, group, CAUSE_LOAD, NULL);
+        apply_consumer_raise(apply, group, record->epoch);
+        state_account_group(apply->state, group, group->members_count);
+    }
+}

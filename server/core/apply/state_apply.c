@@ -42,6 +42,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_SHARDS_CLEARED] = apply_shards_cleared,
     [RECORD_SHARDS_FREED] = apply_shards_freed,
     [RECORD_SHARDS_SUCCEEDED] = apply_shards_succeeded,
+    [RECORD_CONSUMER_UNEVEN] = apply_consumer_uneven,
     [RECORD_CONSUMER_BEGUN] = apply_consumer_begun,
     [RECORD_CONSUMER_MEMBER] = apply_consumer_member,
     [RECORD_CONSUMER_REMOVED] = apply_consumer_removed,

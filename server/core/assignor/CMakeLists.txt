@@ -8,10 +8,13 @@ target_sources(core PRIVATE
     assign_sort.c
     assignor.c
     range.c
+    tournament.c
     uniform.c
     uniform_balance.c
     uniform_deal.c
     uniform_fresh.c
     uniform_keep.c
     uniform_release.c
-    uniform_spread.c)
+    uniform_spread.c
+    weighted.c
+    weighted_moves.c)

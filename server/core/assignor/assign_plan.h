@@ -1,4 +1,4 @@
-/* What both assignors work on: the members in order, and sets of members and topics.
+/* What the assignors work on: the members in order, and sets of members and topics.
  *
  * - A *class* is the members of one subscription.
  * - A *group* is the topics to which the same classes subscribe.
@@ -75,6 +75,20 @@ static inline const struct assignor_member *assign_plan_member(const struct assi
                                                                int32_t rank)
 {
     return &plan->input->members[plan->order[rank]];
+}
+
+/* Cuts a run of the present target to the partitions that exist; it is empty if the topic does not
+ * exist. */
+static inline struct assignor_run assign_plan_clip(const struct assign_plan *plan,
+                                                   struct assignor_run run)
+{
+    if (run.topic < 0 || run.topic >= plan->input->topic_count || run.first < 0 || run.count < 0) {
+        return (struct assignor_run){0, 0, 0};
+    }
+    int32_t room = plan->input->topics[run.topic].partition_count - run.first;
+    run.count = run.count > room ? room : run.count;
+    run.count = run.count < 0 ? 0 : run.count;
+    return run;
 }
 
 /* An array of [n] zeros in the plan's arena. */

@@ -4,6 +4,7 @@
 #include "server/core/assignor/assign_plan.h"
 #include "server/core/assignor/range.h"
 #include "server/core/assignor/uniform.h"
+#include "server/core/assignor/weighted.h"
 
 bool assignor_find(struct span name, enum assignor_kind *kind)
 {
@@ -29,6 +30,8 @@ struct assignor_result assignor_assign(enum assignor_kind kind,
     };
     if (kind == ASSIGNOR_RANGE) {
         range_assign(&plan, &result);
+    } else if (kind == ASSIGNOR_WEIGHTED) {
+        weighted_assign(&plan, &result);
     } else {
         ensure(kind == ASSIGNOR_UNIFORM);
         uniform_assign(&plan, &result);

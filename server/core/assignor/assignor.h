@@ -1,12 +1,13 @@
 /* The assignors decide which member of a server-assigned group gets which partitions (KIP-848). The
- * rules are those of Kafka's `uniform` and `range`, but stricter.
+ * rules are those of Kafka's `uniform` and `range`, but stricter. `weighted` is Roster's own
+ * (weighted.h).
  *
  * They are pure functions: no clock, no chance, no state of their own. They may run in any thread
  * while nobody changes the input. Results and scratch memory are in the given arena, so give them
  * one of their own. The result does not depend on the order of members or subscriptions in the
  * input.
  *
- * Both hand out every partition that is not withheld and that a member subscribes to, once, to a
+ * All hand out every partition that is not withheld and that a member subscribes to, once, to a
  * subscriber. Where several members are equal, their order decides: static members by instance id,
  * then dynamic ones by member id, bytewise.
  *
@@ -38,9 +39,11 @@ enum {
     ASSIGNOR_STEPS = 10000000, /* about half a second. 10,000 members that each have another random
                                   half of 1,000 topics need half of it. */
     ASSIGNOR_PARTITIONS = 1 << 30, /* of all topics; with more the process aborts */
+    ASSIGNOR_WEIGHT = 1 << 18,     /* of a partition */
+    ASSIGNOR_CAPACITY = 1 << 14,   /* of a member */
 };
 
-enum assignor_kind { ASSIGNOR_UNIFORM, ASSIGNOR_RANGE };
+enum assignor_kind { ASSIGNOR_UNIFORM, ASSIGNOR_RANGE, ASSIGNOR_WEIGHTED };
 
 /* Partitions [first, first + count) of input.topics[topic]. */
 struct assignor_run {
@@ -55,6 +58,9 @@ struct assignor_topic {
      * was read to its end, or it is a child whose parents were not. NULL: no partition is withheld.
      */
     const uint64_t *withheld;
+    /* For `weighted`. */
+    const int32_t *weights; /* of each partition, 1 to ASSIGNOR_WEIGHT */
+    const uint64_t *pinned; /* bits: these do not move for the sake of balance. NULL: none */
 };
 
 /* What one or more members subscribe to. No two subscriptions of an input are equal. */
@@ -72,6 +78,7 @@ struct assignor_member {
      * withheld or do not exist. If two members name one partition, the first in order has it. */
     const struct assignor_run *current;
     int32_t current_count;
+    int32_t capacity; /* for `weighted`: 1 to ASSIGNOR_CAPACITY */
 };
 
 struct assignor_input {
@@ -82,6 +89,9 @@ struct assignor_input {
     const struct assignor_subscription *subscriptions;
     int32_t subscription_count;
     int64_t steps; /* how many the search may take; 0: no search */
+    /* For `weighted`. */
+    int32_t moves_max; /* for the sake of balance */
+    bool is_levelling; /* the last run has used up its moves, and this one goes on */
 };
 
 /* Runs ascend, and those that touch are one run. [runs] may be NULL if there are none. */
@@ -95,9 +105,11 @@ struct assignor_result {
     struct assignor_share *shares; /* of input.members[i] */
     int64_t steps;                 /* taken */
     bool is_exhausted;             /* the search for a better balance ended early */
+    int32_t moves;                 /* that `weighted` has made for the sake of balance */
 };
 
-/* Returns false if no assignor has this name. Names are Kafka's, in lower case. */
+/* Returns false if clients cannot ask for an assignor of this name. Names are Kafka's, in lower
+ * case. */
 bool assignor_find(struct span name, enum assignor_kind *kind);
 
 struct assignor_result assignor_assign(enum assignor_kind kind,

@@ -1,19 +1,6 @@
 #include "rpc/ensure.h"
 #include "server/core/assignor/uniform_plan.h"
 
-/* Cuts a run of the present target to the partitions that exist; it is empty if the topic does not
- * exist. */
-static struct assignor_run clip(const struct assign_plan *plan, struct assignor_run run)
-{
-    if (run.topic < 0 || run.topic >= plan->input->topic_count || run.first < 0 || run.count < 0) {
-        return (struct assignor_run){0, 0, 0};
-    }
-    int32_t room = plan->input->topics[run.topic].partition_count - run.first;
-    run.count = run.count > room ? room : run.count;
-    run.count = run.count < 0 ? 0 : run.count;
-    return run;
-}
-
 static void keep_of_member(struct uniform_plan *uniform, int32_t rank)
 {
     struct assign_plan *plan = uniform->plan;
@@ -25,7 +12,7 @@ static void keep_of_member(struct uniform_plan *uniform, int32_t rank)
         ensure(i == 0 || given->topic > given[-1].topic ||
                (given->topic == given[-1].topic &&
                 given->first >= (int64_t)given[-1].first + given[-1].count));
-        struct assignor_run run = clip(plan, *given);
+        struct assignor_run run = assign_plan_clip(plan, *given);
         int32_t edge = run.count == 0 ? -1 : uniform_edge_of(uniform, rank, run.topic);
         if (edge < 0) {
             continue;

@@ -33,6 +33,7 @@
     X(shards_created, "named shards made")                                            \
     X(shards_deleted, "named shards deleted")                                         \
     X(shards_freed, "deleted shards that all groups have let go of")                  \
+    X(balance_moves, "shards moved for their load")                                   \
     X(ends_reported, "reports of where shards end")                                   \
     X(takeovers, "times this node began to lead")                                     \
     X(suspensions, "times this node stood still while it led")                        \

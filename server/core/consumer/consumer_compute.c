@@ -43,6 +43,9 @@ void consumer_compute_turn(struct coordinator *c, struct live_group *live)
     if (live->gates == 0) {
         target_look(c, live);
     }
+    if (live->gates == 0) {
+        target_try(c, live);
+    }
     census_end_turn(c, live);
 }
 

@@ -40,7 +40,7 @@ void consumer_live_count_epoch(struct coordinator *c,
 
 /* ---- Life ---- */
 
-static void make(struct live_group *live)
+static void make(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = calloc(1, sizeof *own);
     ensure(own != NULL);
@@ -54,13 +54,14 @@ static void make(struct live_group *live)
     own->target_ms = INT64_MIN;
     own->patterns_ms = INT64_MIN;
     live->consumer = own;
+    balance_init(c, live);
 }
 
 void consumer_live_arm(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     struct seat *seat = live->seats;
-    make(live);
+    make(c, live);
     for (int32_t i = 0; i < group->members_count; i++, seat = seat->next) {
         seat->has_synced = true;
         consumer_seat_arm(c, seat, group->members[i]);
@@ -78,7 +79,7 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live)
         }
     }
     if (live->consumer == NULL) {
-        make(live);
+        make(c, live);
     }
 }
 
@@ -97,6 +98,7 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     deadline_clear(&c->deadlines, &own->slice);
     deadline_clear(&c->deadlines, &own->target_due);
     deadline_clear(&c->deadlines, &own->patterns_due);
+    balance_close(c, &own->balance);
     batch_close(&own->batch);
     buf_close(&own->batch.records);
     job_subscriptions_free(own->census.subscriptions);

@@ -7,6 +7,7 @@
 #ifndef SERVER_CORE_CONSUMER_LIVE_H
 #define SERVER_CORE_CONSUMER_LIVE_H
 
+#include "server/core/consumer/balance.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/census.h"
 #include "server/core/consumer/job.h"
@@ -49,6 +50,7 @@ struct consumer_live {
     uint64_t lost_steps;
 
     struct batch batch;
+    struct balance balance;
     struct census census;
     int32_t counted_epoch;
 

@@ -7,6 +7,7 @@
 #include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
 #include "server/core/store/ids.h"
 
@@ -84,6 +85,7 @@ static struct assignor_topic *make_topics(struct job *job,
         const struct topic *topic = state_topic_by_id(state, subscriptions->topics[i]);
         int32_t withheld;
         topics[i].partition_count = topic->partitions_count;
+        job->has_weights = job->has_weights || shard_names_counts(topic).weighted > 0;
         topics[i].withheld = lineage_withheld(group, topic, &job->arena, &withheld);
     }
     return topics;
@@ -135,6 +137,11 @@ struct job *job_new_target(const struct state *state,
     return job;
 }
 
+int32_t job_capacity(const struct member *member)
+{
+    return consumer_is_worker(member) ? member->consumer->worker.capacity : 1;
+}
+
 bool job_add_members(struct job *job, const struct group *group, int32_t most)
 {
     struct assignor_member *members = (struct assignor_member *)(uintptr_t)job->input.members;
@@ -145,6 +152,7 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
         job->members[at] = member->id;
         members[at].member_id = arena_copy(&job->arena, member->member_id);
         members[at].instance_id = arena_copy(&job->arena, member->instance_id);
+        members[at].capacity = job_capacity(member);
         members[at].subscription = job->subscriptions->class_of[at];
         job->is_reduced[at] =
             make_current(job, job->subscriptions, consumer_target_of(group, member), &members[at]);

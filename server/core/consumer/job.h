@@ -16,9 +16,11 @@
 #include "rpc/span.h"
 #include "server/core/assignor/assignor.h"
 
+struct balance;
 struct catalog;
 struct group;
 struct job_subscriptions;
+struct member;
 struct state;
 
 enum job_kind { JOB_TARGET, JOB_PATTERNS };
@@ -31,6 +33,20 @@ struct job_pattern {
     uint64_t *topics;    /* topic.id of those that it matches, ascending; only if it is valid */
     int32_t topics_count;
     bool is_settled; /* the group's pattern was found to match the same topics */
+};
+
+/* A partition that gets another member. The numbers are places in the input. */
+struct job_move {
+    int32_t topic;
+    int32_t partition;
+    int32_t from; /* -1: none */
+    int32_t to;   /* the same */
+};
+
+/* What a member has in the target in force, and in the job's. */
+struct job_tally {
+    int32_t partitions[2];
+    double load[2];
 };
 
 struct job {
@@ -60,6 +76,24 @@ struct job {
     int64_t weight;                          /* of the whole target (facts/weight.h) */
     bool is_exhausted;
 
+    /* JOB_TARGET, for the balance (balance.h). */
+    bool has_weights; /* an operator gave one to a shard */
+    bool is_trial;    /* no records are written */
+    bool is_plan;     /* the trial is a dry run, for the call with the sequence [plan_call] */
+    uint64_t plan_call;
+    uint64_t without; /* the member that the dry run leaves out; 0: none */
+    int32_t moves_percent;
+    float **loads; /* by topic and partition; NULL: the job needs none */
+    int32_t loads_count;
+    double reported_load; /* the sum of those that workers have reported */
+    int32_t reported_count;
+    int32_t balancing_moves;
+    /* Only a dry run and a target with such moves have these. The latter lists no new partitions.
+     */
+    struct job_move *moves;
+    int32_t moves_count;
+    struct job_tally *tallies; /* per member */
+
     /* JOB_PATTERNS */
     struct job_pattern *patterns;
     int32_t patterns_count;
@@ -77,6 +111,14 @@ struct job *job_new_target(const struct state *state,
  * and members of the group must be the same as at first, but static members may have been replaced.
  */
 bool job_add_members(struct job *job, const struct group *group, int32_t most);
+/* Copies the weights, loads and pins of the next topics, if the job needs them. Returns true after
+ * the last one. The topics must be the same as at first. */
+bool job_add_loads(struct job *job,
+                   const struct state *state,
+                   const struct balance *balance,
+                   int64_t now_ms);
+/* A member that is no worker has capacity 1. */
+int32_t job_capacity(const struct member *member);
 /* Makes a JOB_PATTERNS, which takes over the catalog. job_add_pattern() adds the regular
  * expressions. */
 struct job *job_new_patterns(const struct state *state,
@@ -90,5 +132,8 @@ void job_free(struct job *job);
 
 /* Runs a JOB_TARGET, in any thread. */
 void job_assign(struct job *job);
+/* Two of its steps: turns loads into the assignor's weights; finds moves and tallies. */
+void job_weigh(struct job *job);
+void job_compare(struct job *job, const struct assignor_share *shares, int32_t shares_count);
 
 #endif

@@ -118,9 +118,8 @@ static void write_share(struct writer *writer, int32_t member, const struct assi
     writer->bytes += bytes;
 }
 
-void job_assign(struct job *job)
+static void write_target(struct job *job, struct assignor_result result)
 {
-    struct assignor_result result = assignor_assign(job->assignor, &job->input, &job->arena);
     struct writer writer = {.job = job};
     size_t most = (size_t)job->input.member_count;
     most = most < LIMIT_TARGET_SHARES ? most : LIMIT_TARGET_SHARES;
@@ -135,4 +134,38 @@ void job_assign(struct job *job)
         }
     }
     close_target(&writer);
+}
+
+/* ---- The run ---- */
+
+/* The input without the member that a dry run leaves out, which goes to the last place. */
+static struct assignor_input remaining(struct job *job)
+{
+    struct assignor_input input = job->input;
+    struct assignor_member *members = (struct assignor_member *)(uintptr_t)input.members;
+    for (int32_t i = 0; job->without != 0 && i < input.member_count; i++) {
+        if (job->members[i] == job->without) {
+            struct assignor_member absent = members[i];
+            input.member_count--;
+            memmove(&members[i], &members[i + 1], (size_t)(input.member_count - i) * sizeof absent);
+            members[input.member_count] = absent;
+        }
+    }
+    return input;
+}
+
+void job_assign(struct job *job)
+{
+    if (job->loads != NULL) {
+        job_weigh(job);
+    }
+    struct assignor_input input = remaining(job);
+    struct assignor_result result = assignor_assign(job->assignor, &input, &job->arena);
+    job->balancing_moves = result.moves;
+    if (job->is_plan || (!job->is_trial && result.moves > 0)) {
+        job_compare(job, result.shares, input.member_count);
+    }
+    if (!job->is_trial) {
+        write_target(job, result);
+    }
 }

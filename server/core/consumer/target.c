@@ -5,10 +5,14 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_shards.h"
 #include "server/core/consumer/job.h"
+#include "server/core/consumer/topic_changes.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+
+/* To begin a trial costs as much as to look at so many members. */
+enum { TRIAL_LOOKS = 100 };
 
 /* ---- The job ---- */
 
@@ -31,7 +35,8 @@ void target_build(struct coordinator *c, struct live_group *live)
         own->building = NULL;
         own->target_job = 0;
         live_mark(c, live);
-    } else if (job_add_members(job, live->slot->facts, LIMIT_SLICE_SHARES)) {
+    } else if (job_add_loads(job, c->state, &own->balance, c->now_ms) &&
+               job_add_members(job, live->slot->facts, LIMIT_SLICE_SHARES)) {
         own->building = NULL;
         job->number = own->target_job;
         job->term = c->term;
@@ -48,6 +53,24 @@ static int64_t interval_ms(const struct coordinator *c, const struct group *grou
     int64_t cost_ms =
         group->members_count / 10 + consumer_owners_count(group->consumer->owners) / 1000;
     return group->consumer->workers_count > 0 && cost_ms < usual_ms ? cost_ms : usual_ms;
+}
+
+static void begin(struct coordinator *c, struct live_group *live, bool is_trial)
+{
+    struct consumer_live *own = live->consumer;
+    const struct group *group = live->slot->facts;
+    struct job_subscriptions *subscriptions = census_take(c, live);
+    if (subscriptions == NULL) {
+        return;
+    }
+    own->census.subscriptions = NULL;
+    own->target_began_ms = c->now_ms;
+    own->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
+                                   c->limits.consumer_assignors_count);
+    own->building->is_trial = is_trial;
+    balance_prepare(c, live, own->building);
+    own->target_job = ++c->next_job;
+    target_build(c, live);
 }
 
 void target_look(struct coordinator *c, struct live_group *live)
@@ -68,16 +91,21 @@ void target_look(struct coordinator *c, struct live_group *live)
     if (consumer_shards_look(c, live)) {
         return; /* the target will have the shards that this hands out */
     }
-    struct job_subscriptions *subscriptions = census_take(c, live);
-    if (subscriptions == NULL) {
+    begin(c, live, false);
+}
+
+void target_try(struct coordinator *c, struct live_group *live)
+{
+    struct consumer_live *own = live->consumer;
+    if (own->target_job != 0 || !balance_wants_trial(&own->balance)) {
         return;
     }
-    own->census.subscriptions = NULL;
-    own->target_began_ms = c->now_ms;
-    own->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
-                                   c->limits.consumer_assignors_count);
-    own->target_job = ++c->next_job;
-    target_build(c, live);
+    if (topic_changes_may_look(c, live)) {
+        const struct group *group = live->slot->facts;
+        c->live.looked +=
+            TRIAL_LOOKS + group->members_count + consumer_owners_count(group->consumer->owners);
+        begin(c, live, true);
+    }
 }
 
 /* ---- Its result ---- */
@@ -117,6 +145,12 @@ void target_propose(struct coordinator *c, struct live_group *live)
     struct consumer_live *own = live->consumer;
     struct job *job = own->target;
     own->target = NULL;
+    if (job->is_trial) {
+        own->target_job = 0;
+        balance_tried(c, live, job);
+        wait_end_all(c, live);
+        return;
+    }
     const struct group *group = live->slot->facts;
     int64_t more = job->weight - weight_of_shares(group->consumer);
     if (room_take(c, NULL, ROOM_SHARES, group->name, more).error != KAFKA_NONE) {
@@ -133,6 +167,7 @@ void target_propose(struct coordinator *c, struct live_group *live)
                                               is_last ? given_up : NULL);
         room_keep(c, &chunk->promised, is_last ? more : 0);
     }
+    balance_proposed(c, live, job);
     if (job->is_exhausted) {
         effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
                     effect_text(&c->effects, live->slot->facts->name), job->epoch,

@@ -10,6 +10,8 @@
 
 /* Begins to compute a target if one is due. */
 void target_look(struct coordinator *c, struct live_group *live);
+/* Begins a trial if one is wanted (balance.h). It takes the way of a target, but is not written. */
+void target_try(struct coordinator *c, struct live_group *live);
 /* Goes on reading the group, then hands the job out. */
 void target_build(struct coordinator *c, struct live_group *live);
 /* Proposes the result. */

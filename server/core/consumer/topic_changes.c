@@ -4,6 +4,7 @@
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 #include "server/core/store/ids.h"
@@ -58,9 +59,10 @@ static bool has_withheld(const struct group *group,
 
 /* Whether the target has exactly the partitions that the members subscribe to and may be given. */
 static bool target_fits(struct coordinator *c,
-                        const struct group *group,
+                        struct live_group *live,
                         const struct job_subscriptions *subscriptions)
 {
+    const struct group *group = live->slot->facts;
     struct arena *arena = &c->effects.arena;
     size_t count = (size_t)subscriptions->topics_count;
     int64_t *missing = arena_alloc(arena, count * sizeof *missing);
@@ -70,6 +72,9 @@ static bool target_fits(struct coordinator *c,
         int32_t withheld;
         topics[i] = state_topic_by_id(c->state, subscriptions->topics[i]);
         lineage_withheld(group, topics[i], arena, &withheld);
+        if (shard_names_counts(topics[i]).weighted > 0) {
+            balance_watch(c, live); /* another weight is a matter for the next round */
+        }
         missing[i] = topics[i]->partitions_count - withheld;
         c->live.looked += lineage_may_withhold(topics[i]) ? topics[i]->partitions_count : 0;
     }
@@ -115,7 +120,7 @@ void topic_changes_look(struct coordinator *c, struct live_group *live)
         return;
     }
     live->consumer->topics_version = version;
-    if (fits || target_fits(c, group, subscriptions)) {
+    if (fits || target_fits(c, live, subscriptions)) {
         return;
     }
     struct record_consumer_patterns record = {.topics_version = version};

@@ -5,21 +5,6 @@
 #include "server/core/limits.h"
 #include "server/core/store/key.h"
 
-bool shard_names_is_legal(struct span name)
-{
-    static const bool is_sign[256] = {['.'] = true, ['_'] = true, [':'] = true, ['@'] = true,
-                                      ['+'] = true, ['='] = true, ['~'] = true, ['-'] = true};
-    if (name.len == 0 || name.len > LIMIT_SHARD_NAME_BYTES) {
-        return false;
-    }
-    bool is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
-    for (size_t i = 0; i < name.len; i++) {
-        unsigned c = name.data[i];
-        is_legal &= ((c | 0x20) - 'a' < 26) | (c - '0' < 10) | is_sign[c];
-    }
-    return is_legal;
-}
-
 /* ---- Labels ---- */
 
 static const struct label_page *page_of(const struct topic *topic, int32_t partition)

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "rpc/span.h"
+#include "server/core/limits.h"
 
 struct topic;
 
@@ -39,8 +40,22 @@ struct shard_digits {
     char text[12];
 };
 
-/* 1 to LIMIT_SHARD_NAME_BYTES of [a-zA-Z0-9._:@+=~-], but not "." or "..". */
-bool shard_names_is_legal(struct span name);
+/* 1 to LIMIT_SHARD_NAME_BYTES of [a-zA-Z0-9._:@+=~-], but not "." or "..". rosterctl uses this,
+ * too, and does not link the core. */
+static inline bool shard_names_is_legal(struct span name)
+{
+    static const bool is_sign[256] = {['.'] = true, ['_'] = true, [':'] = true, ['@'] = true,
+                                      ['+'] = true, ['='] = true, ['~'] = true, ['-'] = true};
+    if (name.len == 0 || name.len > LIMIT_SHARD_NAME_BYTES) {
+        return false;
+    }
+    bool is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
+    for (size_t i = 0; i < name.len; i++) {
+        unsigned c = name.data[i];
+        is_legal &= ((c | 0x20) - 'a' < 26) | (c - '0' < 10) | is_sign[c];
+    }
+    return is_legal;
+}
 
 /* The name of a partition that the topic has; empty: it is vacant. The name is good until the next
  * apply, and while [digits] lives. It needs no escapes in JSON or in the path of a URL. */

@@ -9,7 +9,7 @@ const char *cause_name(enum rebalance_cause cause)
         [CAUSE_NONE] = "none",   [CAUSE_JOIN] = "join",         [CAUSE_CHANGE] = "change",
         [CAUSE_LEAVE] = "leave", [CAUSE_SESSION] = "session",   [CAUSE_REJOIN] = "rejoin",
         [CAUSE_SYNC] = "sync",   [CAUSE_OPERATOR] = "operator", [CAUSE_TAKEOVER] = "takeover",
-        [CAUSE_SIZE] = "size",   [CAUSE_TOPICS] = "topics",
+        [CAUSE_SIZE] = "size",   [CAUSE_TOPICS] = "topics",     [CAUSE_LOAD] = "load",
     };
     ensure((size_t)cause < sizeof names / sizeof names[0] && names[cause] != NULL);
     return names[cause];

@@ -42,6 +42,7 @@ enum rebalance_cause {
     CAUSE_TAKEOVER, /* a new leader found that the group needs it: R1 (state implies action) */
     CAUSE_SIZE,     /* the group is larger than group.max.size */
     CAUSE_TOPICS,   /* the topics or shards of a server-assigned group changed */
+    CAUSE_LOAD,     /* its members are unevenly loaded */
     CAUSES          /* how many */
 };
 

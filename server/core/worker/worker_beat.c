@@ -9,6 +9,7 @@
 #include "server/core/worker/beat.h"
 #include "server/core/worker/departed.h"
 #include "server/core/worker/release.h"
+#include "server/core/worker/shard_id.h"
 
 static void *refusal(struct call *call, int16_t error, struct span text)
 {
@@ -88,6 +89,19 @@ static bool is_throttled(const struct beat *beat)
     return throttle_holds(beat->c, beat->live, beat->call, steps);
 }
 
+/* Only the holder of a shard knows its load. */
+static void hear_loads(const struct beat *beat)
+{
+    for (int32_t i = 0; i < beat->request->load_count; i++) {
+        const struct worker_load *told = &beat->request->load[i];
+        struct shard_id id = shard_id_read(beat->c->state, told->shard);
+        if (id.topic != NULL && told->load >= 0 &&
+            consumer_owner(beat->group, id.topic->id, id.partition) == beat->member) {
+            balance_hear(beat->c, beat->live, id.topic, id.partition, (double)told->load / 1000);
+        }
+    }
+}
+
 /* Adds what the beat changes to the group's batch. False: it changes nothing more. */
 static bool writes(struct beat *beat)
 {
@@ -96,6 +110,7 @@ static bool writes(struct beat *beat)
         return false; /* the worker hears of one step before it takes the next */
     }
     if (!beat->is_reported) {
+        hear_loads(beat);
         beat_progress(beat, &record);
     }
     beat_step(beat, &record);

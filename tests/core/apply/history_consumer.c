@@ -76,7 +76,7 @@ static void put_removed(struct history *h, const struct group *group, struct buf
                                              .epoch = group->generation + (below(h, 8) != 0),
                                              .cause = CAUSE_LEAVE};
     if (ids[1] % 4 == 0) {
-        struct record_consumer_dismissed dismissed = {group->id, ids, 3, record.epoch};
+        struct record_consumer_dismissed dismissed = {group->id, ids, 3, record.epoch, 0};
         record_append(out, RECORD_CONSUMER_DISMISSED, &dismissed);
     } else {
         record_append(out, RECORD_CONSUMER_REMOVED, &record);

@@ -38,11 +38,15 @@ void instance_init(struct instance *instance,
     instance->answer = ints(arena, partitions);
     instance->position = ints(arena, member_count);
     instance->loads = ints(arena, member_count);
+    instance->weights = ints(arena, partitions);
+    instance->capacities = ints(arena, member_count);
     for (int32_t p = 0; p < partitions; p++) {
         instance->owner[p] = NOBODY;
+        instance->weights[p] = 1;
     }
     for (int32_t m = 0; m < member_count; m++) {
         instance->position[m] = m;
+        instance->capacities[m] = 1;
     }
 }
 
@@ -71,6 +75,7 @@ static struct assignor_topic make_topic(struct instance *instance, int32_t topic
 {
     struct assignor_topic made = {.partition_count = instance->topic_sizes[topic]};
     int32_t first = instance->topic_first[topic];
+    made.weights = instance->weights + first;
     size_t words = (size_t)(made.partition_count + 63) / 64;
     uint64_t *withheld = arena_alloc(&instance->scratch, words * sizeof *withheld);
     for (int32_t p = 0; p < made.partition_count; p++) {
@@ -199,6 +204,7 @@ void instance_solve(struct instance *instance, enum assignor_kind kind)
         int32_t at = instance->position[m];
         members[at] = (struct assignor_member){
             .member_id = make_id(instance, "member", m),
+            .capacity = instance->capacities[m],
             .subscription = subscribe(instance, subscriptions, &subscriptions_count, m)};
         if (instance->is_static[m]) {
             members[at].instance_id = make_id(instance, "worker", m);
@@ -206,8 +212,9 @@ void instance_solve(struct instance *instance, enum assignor_kind kind)
     }
     make_current(instance, members);
     struct assignor_input input = {
-        members,       instance->member_count, topics,         instance->topic_count,
-        subscriptions, subscriptions_count,    instance->steps};
+        members,       instance->member_count, topics,          instance->topic_count,
+        subscriptions, subscriptions_count,    instance->steps, instance->moves_max,
+        false};
     instance->result = assignor_assign(kind, &input, &instance->scratch);
     for (int32_t p = 0; p < instance->partition_count; p++) {
         instance->answer[p] = NOBODY;

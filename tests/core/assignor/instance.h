@@ -23,6 +23,9 @@ struct instance {
     uint64_t id_salt;     /* of the members' ids; 0: ids in the order of the members */
     int32_t *position;    /* by member: where it stands in the input */
     int64_t steps;
+    int32_t *weights;    /* by partition */
+    int32_t *capacities; /* by member */
+    int32_t moves_max;
 
     int32_t *answer; /* by partition: after */
     struct assignor_result result;

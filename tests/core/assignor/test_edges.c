@@ -73,7 +73,7 @@ Test(edges, targets_that_cannot_be)
         {.member_id = SPAN_LITERAL("a"), .current = same, .current_count = 2}};
     struct assignor_topic topics[] = {{.partition_count = 4}, {.partition_count = 2}};
     struct assignor_subscription subscription = {(int32_t[]){0, 1}, 2};
-    struct assignor_input input = {members, 2, topics, 2, &subscription, 1, 0};
+    struct assignor_input input = {members, 2, topics, 2, &subscription, 1, 0, 0, false};
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     struct assignor_result result = assignor_assign(ASSIGNOR_UNIFORM, &input, &arena);
@@ -127,7 +127,7 @@ static void check_order(const char *const *ids, int32_t n)
     }
     struct assignor_topic topic = {.partition_count = n};
     struct assignor_subscription subscription = {(int32_t[]){0}, 1};
-    struct assignor_input input = {members, n, &topic, 1, &subscription, 1, 0};
+    struct assignor_input input = {members, n, &topic, 1, &subscription, 1, 0, 0, false};
     struct assignor_result result = assignor_assign(ASSIGNOR_RANGE, &input, &arena);
     for (int32_t i = 0; i < n; i++) {
         int32_t smaller = 0;

@@ -116,9 +116,9 @@ static void make_problem(struct problem *problem, const struct point *point)
             .subscription = min32(i / members_each, buckets - 1),
         };
     }
-    problem->input =
-        (struct assignor_input){problem->members, point->members, topics,        point->topics,
-                                subscriptions,    buckets,        ASSIGNOR_STEPS};
+    problem->input = (struct assignor_input){
+        problem->members, point->members, topics, point->topics, subscriptions,
+        buckets,          ASSIGNOR_STEPS, 0,      false};
 }
 
 /* The assignment becomes what the members have. The last member is new. */

@@ -1,0 +1,53 @@
+#include "server/core/consumer/loads.h"
+
+#include <stdlib.h>
+
+#include "server/core/limits.h"
+#include "server/core/store/editions.h"
+
+_Static_assert(LIMIT_LOAD_MEMORY_MS < LIMIT_SHARD_REST_MS, "a new shard inherits no load");
+
+void loads_close(struct loads *loads)
+{
+    loads_forget(loads, INT64_MAX);
+    roll_close(&loads->topics);
+}
+
+struct shard_load *loads_edit(struct loads *loads,
+                              const struct topic *topic,
+                              int32_t partition,
+                              int64_t now_ms)
+{
+    struct topic_loads *of = roll_find(&loads->topics, topic->id);
+    size_t had = of == NULL ? 0 : (size_t)of->count;
+    if ((size_t)partition >= had) {
+        size_t count = (size_t)topic->partitions_count + had / 8; /* it may go on growing */
+        of = memory_resize(of, sizeof *of + count * sizeof *of->shards);
+        memset(of->shards + had, 0, (count - had) * sizeof *of->shards);
+        of->count = (int32_t)count;
+        (had == 0 ? roll_put : roll_replace)(&loads->topics, topic->id, of);
+    }
+    of->kept_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
+    return &of->shards[partition];
+}
+
+void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms)
+{
+    int64_t known_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
+    double age = (double)(known_until_ms - shard->known_until_ms) / (double)half_life_ms;
+    /* This is 2 to the power of -age, within 1 % up to one half-life. */
+    double kept = shard->known_until_ms > now_ms ? 1 / (1 + age * (0.69 + 0.31 * age)) : 0;
+    shard->load = (float)(kept * (double)shard->load + (1 - kept) * load);
+    shard->known_until_ms = known_until_ms;
+}
+
+void loads_forget(struct loads *loads, int64_t now_ms)
+{
+    uint64_t at = 0;
+    for (struct topic_loads *of; (of = roll_next(&loads->topics, &at)) != NULL;) {
+        if (of->kept_until_ms <= now_ms) {
+            roll_remove(&loads->topics, at - 1);
+            free(of);
+        }
+    }
+}

@@ -1,0 +1,146 @@
+"""Named shards and balance by load, over HTTP and with rosterctl."""
+
+import json
+import tempfile
+import unittest
+
+import door
+from test_ctl import rosterctl, rows
+
+BOTS = "/v1/topics/bots/shards"
+
+
+class Case(door.Case):
+    def ask(self, status, method, target, body=None):
+        answer = door.call(self.cluster, method, target, body)
+        self.assertEqual(answer.status, status, answer)
+        return answer.json
+
+    def ctl(self, *words, status=0):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "--timeout", 150,
+                         *words, timeout=400)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def shards(self, topic):
+        """Returns them when none is ending."""
+        def read():
+            found = json.loads(self.ctl("topic", "export", topic))["shards"]
+            return all(shard["phase"] != "ending" for shard in found) and found
+        return self.wait(read, 10, "a shard does not end")
+
+    def file(self, text):
+        file = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print(text, file=file, flush=True)
+        return file.name
+
+
+class Names(Case):
+    def test_a_shard_is_deleted_while_it_is_worked_on(self):
+        cluster = self.begin()
+        self.ask(201, "PUT", BOTS + "/alice")
+        self.ask(200, "PUT", BOTS + "/alice")
+        member = door.Member(cluster, topics=["bots"])
+        self.settle([member], [1])
+        epoch = member.shards["bots/alice"]["owner_epoch"]
+        last = {"bots/alice": {"owner_epoch": epoch, "offset": 17}}
+
+        held = member.hold()
+        self.addCleanup(held.close)
+        self.wait_held(1)
+        self.ask(202, "DELETE", BOTS + "/alice?wait_ms=0")
+        self.assertEqual(member.take(held.answer().json)["release"], {"bots/alice": epoch})
+        member.beat(progress=last, released={})
+        self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +alice +17 ")
+        cluster.kill(1)
+        cluster.spawn(1)
+        self.assertIn("may still work", self.ask(409, "PUT", BOTS + "/alice")["message"])
+        self.assertEqual(rows(self.ctl("shards", "bots"))[2][:4], ["alice", "-", "0", "ending"])
+
+        member.beat()
+        self.ask(204, "DELETE", BOTS + "/alice?wait_ms=25000")
+        self.assertEqual(self.ask(201, "PUT", BOTS + "/alice")["partition"], 1)
+        self.settle([member], [1])
+        self.assertIn("bots/alice", member.beat(progress=last)["refused"])
+        self.assertEqual(member.shards["bots/alice"]["offset"], 0)
+        self.assertEqual(self.ctl("group", "export", "g"), "")
+
+    def test_many_at_once(self):
+        self.begin(settings={"coordinator.max.partitions": 10_004,
+                             "coordinator.max.percent.per.ip": 100})
+        names = [f"tenant-{i}@example.org" for i in range(10_000)]
+        for body in ({"create": names + ["x"]}, {"create": names, "delete": ["x"]},
+                     {"create": names[1:] + ["x y"]}, {"create": [1]}, {"create": "x"},
+                     {"weight": -1}, {"make": []}):
+            self.ask(400, "POST", BOTS, body)
+        self.assertEqual(self.ask(200, "POST", BOTS, {"create": names})["created"], 10_000)
+        self.assertIn("coordinator.max.partitions", self.ask(429, "PUT", BOTS + "/x")["message"])
+        for status, count in ((200, 5000), (400, 5001)):
+            self.ask(status, "POST", BOTS + "/end",
+                     {"shards": [{"name": name, "end": 1} for name in names[:count]]})
+        self.assertIn("450 shards deleted, 1 unknown",
+                      self.ctl("shard", "delete", "bots", "x", *names[:450]))
+        self.assertEqual(self.ask(200, "POST", BOTS, {"delete": names})["deleted"], 9550)
+
+    def test_lineage_export_and_import(self):
+        self.begin()
+        self.ctl("shard", "create", "bots", "gone", "eu", "1", "old")
+        self.ctl("topic", "split", "bots", "eu=10", "--children", "east,west")
+        self.ctl("topic", "merge", "bots", "old=3", "west=4", "--children", "new")
+        self.ctl("topic", "end", "bots", "1=9")
+        self.ctl("shard", "create", "bots", "east", "last", "--weight", 3)
+        self.ctl("shard", "delete", "bots", "gone", "old")
+        before = self.shards("bots")
+        self.assertEqual([" ".join(row) for row in rows(self.ctl("shards", "bots"))[2:]], [
+            "eu - 1 sealed 10 - east,west", "1 - 2 active 9 - -", "east 3 4 active - eu -",
+            "west - 5 sealed 4 eu new", "new - 6 active - #3,west -", "last 3 7 active - - -"])
+        self.ctl("group", "seek", "g", 2, "bots", "--execute")
+        self.ctl("group", "seek", "g", 7, "bots:eu", "--execute")
+        self.assertIn("no shard bots:old", self.ctl("group", "seek", "g", 7, "bots:old", status=1))
+        self.assertRegex(self.ctl("topic", "holders", "bots", "eu"), r"g +7")
+        self.ctl("topic", "holders", "bots", "old", status=1)
+
+        topic = self.file(self.ctl("topic", "export", "bots"))
+        group = self.file(self.ctl("group", "export", "g"))
+        self.assertIn("exists", self.ctl("topic", "import", "bots", topic, "--execute", status=1))
+        self.ctl("topic", "delete", "bots", "--force")
+        self.ctl("topic", "import", "bots", topic, "--execute")
+        self.ctl("group", "import", "g", group, "--execute")
+        self.assertEqual(self.shards("bots"), before)
+        self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +eu +7 ")
+
+
+class Balance(Case):
+    def hire(self, settings):
+        """Starts two members with three shards each. The result reports their loads."""
+        def report():
+            for member in members:
+                member.beat(load={name: 30.5 if name == hot else 10 for name in member.shards})
+            return [len(member.shards) for member in members]
+
+        cluster = self.begin(settings=settings, shards=6)
+        members = [door.Member(cluster, name=name) for name in ("one", "two")]
+        self.settle(members, [3, 3])
+        hot = min(members[0].shards)
+        return report
+
+    def test_a_hot_shard_makes_another_move(self):
+        report = self.hire({"group.balance.interval.ms": 50})
+        self.wait(lambda: report() == [2, 4], 10, "nothing moves")
+        self.assertIn("load", self.ctl("group", "history", "g"))
+        self.assertIn("MOVES 0", self.ctl("group", "plan", "g"))
+
+    def test_dry_run(self):
+        report = self.hire({"group.balance.interval.ms": 180_000})
+        report()
+        plan = [" ".join(row) for row in rows(self.ctl("group", "plan", "g"))]
+        self.assertEqual(plan[0], "ASSIGNOR weighted MOVES 1")
+        self.assertEqual(plan[2:4], ["one 1 3 50.5 2 40.5", "two 1 3 30 4 40"])
+        self.assertRegex(plan[5], r"jobs \d 10 one two")
+        self.assertRegex(self.ctl("group", "plan", "g", "--without", "one"), r"two +1 +3 +30 +6 ")
+        self.assertIn("No member", self.ctl("group", "plan", "g", "--without", "x", status=1))
+        self.assertEqual(report(), [3, 3])
+
+
+if __name__ == "__main__":
+    unittest.main()
