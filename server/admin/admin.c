@@ -57,6 +57,7 @@ bool admin_open(struct admin *admin,
         .body_bytes_max = (size_t)config->admin_body_bytes_max,
         .queued_bytes_max = SIZE_MAX,
         .timeout_ms = config->admin_timeout_ms,
+        .limit_status = 409,
     };
     port_open(&admin->port, server, &options, fd);
     server->admin.close = close_port;

@@ -60,6 +60,7 @@ struct port_options {
     size_t body_bytes_max;
     size_t queued_bytes_max;
     int64_t timeout_ms;
+    unsigned limit_status; /* of a change that a limit of the cluster refuses */
 };
 
 /* The first field of all that is in the poll set. */

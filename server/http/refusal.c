@@ -123,7 +123,7 @@ void refusal_by_memory(struct exchange *exchange)
 
 /* ---- The coordinator refuses ---- */
 
-static unsigned status_of(int16_t code)
+static unsigned status_of(const struct exchange *exchange, int16_t code)
 {
     switch (code) {
         case KAFKA_GROUP_ID_NOT_FOUND:
@@ -134,8 +134,9 @@ static unsigned status_of(int16_t code)
         case KAFKA_REASSIGNMENT_IN_PROGRESS:
         case KAFKA_UNSUPPORTED_VERSION:
         case KAFKA_TOPIC_ALREADY_EXISTS:
-        case KAFKA_POLICY_VIOLATION:
             return MHD_HTTP_CONFLICT;
+        case KAFKA_POLICY_VIOLATION:
+            return exchange->port->options.limit_status;
         case KAFKA_UNKNOWN_SERVER_ERROR:
             return MHD_HTTP_INTERNAL_SERVER_ERROR;
         default:
@@ -177,7 +178,7 @@ void refusal_by_coordinator(struct exchange *exchange, int16_t code, struct span
             if (span_is_empty(message)) {
                 message = SPAN_LITERAL("The request was refused; \"error\" says why.");
             }
-            answer_error(exchange, status_of(code), code, "%.*s", (int)message.len,
+            answer_error(exchange, status_of(exchange, code), code, "%.*s", (int)message.len,
                          (const char *)message.data);
             break;
     }

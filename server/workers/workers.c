@@ -90,6 +90,7 @@ void workers_open(struct workers *workers, struct server *server)
         .body_bytes_max = (size_t)config->workers_body_bytes_max,
         .queued_bytes_max = (size_t)config->workers_queued_bytes_max,
         .timeout_ms = config->workers_timeout_ms,
+        .limit_status = 429,
     };
     port_open(&workers->port, server, &options, workers->fd);
     server->workers = (struct server_part){.close = close_port, .is_busy = is_busy, .ctx = workers};

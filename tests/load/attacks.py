@@ -335,7 +335,6 @@ ROUTES = (
         "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)]}),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
-    ("POST", "/v1/groups/{group}/plan", "crowd", "", None),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
     ("DELETE", "/v1/groups/{group}", None, "", None),
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
@@ -388,6 +387,21 @@ def ask_names(method, path, e, measured):
 for row in (("POST", "/v1/topics/{topic}/shards"), ("PUT", "/v1/topics/{topic}/shards/{name}"),
             ("DELETE", "/v1/topics/{topic}/shards/{name}")):
     attack("admin", " ".join(row))(functools.partial(ask_names, *row))
+
+
+@attack("admin", "POST /v1/groups/{group}/plan")
+def _(e, measured):
+    """One member has 90,000 shards with weights."""
+    topic, group = e.new_name(), e.new_name()
+    ask_admin(e, "POST", f"/v1/topics/{topic}/shards", [
+        {"create": [f"{i}.{k}" for k in range(e.part(5625))], "weight": i} for i in range(AT_ONCE)])
+    member = consumers.Member(e.cluster, group, "m", (topic,))
+    member.beat()
+    with measured():
+        ask_admin(e, "POST", f"/v1/groups/{group}/plan", [None] * AT_ONCE)
+    member.leave()
+    member.close()
+    delete_topics(e, [[topic]])
 
 
 def read_pages(e, measured, *paths):

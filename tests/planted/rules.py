@@ -127,6 +127,11 @@ RULES = {
     2236: part("R23", "a lone voter leads twice in one term", "raftlog.unit"),
     2237: part("R23", "a disk that has lost entries stays listed", "raftlog.unit"),
     2238: part("R23", "nodes of two clusters with one name mix their logs", "raftlog.unit"),
+
+    2261: part("R26", "a name is free while a member holds its shard", "scenario_names_life"),
+    2262: part("R26", "a commit to a deleted shard is stored", "scenario_names_life"),
+    2263: part("R26", "a late commit does not prolong a number's rest", "scenario_names_life"),
+    2264: part("R26", "a member gains a shard that is ending", "scenario_names_races"),
 }
 
 # One of each layer.
