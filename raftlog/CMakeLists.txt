@@ -49,6 +49,7 @@ add_library(raftlog STATIC
     disk/unclosed.c
     guard/guard.c
     guard/guard_acks.c
+    guard/guard_behind.c
     guard/guard_chunk.c
     guard/guard_compacted.c
     guard/guard_disk.c

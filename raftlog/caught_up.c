@@ -36,3 +36,8 @@ bool raftlog_has_caught_up(struct raftlog *log)
     }
     return log->has_caught_up;
 }
+
+int64_t raftlog_behind_ms(struct raftlog *log)
+{
+    return (int64_t)guard_behind_ms(&log->guard);
+}

@@ -241,6 +241,11 @@ bool raftlog_clock_is_trusted(const struct raftlog *log);
  * stays so. Until then, something that is missing in its state may still exist in the cluster. */
 bool raftlog_has_caught_up(struct raftlog *log);
 
+/* For a node that has caught up: the time since it last knew that it had applied all that was
+ * committed. A follower knows that from its leader's messages, a leader from the answers of a
+ * majority. The time that these messages were on their way is not in it. */
+int64_t raftlog_behind_ms(struct raftlog *log);
+
 /* Whether that node has said anything within the last five seconds. */
 bool raftlog_hears(const struct raftlog *log, uint64_t node_id);
 

@@ -42,6 +42,8 @@ struct server_part {
     void (*close)(void *ctx);
     /* Writes the line of status, for SIGUSR1. NULL: there is none. */
     void (*report)(void *ctx);
+    /* An orderly end begins. NULL: the port need not know. */
+    void (*stopping)(void *ctx);
     /* Whether answers have still to leave. NULL: an orderly end does not wait for them. */
     bool (*is_busy)(void *ctx);
     void *ctx;

@@ -160,6 +160,12 @@ struct guard {
     bool is_ending;           /* a later era is known, so this node takes no more part in its own */
     raft_index closed_behind; /* the closing entry behind this one is applied; 0: none is */
 
+    /* guard_behind.c */
+    raft_time current_ms;   /* all is applied that a leader had committed by then */
+    raft_index told_commit; /* a leader's commit index that was not applied yet, ... */
+    raft_time told_ms;      /* ... and when it was told */
+    raft_time answered_ms[GUARD_HELD_ACKS_MAX]; /* of each voter, to this node as its leader */
+
     /* Writes in progress. */
     unsigned appends;           /* of entries */
     unsigned puts;              /* of snapshots, ... */
@@ -181,6 +187,9 @@ void guard_attach(struct guard *guard,
                   bool is_rejoining,
                   const struct guard_events *events,
                   void *ctx);
+
+/* raftlog_behind_ms(). */
+raft_time guard_behind_ms(struct guard *guard);
 
 /* Compares the library's state with what the owner was told last, and tells what has changed. The
  * guard does this after each message, tick and write. The owner must do it after each function of

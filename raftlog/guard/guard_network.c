@@ -43,6 +43,7 @@ void guard_network_receive(struct raft_io *io, struct raft_message *message)
         drop(message);
         return;
     }
+    guard_behind_note(guard, message);
     if (is_append && guard_has(guard, GUARD_CHUNK)) {
         /* The library commits up to the last entry of its own log, whether the leader has confirmed
          * that or not. Raft's rule is "up to the last new entry" (figure 2 of the paper), which

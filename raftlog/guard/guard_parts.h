@@ -120,4 +120,7 @@ void guard_network_attach(struct guard *guard);
 /* What the network calls for each message that arrives. */
 void guard_network_receive(struct raft_io *io, struct raft_message *message);
 
+/* guard_behind.c: the library is about to get this message. */
+void guard_behind_note(struct guard *guard, const struct raft_message *message);
+
 #endif

@@ -106,6 +106,7 @@ add_library(core STATIC
     facts/offsets.c
     facts/offsets_edit.c
     facts/offsets_index.c
+    facts/owners_change.c
     facts/run_set.c
     facts/runs.c
     facts/shard_labels.c

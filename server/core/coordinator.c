@@ -250,6 +250,11 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
 
 /* ---- Questions ---- */
 
+void coordinator_observe_owners(struct coordinator *c, const struct owners_observer *observer)
+{
+    state_observe_owners(c->state, *observer);
+}
+
 struct effects *coordinator_effects(struct coordinator *c)
 {
     return &c->effects;

@@ -145,4 +145,8 @@ uint64_t coordinator_state_hash(const struct coordinator *c);
 /* For tests: aborts if a hash, a count or an index does not fit the rows that it stands for. */
 void coordinator_check(const struct coordinator *c);
 
+/* Tells [observer] of each change of owners, on followers too (facts/state.h). */
+struct owners_observer;
+void coordinator_observe_owners(struct coordinator *c, const struct owners_observer *observer);
+
 #endif

@@ -176,7 +176,7 @@ void port_close(struct port *port)
 {
     close(port->fd);
     desk_close_all(port);
-    ensure(port->conns_count == 0 && port->queued_bytes == 0);
+    ensure(port->conns_count == 0);
     addresses_close(&port->addresses);
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);

@@ -34,15 +34,16 @@ struct server;
     X(limit_silent, "silent connections closed to let others in: the port's max.connections")  \
     X(limit_time, "connections closed: the port's request.timeout.ms")                         \
     X(limit_body_bytes, "requests refused: the port's request.max.bytes")
-/* Only the workers' port has these limits. */
-#define PORT_SHARE_COUNTERS(X)                                                      \
+/* Only the workers' port has these. */
+#define PORT_WORKERS_COUNTERS(X)                                                    \
+    X(listings, "lists of owners that were written; watchers share them")           \
     X(limit_connections_per_ip, "requests refused: workers.max.connections.per.ip") \
     X(limit_queued_bytes, "requests refused: workers.queued.max.bytes")
 
 struct port_counters {
 #define X(name, help) uint64_t name;
     PORT_COUNTERS(X)
-    PORT_SHARE_COUNTERS(X)
+    PORT_WORKERS_COUNTERS(X)
 #undef X
 };
 

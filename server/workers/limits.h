@@ -7,6 +7,17 @@ enum {
     WORKERS_HEAD_BYTES = 8192,
     /* Beats in one PUT /v1/beats. More are answered with status 400. */
     WORKERS_BEATS = 100,
+    /* A watch is held so long at most, whatever it asks for: gateways cut requests after 60 s. */
+    WORKERS_WAIT_MS = 25000,
+    /* And so long at least, so that a watcher gets ten answers a second at most. */
+    WORKERS_WATCH_PAUSE_MS = 100,
+    /* Changes of owners that a node remembers of a group, and their memory in all groups together.
+     * A watcher that is further behind gets the whole list. */
+    WORKERS_CHANGES = 10000,
+    WORKERS_CHANGES_BYTES = 32 << 20,
+    /* Groups whose changes a node goes on to remember while nobody asks for them, and how long. */
+    WORKERS_IDLE_GROUPS = 1000,
+    WORKERS_IDLE_MS = 300000,
 };
 
 #endif

@@ -8,6 +8,7 @@ begin beats_begin;
 begin leave_begin;
 begin leave_expire_begin;
 view leave_show;
+view watch_show;
 view leader_show;
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "rpc/ensure.h"
 #include "server/http/desk.h"
 #include "server/http/listen.h"
 #include "server/http/route_rows.h"
@@ -50,6 +51,12 @@ bool workers_listen(struct workers *workers,
     return workers->fd >= 0 || !config->has_workers;
 }
 
+static void stopping(void *ctx)
+{
+    struct workers *workers = ctx;
+    watch_end_waits(&workers->watch);
+}
+
 static bool is_busy(void *ctx)
 {
     const struct workers *workers = ctx;
@@ -59,7 +66,10 @@ static bool is_busy(void *ctx)
 static void close_port(void *ctx)
 {
     struct workers *workers = ctx;
+    watch_finish(&workers->watch);
     port_close(&workers->port);
+    watch_close(&workers->watch);
+    ensure(workers->port.queued_bytes == 0);
 }
 
 void workers_open(struct workers *workers, struct server *server)
@@ -93,5 +103,7 @@ void workers_open(struct workers *workers, struct server *server)
         .limit_status = 429,
     };
     port_open(&workers->port, server, &options, workers->fd);
-    server->workers = (struct server_part){.close = close_port, .is_busy = is_busy, .ctx = workers};
+    watch_init(&workers->watch, &workers->port);
+    server->workers = (struct server_part){
+        .close = close_port, .stopping = stopping, .is_busy = is_busy, .ctx = workers};
 }

@@ -5,11 +5,13 @@
 
 #include "server/config/config.h"
 #include "server/http/port.h"
+#include "server/workers/watch.h"
 
 struct workers {
     int fd;
     bool is_throwaway; /* the node serves a user's test */
     struct port port;
+    struct watch watch;
 };
 
 /* Takes the port's address, before the node tells it to others. If that fails and workers.listen is

@@ -216,6 +216,35 @@ Test(config_check, names_that_promise_security)
 
 #define THREE "cluster.nodes=1@a:9093,2@b:9093,3@c:9093\n"
 
+Test(config_check, workers_get_9095_only_where_nobody_else_may_have_it)
+{
+    static const struct {
+        const char *text;
+        int port;
+    } cases[] = {
+        {"", 9095},
+        {THREE, 9095},
+        {"cluster.nodes=1@a:9093,2@a:9095,3@c:9093\n", 0},
+        {"cluster.nodes=1@127.0.0.1:9093,2@127.0.0.2:9093\n", 0},
+        {"cluster.nodes=1@a:9095,2@b:9095\n", 0},
+        {"listeners=A://:9095\n", 0},
+        {"admin.listen=:9095\n", 0},
+        {"admin.listen=\n", 0},
+        {"workers.listen=\n", 0},
+        {"admin.listen=\nworkers.listen=127.0.0.1:7\n", 7},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        config_close(&config);
+        config_init(&config);
+        config_stage_load(cases[i].text);
+        config_check(&config, &errors);
+        cr_assert_eq(config.has_workers ? config.workers.port : 0, cases[i].port, "%s",
+                     cases[i].text);
+        cr_assert(!config.has_workers || strcmp(config.workers.host, "127.0.0.1") == 0);
+    }
+    assert_refused("workers.listen=:9092\n", "and workers.listen have the same address");
+}
+
 Test(config_check, one_port_for_two_purposes)
 {
     assert_refused("listeners=A://:9094\n", "listener A and admin.listen have the same address");

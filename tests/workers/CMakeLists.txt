@@ -2,6 +2,9 @@
 foreach(name
         beats
         names
+        owners
+        port
+        story
         throwaway)
     add_test(NAME workers.${name}
         COMMAND /usr/bin/python3 -W ignore -m unittest -v test_${name}

@@ -4,6 +4,7 @@
 #include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_assignment.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/facts/owners_change.h"
 
 static void end(struct apply *apply,
                 struct group *group,
@@ -24,6 +25,7 @@ static void end(struct apply *apply,
         facts.consumer = NULL;
         made[i] = member_new(&facts, group->id, editions->current);
     }
+    owners_change_tell_all(state, group);
     consumer_drop(editions, group);
     consumer_drop_version(editions, group->consumer, group->made);
     group->consumer = NULL;

@@ -5,6 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/owners_change.h"
 #include "server/core/facts/weight.h"
 #include "server/core/store/ids.h"
 
@@ -198,6 +199,9 @@ void consumer_replace_member(struct editions *editions,
     struct member whole = *facts;
     const struct consumer_holding *held = old->consumer->holding;
     bool is_same = span_equal(facts->member_id, old->member_id);
+    if (is_reborn || !is_same || !span_equal(facts->instance_id, old->instance_id)) {
+        owners_change_note(group, held, NULL);
+    }
     take_out(group, old);
     if (!is_reborn) {
         keep_step(&next, old->consumer);
@@ -247,6 +251,7 @@ int32_t consumer_remove_members(struct editions *editions,
         if (member == NULL) {
             continue;
         }
+        owners_change_note(group, member->consumer->holding, NULL);
         take_out(group, member);
         consumer_leave_pattern(editions, group, member->consumer->regex);
         combinations_leave(&group->consumer->combinations, member->consumer);
@@ -274,6 +279,7 @@ void consumer_step_member(struct editions *editions,
     worker->version = step->version;
     worker->back_ms = step->back_ms;
     edited->consumer->holding = new_holding(editions, step);
+    owners_change_note(group, old, edited->consumer->holding);
     put_in(group, edited);
     drop_holding(editions, old);
 }

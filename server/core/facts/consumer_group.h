@@ -123,6 +123,9 @@ struct consumer_group {
     struct span assignor; /* the one that made the target in force; empty before the first target */
     uint64_t topics_version; /* the version of the topics that the group epoch takes into account */
     uint64_t last_position;  /* the highest held_run.position given out so far */
+    /* The last batch that changed an owner or an ownership epoch; 0: none at FEATURE_LEVEL_WORKERS.
+     */
+    uint64_t owners_version;
     struct consumer_pattern *patterns; /* ascending by regex */
     int32_t patterns_count;
     int32_t staged_epoch; /* the epoch of the target whose chunks are coming; 0: none */

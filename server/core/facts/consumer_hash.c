@@ -75,6 +75,7 @@ uint64_t consumer_group_hash(const struct group *group)
     hash = hash_span(hash, consumer->assignor);
     hash = hash_word(hash, consumer->topics_version);
     hash = hash_word(hash, consumer->last_position);
+    hash = consumer->owners_version == 0 ? hash : hash_word(hash, consumer->owners_version);
     hash = hash_word(hash, (uint32_t)consumer->staged_epoch);
     hash = hash_word(hash, consumer->staged_term);
     uint64_t staged = hash_word(hash_begin(HASH_STAGED), consumer->staged_parts);

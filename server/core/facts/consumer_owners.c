@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/buf.h"
 #include "rpc/ensure.h"
 #include "server/core/store/editions.h"
 #include "server/core/store/key.h"
@@ -21,6 +22,7 @@ struct consumer_owners {
     struct row **rows; /* in no order */
     size_t count;
     size_t cap;
+    struct buf noted; /* struct run */
 };
 
 struct consumer_owners *consumer_owners_new(void)
@@ -38,6 +40,7 @@ void consumer_owners_free(struct consumer_owners *owners)
         free(owners->rows[i]);
     }
     free(owners->rows);
+    buf_close(&owners->noted);
     table_close(&owners->by_topic);
     free(owners);
 }
@@ -131,4 +134,32 @@ void consumer_owners_move(struct consumer_owners *owners,
     if (row->held == 0) {
         remove_row(owners, row);
     }
+}
+
+void consumer_owners_note(struct consumer_owners *owners, struct run run)
+{
+    buf_append(&owners->noted, &run, sizeof run);
+}
+
+const struct run *consumer_owners_noted(const struct consumer_owners *owners, size_t *count)
+{
+    *count = owners->noted.len / sizeof(struct run);
+    return (const void *)owners->noted.data;
+}
+
+void consumer_owners_clear_noted(struct consumer_owners *owners)
+{
+    buf_close(&owners->noted);
+}
+
+uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
+                                 struct arena *arena,
+                                 size_t *count)
+{
+    uint64_t *topics = arena_alloc_raw(arena, owners->count * sizeof *topics);
+    for (size_t i = 0; i < owners->count; i++) {
+        topics[i] = owners->rows[i]->topic;
+    }
+    *count = owners->count;
+    return topics;
 }

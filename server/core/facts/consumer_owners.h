@@ -36,4 +36,15 @@ void consumer_owners_move(struct consumer_owners *owners,
                           uint64_t from,
                           uint64_t to);
 
+/* Remembers that these partitions have another holder or ownership epoch, or none any more.
+ * state_account_group() reads the list and clears it. It has no order, and runs may overlap. */
+void consumer_owners_note(struct consumer_owners *owners, struct run run);
+const struct run *consumer_owners_noted(const struct consumer_owners *owners, size_t *count);
+void consumer_owners_clear_noted(struct consumer_owners *owners);
+
+/* The topics of which members hold partitions, in no order that is equal on all nodes. */
+uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
+                                 struct arena *arena,
+                                 size_t *count);
+
 #endif

@@ -8,6 +8,7 @@
 #include "rpc/ensure.h"
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/owners_change.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/timeline.h"
@@ -79,6 +80,11 @@ void state_free(struct state *state)
     editions_close(&state->editions);
     arena_close(&state->arena);
     free(state);
+}
+
+void state_observe_owners(struct state *state, struct owners_observer observer)
+{
+    state->observer = observer;
 }
 
 void state_set_events(struct state *state, const struct state_events *events, void *ctx)
@@ -255,6 +261,7 @@ void state_update_group(struct state *state, struct group *group, int32_t member
 
 void state_account_group(struct state *state, struct group *group, int32_t members_before)
 {
+    owners_change_tell(state, group);
     state->rows_hash -= group->hash;
     group->hash = group_hash(group);
     state->rows_hash += group->hash;

@@ -95,6 +95,15 @@ struct state_events {
 /* group_deleted is also called for slots with a live group when all facts are replaced or freed. */
 void state_set_events(struct state *state, const struct state_events *events, void *ctx);
 
+/* Hears that [runs] of [group] have another owner or ownership epoch, or none any more. They have
+ * no order and may overlap. Without runs any partition may have, and without a group any group. It
+ * is called while a record is applied, so it may read topics and the index, but no owners yet. */
+struct owners_observer {
+    void (*changed)(void *ctx, const struct group *group, const struct run *runs, size_t count);
+    void *ctx;
+};
+void state_observe_owners(struct state *state, struct owners_observer observer);
+
 /* Applies the records of one proposal. Stores up to [verdicts_max] verdicts, and returns the number
  * of records.
  *

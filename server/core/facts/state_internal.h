@@ -48,6 +48,7 @@ struct state {
     struct editions editions;
     struct state_events events;
     void *events_ctx;
+    struct owners_observer observer;
     uint64_t topics_version_before; /* the proposal that is being applied */
     struct arena arena;             /* for the record that is being applied */
 };

@@ -23,6 +23,7 @@ bool consumer_restore_group(struct editions *editions,
     group_set_text(editions, &consumer->assignor, row->assignor);
     consumer->topics_version = row->topics_version;
     consumer->last_position = row->last_position;
+    consumer->owners_version = row->owners_version;
     consumer->staged_epoch = row->staged_epoch;
     consumer->staged_term = row->staged_term;
     return true;
@@ -177,6 +178,7 @@ bool consumer_restore_member(struct state *state,
     struct member *member = member_new(&whole, group->id, editions->current);
     consumer_add_member(editions, group, member);
     consumer_step_member(editions, group, member, &step);
+    consumer_owners_clear_noted(group->consumer->owners);
     if (row->target_epoch != 0) {
         consumer_stage(editions, group, member, row->target_epoch, target, row->target_count);
     }

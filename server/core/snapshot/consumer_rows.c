@@ -9,6 +9,7 @@ struct snapshot_consumer_group consumer_group_row(const struct consumer_group *c
         .assignor = consumer->assignor,
         .topics_version = consumer->topics_version,
         .last_position = consumer->last_position,
+        .owners_version = consumer->owners_version,
         .staged_epoch = consumer->staged_epoch,
         .staged_term = consumer->staged_term,
     };

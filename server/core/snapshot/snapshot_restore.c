@@ -5,6 +5,7 @@
 #include "rpc/codec.h"
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/facts/owners_change.h"
 #include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
@@ -271,6 +272,7 @@ static void exchange_rows(struct state *to, struct state *from)
     to->editions = from->editions;
     to->events = from->events;
     to->events_ctx = from->events_ctx;
+    to->observer = from->observer;
     if (to->staged == NULL) {
         to->staged_last = &to->staged;
     }
@@ -283,6 +285,7 @@ int state_restore(struct state *state, struct span snapshot)
     bool is_whole = snapshot_read(fresh, snapshot) == SNAPSHOT_WHOLE;
     if (is_whole) {
         exchange_rows(state, fresh);
+        owners_change_tell_all(state, NULL);
     }
     state_clear(fresh, &state->editions);
     arena_close(&fresh->arena);

@@ -1,0 +1,57 @@
+/* How old this node's state may be. The library does not say, so the guard reads it from the
+ * messages that pass. */
+#include "raftlog/guard/guard_parts.h"
+
+static bool has_applied_told(struct guard *guard)
+{
+    bool has = guard->raft->last_applied >= guard->told_commit;
+    guard->current_ms = has ? guard->told_ms : guard->current_ms;
+    return has;
+}
+
+void guard_behind_note(struct guard *guard, const struct raft_message *message)
+{
+    const struct raft *raft = guard->raft;
+    if (message->type == RAFT_IO_APPEND_ENTRIES) {
+        /* A message that was cut has a lower commit index than its sender. */
+        if (message->append_entries.term >= raft->current_term && !guard->is_handling_cut &&
+            has_applied_told(guard)) {
+            guard->told_commit = message->append_entries.leader_commit;
+            guard->told_ms = guard->io->time(guard->io);
+        }
+    } else if (message->type == RAFT_IO_APPEND_ENTRIES_RESULT && raft->state == RAFT_LEADER &&
+               message->append_entries_result.term == raft->current_term) {
+        for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
+            if (raft->configuration.servers[i].id == message->server_id) {
+                guard->answered_ms[i] = guard->io->time(guard->io);
+            }
+        }
+    }
+}
+
+static bool has_majority_since(const struct guard *guard, raft_time since_ms)
+{
+    const struct raft *raft = guard->raft;
+    int balance = 0;
+    for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
+        const struct raft_server *server = &raft->configuration.servers[i];
+        if (server->role == RAFT_VOTER) {
+            balance += server->id == raft->id || guard->answered_ms[i] >= since_ms ? 1 : -1;
+        }
+    }
+    return balance > 0;
+}
+
+raft_time guard_behind_ms(struct guard *guard)
+{
+    raft_time now_ms = guard->io->time(guard->io);
+    has_applied_told(guard);
+    raft_time current_ms = has_majority_since(guard, now_ms) ? now_ms : guard->current_ms;
+    for (unsigned i = 0; i < GUARD_HELD_ACKS_MAX; i++) {
+        if (guard->answered_ms[i] > current_ms &&
+            has_majority_since(guard, guard->answered_ms[i])) {
+            current_ms = guard->answered_ms[i];
+        }
+    }
+    return now_ms - current_ms;
+}

@@ -1,0 +1,91 @@
+#include "server/core/facts/owners_change.h"
+
+#include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/state_internal.h"
+#include "server/core/records/feature_level.h"
+
+/* What is owned and what is being given up, each in order. */
+struct lists {
+    struct held_runs of[2];
+};
+
+static struct lists lists_of(const struct consumer_holding *holding)
+{
+    if (holding == NULL) {
+        return (struct lists){0};
+    }
+    return (struct lists){{{holding->runs, holding->owned_count},
+                           {holding->runs + holding->owned_count, holding->revoking_count}}};
+}
+
+/* Drops the runs that end before the partition. Returns the topic's next one, or NULL. */
+static const struct held_run *seek(struct lists *lists, uint64_t topic, int32_t partition)
+{
+    const struct held_run *next = NULL;
+    for (struct held_runs *list = lists->of; list < lists->of + 2; list++) {
+        while (list->count > 0 &&
+               (list->at->topic < topic ||
+                (list->at->topic == topic && list->at->first + list->at->count <= partition))) {
+            list->at++;
+            list->count--;
+        }
+        if (list->count > 0 && list->at->topic == topic &&
+            (next == NULL || list->at->first < next->first)) {
+            next = list->at;
+        }
+    }
+    return next;
+}
+
+/* Notes what [others] do not have under the same ownership epoch. */
+static void note_missing(struct group *group, struct held_runs runs, struct lists others)
+{
+    for (int32_t i = 0; i < runs.count; i++) {
+        const struct held_run *run = &runs.at[i];
+        for (int32_t at = run->first, end = at + run->count; at < end;) {
+            const struct held_run *other = seek(&others, run->topic, at);
+            bool is_there = other != NULL && other->first <= at;
+            int32_t upto = other == NULL ? end : other->first + (is_there ? other->count : 0);
+            upto = upto < end ? upto : end;
+            if (!is_there || other->position != run->position) {
+                consumer_owners_note(group->consumer->owners,
+                                     (struct run){run->topic, at, upto - at});
+            }
+            at = upto;
+        }
+    }
+}
+
+void owners_change_note(struct group *group,
+                        const struct consumer_holding *old,
+                        const struct consumer_holding *next)
+{
+    for (int i = 0; i < 2; i++) {
+        note_missing(group, lists_of(old).of[i], lists_of(next));
+        note_missing(group, lists_of(next).of[i], lists_of(old));
+    }
+}
+
+void owners_change_tell(struct state *state, struct group *group)
+{
+    size_t count = 0;
+    const struct run *runs =
+        group->consumer == NULL ? NULL : consumer_owners_noted(group->consumer->owners, &count);
+    if (count == 0) {
+        return;
+    }
+    if (state->totals.feature_level >= FEATURE_LEVEL_WORKERS) {
+        group->consumer->owners_version = state->totals.index;
+    }
+    if (state->observer.changed != NULL) {
+        state->observer.changed(state->observer.ctx, group, runs, count);
+    }
+    consumer_owners_clear_noted(group->consumer->owners);
+}
+
+void owners_change_tell_all(const struct state *state, const struct group *group)
+{
+    if (state->observer.changed != NULL) {
+        state->observer.changed(state->observer.ctx, group, NULL, 0);
+    }
+}

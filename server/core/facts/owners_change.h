@@ -1,0 +1,17 @@
+/* Finds the partitions whose owner or ownership epoch a record has changed. They move the group's
+ * owners_version, and the state's observer hears of them (state_observe_owners()). */
+#ifndef SERVER_CORE_FACTS_OWNERS_CHANGE_H
+#define SERVER_CORE_FACTS_OWNERS_CHANGE_H
+
+#include "server/core/facts/state.h"
+
+/* A member holds [next] in place of [old]. Either may be NULL. */
+void owners_change_note(struct group *group,
+                        const struct consumer_holding *old,
+                        const struct consumer_holding *next);
+/* The change of the group is complete, and its hash is computed next. */
+void owners_change_tell(struct state *state, struct group *group);
+/* Anything about the owners of [group] may have changed; with NULL, of any group. */
+void owners_change_tell_all(const struct state *state, const struct group *group);
+
+#endif

@@ -1,0 +1,194 @@
+#include "server/workers/board.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "rpc/reader.h"
+#include "server/core/facts/fence.h"
+#include "server/core/store/key.h"
+#include "server/core/worker/shard_id.h"
+#include "server/workers/limits.h"
+#include "server/workers/owner.h"
+
+/* ---- Changes ---- */
+
+uint64_t board_end(const struct board *board)
+{
+    return board->first_place + board->changes.len;
+}
+
+uint64_t board_read(const struct board *board, uint64_t *place, struct span *shard)
+{
+    size_t at = *place - board->first_place;
+    struct reader reader = reader_of(span_of(board->changes.data + at, board->changes.len - at));
+    uint64_t version = reader_uvarint(&reader);
+    *shard = reader_span(&reader);
+    *place = board_end(board) - reader_left(&reader);
+    return version;
+}
+
+/* Whoever has a place finds it before the first one afterwards, also if it was the end. */
+static void forget_all(struct board *board)
+{
+    board->floor = board->version;
+    board->first_place = board_end(board) + 1;
+    board->all->changes_bytes -= board->changes.len;
+    buf_close(&board->changes);
+    board->older_bytes = 0;
+    board->older_version = board->version;
+    board->newer_count = 0;
+}
+
+static void forget_older(struct board *board)
+{
+    struct buf *changes = &board->changes;
+    board->floor = board->older_version;
+    board->first_place += board->older_bytes;
+    board->all->changes_bytes -= board->older_bytes;
+    changes->len -= board->older_bytes;
+    memmove(changes->data, changes->data + board->older_bytes, changes->len);
+    board->older_bytes = changes->len;
+    board->older_version = board->version;
+    board->newer_count = 0;
+}
+
+/* The id is copied, because the number may soon have another name. */
+static void remember(struct board *board, const struct topic *topic, int32_t partition)
+{
+    struct arena *scratch = &board->all->scratch;
+    size_t before = board->changes.len;
+    buf_put_uvarint(&board->changes, board->version);
+    buf_put_span(&board->changes, shard_id_write(scratch, (struct shard_id){topic, partition}));
+    arena_reset(scratch, SIZE_MAX);
+    board->all->changes_bytes += board->changes.len - before;
+    if (++board->newer_count == WORKERS_CHANGES) {
+        forget_older(board);
+    }
+}
+
+static bool remember_runs(struct board *board, const struct run *runs, size_t count)
+{
+    if (count == 0 || runs_partitions(runs, (int32_t)count) > WORKERS_CHANGES) {
+        return false;
+    }
+    for (const struct run *run = runs; run < runs + count; run++) {
+        const struct topic *topic = state_topic_by_id(board->all->state, run->topic);
+        if (topic == NULL || run->first + run->count > topic->partitions_count) {
+            return false;
+        }
+        for (int32_t i = 0; i < run->count; i++) {
+            remember(board, topic, run->first + i);
+        }
+    }
+    return board->all->changes_bytes <= WORKERS_CHANGES_BYTES;
+}
+
+/* A restore counts as a change of each group, since the old cluster went on after its backup. */
+static void begin_anew(struct board *board)
+{
+    const struct state *state = board->all->state;
+    const struct group *group = owner_group(state, board->group);
+    uint64_t index = state_totals(state)->index;
+    uint64_t restored = (uint64_t)fence_restores(index) << FENCE_INDEX_BITS;
+    uint64_t version = group == NULL ? 0 : group->consumer->owners_version;
+    version = version == 0 ? index : version;
+    board->version = version > restored ? version : restored;
+    forget_all(board);
+}
+
+/* ---- All boards ---- */
+
+static bool is_of_group(const void *board, const void *group)
+{
+    return span_equal(((const struct board *)board)->group, *(const struct span *)group);
+}
+
+static struct board *find(const struct boards *all, struct span group)
+{
+    return table_find(&all->by_group, key_hash(group), is_of_group, &group);
+}
+
+static void on_changed(void *ctx, const struct group *group, const struct run *runs, size_t count)
+{
+    struct boards *all = ctx;
+    struct board *board = group == NULL ? NULL : find(all, group->name);
+    if (board != NULL) {
+        board->version = state_totals(all->state)->index;
+        if (!remember_runs(board, runs, count)) {
+            forget_all(board);
+        }
+        all->changed(board);
+    } else if (group == NULL) {
+        board_expire(all, INT64_MAX);
+        for (board = TAILQ_FIRST(&all->used); board != NULL; board = TAILQ_NEXT(board, link)) {
+            begin_anew(board);
+            all->changed(board);
+        }
+    }
+}
+
+struct owners_observer board_init_all(struct boards *all,
+                                      const struct state *state,
+                                      void (*changed)(struct board *board))
+{
+    *all = (struct boards){.state = state, .changed = changed};
+    arena_init(&all->scratch, SIZE_MAX);
+    TAILQ_INIT(&all->used);
+    TAILQ_INIT(&all->idle);
+    return (struct owners_observer){on_changed, all};
+}
+
+void board_expire(struct boards *all, int64_t ms)
+{
+    struct board *next = TAILQ_FIRST(&all->idle);
+    while (next != NULL && (next->idle_since_ms <= ms || all->idle_count > WORKERS_IDLE_GROUPS)) {
+        struct board *board = next;
+        next = TAILQ_NEXT(board, link);
+        TAILQ_REMOVE(&all->idle, board, link);
+        all->idle_count--;
+        table_remove(&all->by_group, key_hash(board->group), board);
+        forget_all(board);
+        free(board);
+    }
+}
+
+void board_close_all(struct boards *all)
+{
+    board_expire(all, INT64_MAX);
+    ensure(TAILQ_EMPTY(&all->used) && all->changes_bytes == 0);
+    arena_close(&all->scratch);
+    table_close(&all->by_group);
+}
+
+struct board *board_use(struct boards *all, struct span group)
+{
+    struct board *board = find(all, group);
+    if (board == NULL) {
+        board = malloc(sizeof *board + group.len);
+        ensure(board != NULL);
+        *board = (struct board){.all = all, .group = span_of(board + 1, group.len)};
+        memcpy(board + 1, group.data, group.len);
+        TAILQ_INIT(&board->waiting);
+        table_put(&all->by_group, key_hash(group), board);
+        begin_anew(board);
+    } else if (board->users == 0) {
+        TAILQ_REMOVE(&all->idle, board, link);
+        all->idle_count--;
+    }
+    if (board->users++ == 0) {
+        TAILQ_INSERT_TAIL(&all->used, board, link);
+    }
+    return board;
+}
+
+void board_release(struct board *board, int64_t now_ms)
+{
+    struct boards *all = board->all;
+    if (--board->users == 0) {
+        board->idle_since_ms = now_ms;
+        TAILQ_REMOVE(&all->used, board, link);
+        TAILQ_INSERT_TAIL(&all->idle, board, link);
+        all->idle_count++;
+        board_expire(all, now_ms - WORKERS_IDLE_MS);
+    }
+}

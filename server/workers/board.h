@@ -1,0 +1,66 @@
+/* What a node remembers of a group whose owners somebody has asked for: the shards that have
+ * changed lately, and who waits for the next change. Other groups cost nothing.
+ *
+ * A version is the index of a batch of the log. That of a group is its last change, a fact that is
+ * equal on all nodes. A group without that fact, such as one that does not exist, gets the index at
+ * which its board began. So a version does not fall when a group is deleted and made again. */
+#ifndef SERVER_WORKERS_BOARD_H
+#define SERVER_WORKERS_BOARD_H
+
+#include <sys/queue.h>
+
+#include "server/core/facts/state.h"
+#include "server/core/store/table.h"
+
+TAILQ_HEAD(watchers, watcher);
+
+struct board {
+    struct boards *all;
+    struct span group;
+    uint64_t version;
+    uint64_t floor; /* all changes after this version are remembered */
+
+    /* Each change is a version and a shard's id. A place counts bytes from the first change ever.
+     */
+    struct buf changes;
+    uint64_t first_place;
+    size_t older_bytes;     /* of the changes that are forgotten next, ... */
+    uint64_t older_version; /* ... and the last one's version */
+    int64_t newer_count;    /* of the changes behind these */
+
+    struct watchers waiting;
+    int64_t users;
+    int64_t idle_since_ms;
+    TAILQ_ENTRY(board) link;
+};
+
+struct boards {
+    const struct state *state;
+    void (*changed)(struct board *board); /* called while a record is applied */
+    struct table by_group;
+    TAILQ_HEAD(, board) used;
+    TAILQ_HEAD(, board) idle; /* the oldest first */
+    size_t idle_count;
+    size_t changes_bytes;
+    struct arena scratch;
+};
+
+/* Returns the observer that [state] must get. */
+struct owners_observer board_init_all(struct boards *all,
+                                      const struct state *state,
+                                      void (*changed)(struct board *board));
+/* Frees the boards that nobody has used after [ms]. */
+void board_expire(struct boards *all, int64_t ms);
+void board_close_all(struct boards *all);
+
+/* Finds or makes the group's board, which stays until each use is released. */
+struct board *board_use(struct boards *all, struct span group);
+void board_release(struct board *board, int64_t now_ms);
+
+/* The place behind the last change. */
+uint64_t board_end(const struct board *board);
+/* Reads the change at [*place], which must lie from first_place to before the end, and moves on.
+ * Returns its version. [shard] is good until the next apply. */
+uint64_t board_read(const struct board *board, uint64_t *place, struct span *shard);
+
+#endif

@@ -1,0 +1,264 @@
+#include "server/workers/listing.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "server/core/facts/consumer_owners.h"
+#include "server/core/store/key.h"
+#include "server/core/worker/shard_id.h"
+#include "server/http/limits.h"
+#include "server/http/writer.h"
+#include "server/server.h"
+#include "server/system/disposal.h"
+#include "server/workers/owner.h"
+
+enum { LINE_STEPS = 16, ATTEMPTS = 5, KEPT = 64 };
+
+struct line {
+    struct span shard;
+    struct span text; /* empty: the shard is left out */
+    STAILQ_ENTRY(line) link;
+};
+
+/* ---- The chore ---- */
+
+static void charge(void *data)
+{
+    struct listing *listing = data;
+    size_t bytes = listing->arena.held + listing->text.len;
+    listing->all->bytes += bytes - listing->charged_bytes;
+    listing->all->port->queued_bytes += bytes - listing->charged_bytes;
+    listing->charged_bytes = bytes;
+}
+
+/* A small listing always has room. */
+static bool has_room(struct listing *listing)
+{
+    struct listings *all = listing->all;
+    size_t most = all->port->options.queued_bytes_max / 2;
+    charge(listing);
+    if (all->bytes > most) {
+        listing_expire(all);
+    }
+    if (all->bytes > most && listing->charged_bytes > HTTP_PIECE_BYTES) {
+        listing->phase = LISTING_TOO_LARGE;
+    }
+    return listing->phase != LISTING_TOO_LARGE;
+}
+
+static bool is_of_shard(const void *line, const void *shard)
+{
+    return span_equal(((const struct line *)line)->shard, *(const struct span *)shard);
+}
+
+/* [shard] lies in the listing's arena. */
+static void look_at(struct listing *listing, struct span shard, struct pace *pace)
+{
+    struct line *line = table_find(&listing->by_shard, key_hash(shard), is_of_shard, &shard);
+    if (line == NULL) {
+        line = arena_alloc(&listing->arena, sizeof *line);
+        line->shard = shard;
+        table_put(&listing->by_shard, key_hash(shard), line);
+        STAILQ_INSERT_TAIL(&listing->lines, line, link);
+    }
+    struct buf *text = &listing->text;
+    if (!owner_write(text, listing->board->all->state, listing->board->group, shard) &&
+        !listing->is_whole) {
+        writer_name(text, shard);
+        writer_text(text, SPAN_NULL);
+    }
+    line->text = arena_copy(&listing->arena, buf_span(text));
+    text->len = 0;
+    pace_steps(pace, LINE_STEPS + (int64_t)line->text.len / 16);
+}
+
+static void look_at_topic(struct listing *listing, uint64_t id, struct pace *pace)
+{
+    const struct state *state = listing->board->all->state;
+    for (int32_t partition = 0; has_room(listing); partition++) {
+        pace_steps(pace, 1);
+        const struct group *group = owner_group(state, listing->board->group);
+        const struct topic *topic = state_topic_by_id(state, id);
+        if (group == NULL || topic == NULL || partition >= topic->partitions_count) {
+            return;
+        }
+        if (consumer_owner(group, id, partition) != NULL) {
+            look_at(listing, shard_id_write(&listing->arena, (struct shard_id){topic, partition}),
+                    pace);
+        }
+    }
+}
+
+/* Returns false if the board has forgotten changes that are needed, or memory is short. */
+static bool collect(struct listing *listing, struct pace *pace)
+{
+    const struct board *board = listing->board;
+    const struct group *group = owner_group(board->all->state, board->group);
+    listing->is_whole = listing->since == 0 || listing->since < board->floor;
+    uint64_t place = listing->is_whole ? board_end(board) : board->first_place;
+    if (listing->is_whole && group != NULL) {
+        size_t count;
+        const uint64_t *topics =
+            consumer_owners_topics(group->consumer->owners, &listing->arena, &count);
+        for (size_t i = 0; i < count; i++) {
+            look_at_topic(listing, topics[i], pace);
+        }
+    }
+    while (has_room(listing) && place >= board->first_place) {
+        struct span shard;
+        if (place == board_end(board)) {
+            return true;
+        }
+        if (board_read(board, &place, &shard) > listing->since) {
+            look_at(listing, arena_copy(&listing->arena, shard), pace);
+        }
+        pace_steps(pace, 1);
+    }
+    return false;
+}
+
+static void drop_lines(struct listing *listing)
+{
+    disposal_arena(&listing->all->port->server->loop, &listing->arena);
+    table_close(&listing->by_shard);
+    listing->by_shard = (struct table){0};
+    STAILQ_INIT(&listing->lines);
+    charge(listing);
+}
+
+static void work(void *data, struct pace *pace)
+{
+    struct listing *listing = data;
+    struct server *server = listing->all->port->server;
+    for (int attempt = 1; !collect(listing, pace); attempt++) {
+        if (attempt == ATTEMPTS || listing->phase == LISTING_TOO_LARGE) {
+            return;
+        }
+        drop_lines(listing);
+    }
+    if (server->stop_phase != STOP_RUNNING) { /* the log may be gone */
+        return;
+    }
+    listing->phase = LISTING_WRITING;
+    listing->version = listing->board->version;
+    listing->current_ms = driver_now_ms(&server->driver) - raftlog_behind_ms(server->driver.log);
+    writer_begin_object(&listing->text);
+    for (struct line *line = STAILQ_FIRST(&listing->lines); line != NULL;
+         line = STAILQ_NEXT(line, link)) {
+        if (line->text.len > 0) {
+            writer_separate(&listing->text);
+            buf_append(&listing->text, line->text.data, line->text.len);
+        }
+        pace_step(pace, line->text.len);
+    }
+    buf_append(&listing->text, "}}", 2);
+    listing->phase = LISTING_READY;
+}
+
+/* ---- Sharing ---- */
+
+static uint64_t hash_of(const struct listing *listing)
+{
+    return key_hash_pair((uintptr_t)listing->board, listing->since);
+}
+
+static bool is_like(const void *item, const void *key)
+{
+    const struct listing *a = item;
+    const struct listing *b = key;
+    return a->board == b->board && a->since == b->since;
+}
+
+static void withdraw(struct listing *listing)
+{
+    if (listing->is_offered) {
+        table_remove(&listing->all->offered, hash_of(listing), listing);
+        listing->is_offered = false;
+    }
+}
+
+static void keep_only(struct listings *all, size_t count)
+{
+    for (; all->kept_count > count; all->kept_count--) {
+        struct listing *oldest = STAILQ_FIRST(&all->kept);
+        STAILQ_REMOVE_HEAD(&all->kept, link);
+        listing_release(oldest);
+    }
+}
+
+/* The list of those that are kept takes over the chore's use. */
+static void worked(void *data, bool is_whole)
+{
+    struct listing *listing = data;
+    struct listings *all = listing->all;
+    (void)is_whole;
+    drop_lines(listing);
+    listing->phase = listing->phase < LISTING_READY ? LISTING_GIVEN_UP : listing->phase;
+    if (listing->phase != LISTING_READY) {
+        withdraw(listing);
+    }
+    all->done(listing);
+    keep_only(all, KEPT - 1);
+    STAILQ_INSERT_TAIL(&all->kept, listing, link);
+    all->kept_count++;
+}
+
+struct listing *listing_use(struct listings *all, struct board *board, uint64_t since)
+{
+    static const struct chore_kind making = {work, charge, worked};
+    struct listing wanted = {.all = all, .board = board, .since = since < board->floor ? 0 : since};
+    struct listing *listing = table_find(&all->offered, hash_of(&wanted), is_like, &wanted);
+    if (listing != NULL &&
+        (listing->phase == LISTING_COLLECTING || listing->version == board->version)) {
+        listing->users++;
+        return listing;
+    }
+    if (listing != NULL) {
+        withdraw(listing);
+    }
+    listing = malloc(sizeof *listing);
+    ensure(listing != NULL);
+    *listing = wanted;
+    listing->users = 2; /* the caller and the chore */
+    listing->is_offered = true;
+    board_use(board->all, board->group);
+    arena_init(&listing->arena, SIZE_MAX);
+    TAILQ_INIT(&listing->waiting);
+    STAILQ_INIT(&listing->lines);
+    table_put(&all->offered, hash_of(listing), listing);
+    slicer_add(&all->port->server->dispatch.slicer, &making, listing);
+    all->port->counters.listings++;
+    return listing;
+}
+
+void listing_release(struct listing *listing)
+{
+    struct server *server = listing->all->port->server;
+    if (--listing->users == 0) {
+        withdraw(listing);
+        disposal_buf(&server->loop, &listing->text);
+        charge(listing);
+        board_release(listing->board, driver_now_ms(&server->driver));
+        free(listing);
+    }
+}
+
+void listing_init_all(struct listings *all,
+                      struct port *port,
+                      void (*done)(struct listing *listing))
+{
+    *all = (struct listings){.port = port, .done = done};
+    STAILQ_INIT(&all->kept);
+}
+
+void listing_expire(struct listings *all)
+{
+    keep_only(all, 0);
+}
+
+void listing_close_all(struct listings *all)
+{
+    listing_expire(all);
+    ensure(all->bytes == 0);
+    table_close(&all->offered);
+}

@@ -1,0 +1,63 @@
+/* The owners of a group as JSON: all of them, or those that have changed since a version. A chore
+ * writes the text once, and all who ask for the same share it.
+ *
+ * Owners change while the chore pauses. So it ends by looking again at each shard that the board
+ * has noted meanwhile, until none is left. The text shows exactly that moment. */
+#ifndef SERVER_WORKERS_LISTING_H
+#define SERVER_WORKERS_LISTING_H
+
+#include "server/http/port.h"
+#include "server/workers/board.h"
+
+enum listing_phase {
+    LISTING_COLLECTING,
+    LISTING_WRITING, /* its version is fixed */
+    LISTING_READY,
+    LISTING_TOO_LARGE, /* all listings together may take half of workers.queued.max.bytes */
+    LISTING_GIVEN_UP   /* owners change faster than it can follow, or the node ends */
+};
+
+struct listing {
+    struct listings *all;
+    struct board *board;
+    uint64_t since; /* as it was asked for; 0: all owners */
+    bool is_whole;  /* it has all owners, perhaps because the board has forgotten changes */
+    enum listing_phase phase;
+    uint64_t version;
+    int64_t current_ms; /* when that version was last known to be the newest */
+    struct buf text;    /* the value of "owners", and the brace that ends the answer */
+    struct watchers waiting;
+
+    int64_t users;
+    bool is_offered; /* further users can find it */
+    size_t charged_bytes;
+    STAILQ_ENTRY(listing) link;
+
+    /* The chore's memory. */
+    struct arena arena;
+    struct table by_shard;
+    STAILQ_HEAD(, line) lines;
+};
+
+struct listings {
+    struct port *port;
+    void (*done)(struct listing *listing);
+    struct table offered;
+    STAILQ_HEAD(, listing) kept; /* the newest ones, for those who ask a moment later */
+    size_t kept_count;
+    size_t bytes;
+};
+
+void listing_init_all(struct listings *all,
+                      struct port *port,
+                      void (*done)(struct listing *listing));
+/* Frees the listings that nobody uses. */
+void listing_expire(struct listings *all);
+void listing_close_all(struct listings *all);
+
+/* Finds or begins a listing that is not older than the board is now. If its phase is before
+ * LISTING_READY, done() will be called. */
+struct listing *listing_use(struct listings *all, struct board *board, uint64_t since);
+void listing_release(struct listing *listing);
+
+#endif

@@ -1,0 +1,34 @@
+#include "server/workers/owner.h"
+
+#include "server/core/worker/shard_id.h"
+#include "server/http/writer.h"
+
+const struct group *owner_group(const struct state *state, struct span name)
+{
+    const struct group_slot *slot = state_group(state, name);
+    return slot == NULL || slot->facts->consumer == NULL ? NULL : slot->facts;
+}
+
+bool owner_write(struct buf *out,
+                 const struct state *state,
+                 struct span group_name,
+                 struct span shard)
+{
+    const struct group *group = owner_group(state, group_name);
+    struct shard_id id = shard_id_read(state, shard);
+    const struct member *member = group == NULL || id.topic == NULL
+                                      ? NULL
+                                      : consumer_owner(group, id.topic->id, id.partition);
+    if (member == NULL) {
+        return false;
+    }
+    writer_name(out, shard);
+    writer_begin_object(out);
+    writer_set_number(out, "owner_epoch",
+                      (int64_t)consumer_held_run(group, id.topic->id, id.partition)->position);
+    writer_set_text(out, "member", member->member_id);
+    writer_set_text(out, "name", member->instance_id);
+    writer_set_text(out, "address", member->consumer->worker.address);
+    writer_end_object(out);
+    return true;
+}

@@ -1,0 +1,17 @@
+/* The owner of one shard, as the facts have it now. */
+#ifndef SERVER_WORKERS_OWNER_H
+#define SERVER_WORKERS_OWNER_H
+
+#include "server/core/facts/state.h"
+
+/* NULL: there is no server-assigned group of this name, so nobody owns anything. */
+const struct group *owner_group(const struct state *state, struct span name);
+
+/* Adds the shard and its owner to the open JSON object. Adds nothing and returns false if the shard
+ * has no owner, or does not exist. */
+bool owner_write(struct buf *out,
+                 const struct state *state,
+                 struct span group_name,
+                 struct span shard);
+
+#endif

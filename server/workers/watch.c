@@ -1,0 +1,315 @@
+#include "server/workers/watch.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/coordinator.h"
+#include "server/http/answer.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/http/refusal.h"
+#include "server/http/writer.h"
+#include "server/server.h"
+#include "server/workers/limits.h"
+#include "server/workers/owner.h"
+#include "server/workers/views.h"
+#include "server/workers/workers.h"
+
+enum {
+    WATCHERS_AT_ONCE = 128,
+    SWEEP_MS = 1000,
+    /* A node that is so many election timeouts behind ends all waits with each sweep. Its watchers
+     * then see behind_ms, and can ask another node. */
+    STALE_ELECTIONS = 4,
+};
+
+struct watcher {
+    uv_timer_t timer; /* must be the first field */
+    struct exchange *exchange;
+    struct board *board;
+    struct listing *listing; /* NULL: it waits for news */
+    uint64_t known;          /* the version that the client has; 0: none */
+    int64_t earliest_ms;
+    int64_t latest_ms;
+    struct watchers *list; /* NULL: it is in none */
+    TAILQ_ENTRY(watcher) link;
+};
+
+static struct watch *watch_of(const struct board *board)
+{
+    return (struct watch *)board->all;
+}
+
+static void move(struct watcher *watcher, struct watchers *to)
+{
+    if (watcher->list != NULL) {
+        TAILQ_REMOVE(watcher->list, watcher, link);
+    }
+    watcher->list = to;
+    if (to != NULL) {
+        TAILQ_INSERT_TAIL(to, watcher, link);
+    }
+}
+
+/* ---- Answers ---- */
+
+static void refuse(struct exchange *exchange, const char *message)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, 503, KAFKA_COORDINATOR_LOAD_IN_PROGRESS, "%s", message);
+}
+
+/* The value of "owners" comes next. */
+static void begin_answer(struct exchange *exchange,
+                         uint64_t version,
+                         uint64_t since,
+                         int64_t behind_ms)
+{
+    writer_begin_object(&exchange->text);
+    writer_set_number(&exchange->text, "version", (int64_t)version);
+    if (since != 0) {
+        writer_set_number(&exchange->text, "since", (int64_t)since);
+    }
+    writer_set_number(&exchange->text, "behind_ms", behind_ms);
+    writer_name(&exchange->text, SPAN_LITERAL("owners"));
+    answer_written(exchange, 200, "application/json");
+}
+
+static bool asks_for_one(const struct exchange *exchange)
+{
+    return !span_is_null(exchange->parts[1]);
+}
+
+/* Tells one shard, or that nothing has changed. */
+static void answer_briefly(const struct watcher *watcher)
+{
+    struct exchange *exchange = watcher->exchange;
+    const struct board *board = watcher->board;
+    begin_answer(exchange, board->version > watcher->known ? board->version : watcher->known,
+                 asks_for_one(exchange) ? 0 : watcher->known,
+                 raftlog_behind_ms(exchange->server->driver.log));
+    writer_begin_object(&exchange->text);
+    if (asks_for_one(exchange)) {
+        struct buf *shard = &exchange->scratch;
+        buf_append(shard, exchange->parts[1].data, exchange->parts[1].len);
+        buf_put_u8(shard, '/');
+        buf_append(shard, exchange->parts[2].data, exchange->parts[2].len);
+        owner_write(&exchange->text, board->all->state, board->group, buf_span(shard));
+    }
+    buf_append(&exchange->text, "}}", 2);
+}
+
+static void answer_listing(struct exchange *exchange, const struct listing *listing)
+{
+    const struct driver *driver = &exchange->server->driver;
+    if (listing->phase == LISTING_READY) {
+        bool is_newest = listing->version == listing->board->version;
+        begin_answer(exchange, listing->version, listing->is_whole ? 0 : listing->since,
+                     is_newest ? raftlog_behind_ms(driver->log)
+                               : driver_now_ms(driver) - listing->current_ms);
+        exchange->tail = buf_span(&listing->text);
+    } else if (listing->phase == LISTING_TOO_LARGE) {
+        refusal_by_memory(exchange);
+    } else {
+        refuse(exchange, "The owners change faster than this node can list them. Try again.");
+    }
+}
+
+/* ---- One watcher ---- */
+
+static void on_timer(uv_timer_t *timer);
+
+static void await_listing(struct watcher *watcher)
+{
+    if (watcher->listing->phase < LISTING_READY) {
+        move(watcher, &watcher->listing->waiting);
+    } else {
+        answer_listing(watcher->exchange, watcher->listing);
+    }
+}
+
+static void await_news(struct watcher *watcher)
+{
+    struct exchange *exchange = watcher->exchange;
+    struct board *board = watcher->board;
+    bool has_news = watcher->known == 0 || board->version > watcher->known;
+    int64_t until_ms = has_news ? watcher->earliest_ms : watcher->latest_ms;
+    int64_t left_ms = until_ms - driver_now_ms(&exchange->server->driver);
+    if (left_ms > 0 && !exchange->caller->has_hung_up) {
+        move(watcher, has_news ? &watch_of(board)->pausing : &board->waiting);
+        ensure(uv_timer_start(&watcher->timer, on_timer, (uint64_t)left_ms, 0) == 0);
+    } else if (state_totals(board->all->state)->index < watcher->known) {
+        refuse(exchange,
+               "This node has not reached your version yet. Ask another node. If all say so, the "
+               "version is of another cluster: ask without it.");
+    } else if (!has_news || asks_for_one(exchange)) {
+        answer_briefly(watcher);
+    } else {
+        watcher->listing = listing_use(&watch_of(board)->listings, board, watcher->known);
+        await_listing(watcher);
+    }
+}
+
+static void look_at(struct watcher *watcher)
+{
+    struct exchange *exchange = watcher->exchange;
+    move(watcher, NULL);
+    uv_timer_stop(&watcher->timer);
+    if (exchange->server->stop_phase != STOP_RUNNING) {
+        refusal_by_stop(exchange);
+    } else if (!driver_has_caught_up(&exchange->server->driver)) {
+        refuse(exchange, "This node has started and has not caught up yet. Ask another node.");
+    } else if (watcher->listing == NULL) {
+        await_news(watcher);
+    } else {
+        await_listing(watcher);
+    }
+    if (exchange->is_answered) {
+        exchange_resume(exchange);
+    }
+}
+
+static void on_idle(uv_idle_t *idle)
+{
+    struct watch *watch = idle->data;
+    for (int i = 0; i < WATCHERS_AT_ONCE && !TAILQ_EMPTY(&watch->due); i++) {
+        look_at(TAILQ_FIRST(&watch->due));
+    }
+    if (TAILQ_EMPTY(&watch->due)) {
+        uv_idle_stop(idle);
+    }
+}
+
+static void make_due(struct watcher *watcher)
+{
+    struct watch *watch = watch_of(watcher->board);
+    move(watcher, &watch->due);
+    ensure(uv_idle_start(&watch->idle, on_idle) == 0);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    make_due((struct watcher *)timer);
+}
+
+static void on_hung_up(struct exchange *exchange)
+{
+    make_due(exchange->context);
+}
+
+static void free_watcher(uv_handle_t *timer)
+{
+    free(timer);
+}
+
+static void on_ended(struct exchange *exchange)
+{
+    struct watcher *watcher = exchange->context;
+    if (watcher->listing != NULL) {
+        listing_release(watcher->listing);
+    }
+    board_release(watcher->board, driver_now_ms(&exchange->server->driver));
+    uv_close((uv_handle_t *)&watcher->timer, free_watcher);
+}
+
+void watch_show(struct exchange *exchange, const void *response)
+{
+    struct watch *watch = &((struct workers *)exchange->port->options.owner)->watch;
+    const struct query *query = &exchange->query;
+    struct watcher *watcher = calloc(1, sizeof *watcher);
+    (void)response;
+    ensure(watcher != NULL && uv_timer_init(&watch->server->loop, &watcher->timer) == 0);
+    watcher->exchange = exchange;
+    watcher->board = board_use(&watch->boards, exchange->parts[0]);
+    watcher->known = query->version < 0 ? 0 : (uint64_t)query->version;
+    if (query->version > 0 && query->wait_ms > 0) {
+        int64_t wait_ms = query->wait_ms < WORKERS_WAIT_MS ? query->wait_ms : WORKERS_WAIT_MS;
+        watcher->earliest_ms = exchange->began_ms + WORKERS_WATCH_PAUSE_MS;
+        watcher->latest_ms = exchange->began_ms +
+                             (wait_ms > WORKERS_WATCH_PAUSE_MS ? wait_ms : WORKERS_WATCH_PAUSE_MS);
+    }
+    exchange->context = watcher;
+    exchange->hurry = on_hung_up;
+    exchange->ended = on_ended;
+    exchange->is_suspended = true;
+    alarm_ask(&watch->alarm, exchange->began_ms + SWEEP_MS);
+    look_at(watcher);
+}
+
+/* ---- All watchers ---- */
+
+static void make_all_due(struct watchers *list)
+{
+    while (!TAILQ_EMPTY(list)) {
+        make_due(TAILQ_FIRST(list));
+    }
+}
+
+static void on_changed(struct board *board)
+{
+    make_all_due(&board->waiting);
+}
+
+static void on_listed(struct listing *listing)
+{
+    make_all_due(&listing->waiting);
+}
+
+void watch_end_waits(struct watch *watch)
+{
+    for (struct board *board = TAILQ_FIRST(&watch->boards.used); board != NULL;
+         board = TAILQ_NEXT(board, link)) {
+        for (struct watcher *watcher; (watcher = TAILQ_FIRST(&board->waiting)) != NULL;) {
+            watcher->latest_ms = watcher->earliest_ms;
+            make_due(watcher);
+        }
+    }
+}
+
+static void sweep(void *ctx)
+{
+    struct watch *watch = ctx;
+    const struct driver *driver = &watch->server->driver;
+    listing_expire(&watch->listings);
+    board_expire(&watch->boards, driver_now_ms(driver) - WORKERS_IDLE_MS);
+    if (watch->server->stop_phase != STOP_RUNNING || watch->boards.by_group.count == 0) {
+        return;
+    }
+    if (driver_has_caught_up(driver) &&
+        raftlog_behind_ms(driver->log) > STALE_ELECTIONS * driver->election_timeout_ms) {
+        watch_end_waits(watch);
+    }
+    alarm_ask(&watch->alarm, driver_now_ms(driver) + SWEEP_MS);
+}
+
+void watch_init(struct watch *watch, struct port *port)
+{
+    struct server *server = port->server;
+    struct owners_observer observer =
+        board_init_all(&watch->boards, driver_state(&server->driver), on_changed);
+    coordinator_observe_owners(server->driver.coordinator, &observer);
+    listing_init_all(&watch->listings, port, on_listed);
+    watch->server = server;
+    TAILQ_INIT(&watch->due);
+    TAILQ_INIT(&watch->pausing);
+    ensure(uv_idle_init(&server->loop, &watch->idle) == 0);
+    watch->idle.data = watch;
+    alarm_init(&watch->alarm, &server->loop, sweep, watch);
+}
+
+void watch_finish(struct watch *watch)
+{
+    make_all_due(&watch->pausing);
+    while (!TAILQ_EMPTY(&watch->due)) {
+        on_idle(&watch->idle);
+    }
+}
+
+void watch_close(struct watch *watch)
+{
+    listing_close_all(&watch->listings);
+    board_close_all(&watch->boards);
+    uv_close((uv_handle_t *)&watch->idle, NULL);
+    alarm_close(&watch->alarm);
+}

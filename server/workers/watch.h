@@ -1,0 +1,29 @@
+/* GET /v1/groups/{group}/owners and …/owners/{topic}/{name}: any node answers from the facts that
+ * it has applied, at once or when they have changed.
+ *
+ * A watcher waits at the group's board for news, then at a listing for its text. Whatever may end
+ * its wait only makes it due. Each turn of the loop looks at some of those that are due. */
+#ifndef SERVER_WORKERS_WATCH_H
+#define SERVER_WORKERS_WATCH_H
+
+#include "server/workers/listing.h"
+
+struct watch {
+    struct boards boards; /* must be the first field: watch_of() */
+    struct listings listings;
+    struct server *server;
+    struct watchers pausing; /* they have news, and wait for WORKERS_WATCH_PAUSE_MS */
+    struct watchers due;
+    uv_idle_t idle;
+    struct alarm alarm;
+};
+
+void watch_init(struct watch *watch, struct port *port);
+/* Answers all who wait for news, over the next turns. Call this when the node begins to stop. */
+void watch_end_waits(struct watch *watch);
+/* Answers those that are left, now. All chores must have ended. */
+void watch_finish(struct watch *watch);
+/* The port must be closed. */
+void watch_close(struct watch *watch);
+
+#endif

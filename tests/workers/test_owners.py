@@ -1,0 +1,187 @@
+"""Lookup and watch of owners: a version means the same on every node, and never falls."""
+
+import random
+import signal
+import time
+
+import door
+from door import Figures, ask, base
+
+OWNERS = "/v1/groups/g/owners"
+CHANGES = 10_000  # WORKERS_CHANGES
+
+
+class Router:
+    """Follows the owners. [seen] has what each version has meant to any router."""
+
+    def __init__(self, seen=None):
+        self.version, self.owners, self.seen = 0, {}, {} if seen is None else seen
+
+    def hold(self, port, wait_ms=25_000):
+        return door.Held(port, "GET", f"{OWNERS}?version={self.version}&wait_ms={wait_ms}")
+
+    def take(self, answer):
+        assert answer.status == 200, answer
+        told = answer.json
+        assert told["version"] >= self.version == told.get("since", self.version), told
+        owners = {**(self.owners if "since" in told else {}), **told["owners"]}
+        self.version, self.owners = told["version"], {k: v for k, v in owners.items() if v}
+        assert self.seen.setdefault(self.version, self.owners) == self.owners, self.version
+        return told
+
+    def look(self, port):
+        """Returns None if the node is behind."""
+        answer = self.hold(port, 0).answer()
+        return None if answer.status == 503 else self.take(answer)
+
+
+def owners_of(members):
+    return {name: {"owner_epoch": at["owner_epoch"], "member": member.id,
+                   "name": member.about.get("name"), "address": member.about.get("address")}
+            for member in members for name, at in member.shards.items()}
+
+
+class Alone(door.Case):
+    def test_watchers_share_the_news_of_their_own_group(self):
+        self.begin()
+        router, one = Router(), door.Member(self.cluster, name="a", address='["::1"]:80')
+        self.assertEqual(router.look(self.port)["owners"], {})
+        began, held = time.monotonic(), router.hold(self.port)
+        self.settle([one], [4])
+        router.take(held.answer())
+        self.assertGreater(time.monotonic() - began, 0.05, "WORKERS_WATCH_PAUSE_MS")
+        self.assertEqual(router.owners, owners_of([one]))
+        for shard in "jobs/1", "jobs/4", "other/1":
+            self.assertEqual(ask.send(self.port, "GET", f"{OWNERS}/{shard}").json["owners"],
+                             {k: v for k, v in router.owners.items() if k == shard})
+
+        held = [router.hold(self.port) for _ in range(200)]
+        self.settle([door.Member(self.cluster, "other")], [4])
+        one.beat(progress={"jobs/0": {**one.shards["jobs/0"], "offset": 5}})
+        self.assertEqual(Router().look(self.port)["version"], router.version)
+        held.pop().close()
+        self.wait_held(199)
+        before = Figures(self.cluster, 1)("roster_workers_listings_total")
+        one.leave()
+        for watch in held:
+            self.assertEqual(watch.answer().json["owners"], dict.fromkeys(one.shards))
+        self.assertLess(Figures(self.cluster, 1)("roster_workers_listings_total") - before, 10)
+
+        self.assertEqual(ask.delete(self.cluster, 1, "/v1/groups/g").status, 204)
+        router.look(self.port)
+        held = router.hold(self.port)
+        self.wait_held(1)
+        self.cluster.kill(1, signal.SIGTERM)
+        self.assert_refused(held.answer(), 503, "Ask another")
+        self.cluster.start()
+        self.assertGreaterEqual(Router().look(self.port)["version"], router.version)
+        router.version += 1000
+        self.assert_refused(router.hold(self.port, 1).answer(), 503, "not reached your version")
+
+    def test_names_and_topics_that_are_gone(self):
+        self.begin()
+        door.call(self.cluster, "POST", "/v1/topics/bots/shards", {"create": ["alice", "bob"]})
+        router, one = Router(), door.Member(self.cluster, topics=["bots"])
+        self.settle([one], [2])
+        router.look(self.port)
+        held = door.Held(self.port, "DELETE", "/v1/topics/bots/shards/bob?wait_ms=25000")
+        self.settle([one], [1])
+        self.assertEqual(held.answer().status, 204)
+        self.assertEqual(router.look(self.port)["owners"], {"bots/bob": None})
+        self.assertEqual(ask.delete(self.cluster, 1, "/v1/topics/bots").status, 204)
+        one.leave()
+        router.look(self.port)
+        self.assertEqual(router.owners, {})
+
+    def test_who_is_too_far_behind_gets_all(self):
+        self.begin(shards=CHANGES)
+        self.cluster.create_topic("more", 1)
+        first, router = Router(), Router()
+        first.look(self.port)
+        for topics in ["jobs"], ["jobs", "more"]:
+            one = door.Member(self.cluster, topics=topics, delta=True)
+            self.settle([one], [CHANGES + len(topics) - 1])
+            router.look(self.port)
+            self.assertTrue(router.owners == owners_of([one]))
+            one.leave()
+            self.assertEqual("since" in router.look(self.port), len(topics) == 1)
+            self.assertEqual(router.owners, {})
+            self.assertNotIn("since", first.look(self.port))
+
+    def test_a_group_that_nobody_asks_for_is_forgotten(self):
+        self.begin()
+        other = door.Held(self.port, "GET", "/leaderz")
+        other.answer()
+        for group, others in ("a", 999), ("b", 1000):  # WORKERS_IDLE_GROUPS
+            one, path = door.Member(self.cluster, group), f"/v1/groups/{group}/owners"
+            self.settle([one], [4])
+            version = ask.send(self.port, "GET", path + "/jobs/0").json["version"]
+            one.leave()
+            for n in range(others):
+                other.request("GET", f"/v1/groups/{n}/owners/jobs/0")
+                other.answer()
+            other.request("GET", f"{path}?version={version}")
+            self.assertEqual("since" in other.answer().json, others == 999)
+
+    def test_a_long_list_shows_one_moment(self):
+        self.begin(shards=20_000)
+        router, one = Router(), door.Member(self.cluster, delta=True)
+        self.settle([one], [20_000])
+        for _ in range(3):
+            router.look(self.port)
+            late = Router()
+            held = late.hold(self.port)
+            one.beat(released={"jobs/0": one.shards.pop("jobs/0")["owner_epoch"]})
+            self.settle([one], [20_000])
+            late.take(held.answer())
+            late.look(self.port)
+            self.assertTrue(late.owners == owners_of([one]))
+            self.assertEqual(list(router.look(self.port)["owners"]), ["jobs/0"])
+            one.beat(released={"jobs/1": one.shards.pop("jobs/1")["owner_epoch"]})
+            self.settle([one], [20_000])
+
+
+class Three(door.Case):
+    def test_routers_go_from_node_to_node(self):
+        cluster = self.begin(3, {"raft.snapshot.threshold.bytes": 65536,
+                                 "raft.snapshot.trailing.bytes": 4096}, shards=12)
+        chance, seen, members = random.Random(9095), {}, []
+        routers = [Router(seen) for _ in range(3)]
+        ports = list(cluster.workers_ports.values())
+        for _ in range(60):
+            if len(members) < 3:
+                members.append(door.Member(cluster))
+            elif chance.random() < 0.2:
+                members.pop(chance.randrange(3)).leave()
+            chance.choice(members).beat()
+            for router in Router(seen), chance.choice(routers):
+                router.look(chance.choice(ports))
+        self.assertGreater(len(seen), 10)
+
+        away = cluster.wait_leader() % 3 + 1
+        cluster.kill(away)
+        for member in members:
+            member.leave()
+        last = door.Member(cluster)
+        self.settle([last], [12])
+
+        def fill_log():
+            last.beat(progress={name: {**at, "offset": time.monotonic_ns(),
+                                       "text": chance.randbytes(1500).hex()}
+                                for name, at in last.shards.items()})
+            return all(base.log_text(cluster, i).count("snapshot_taken") > 2
+                       for i in cluster.alive())
+        self.wait(fill_log, 10, "the nodes take no snapshots")
+        cluster.start()
+        for router, port in zip(routers, ports):
+            self.wait(lambda: router.look(port) and router.owners == owners_of([last]), 10,
+                      "a router does not learn the owners")
+        self.assertEqual(len({router.version for router in routers}), 1)
+
+        for port in ports:
+            self.wait(lambda: routers[0].look(port)["behind_ms"] < 200, 10, "a node stays behind")
+        leader = cluster.wait_leader()
+        for i in set(cluster.ids) - {leader}:
+            cluster.kill(i)
+        self.wait(lambda: routers[0].look(ports[leader - 1])["behind_ms"] > 500, 10,
+                  "a node that is cut off does not say so")
