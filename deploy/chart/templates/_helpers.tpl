@@ -59,7 +59,7 @@ securityContext:
 {{/* The flags of rosterd, one per line. In a shared file a mistake would reach all pods at once. */}}
 {{- define "roster.settings" -}}
 {{- $own := list "node.id" "cluster.id" "cluster.nodes" "cluster.nodes.strict" "peer.secret.file" "data.dir"
-    "backup.dir" "listeners" "advertised.listeners" "admin.listen" "admin.advertised" -}}
+    "backup.dir" "listeners" "advertised.listeners" "admin.listen" "admin.advertised" "workers.listen" -}}
 config=/etc/roster/config/roster.properties
 cluster.id={{ .Values.clusterId | default (include "roster.name" .) }}
 cluster.nodes.strict=false

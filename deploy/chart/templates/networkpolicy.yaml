@@ -16,7 +16,7 @@ spec:
               {{- include "roster.release" . | nindent 14 }}
     {{- with .Values.networkPolicy.clients }}
     - from: {{ toJson . }}
-      ports: [{port: 9092}]
+      ports: [{port: 9092}, {port: 9095}]
     {{- end }}
     {{- with .Values.networkPolicy.admins }}
     - from: {{ toJson . }}

@@ -10,6 +10,7 @@ spec:
   ports:
     - {name: kafka, port: 9092}
     - {name: admin, port: 9094}
+    - {name: workers, port: 9095}
 ---
 # This gives each node its host name. The nodes must find each other before they can be ready.
 apiVersion: v1
@@ -26,3 +27,4 @@ spec:
     - {name: kafka, port: 9092}
     - {name: peer, port: 9093}
     - {name: admin, port: 9094}
+    - {name: workers, port: 9095}

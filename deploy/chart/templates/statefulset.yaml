@@ -64,12 +64,16 @@ spec:
             - name: ROSTER_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            # A release without this port ignores the variable, and would refuse a flag.
+            - name: ROSTER_WORKERS_LISTEN
+              value: ":9095"
             - name: ROSTER_ADVERTISED_LISTENERS
               value: PLAINTEXT://$(POD_NAME).{{ include "roster.domain" . }}:9092
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: peer, containerPort: 9093}
             - {name: admin, containerPort: 9094}
+            - {name: workers, containerPort: 9095}
           # The node has read its disk, for which it gets a quarter of an hour.
           startupProbe:
             httpGet: {path: /startedz, port: admin}
