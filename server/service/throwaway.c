@@ -17,7 +17,7 @@ enum { STARTING_POLL_MS = 1, POLL_MS = 20, MEMORY_BYTES_MIN = 512 << 20 };
 
 /* Nothing waits or brakes, and all clients may have one address. */
 static const char settings[] =
-    "log.level=warn\n"
+    "log.level=error\n"
     "disk.free.min.bytes=0\n"
     "max.connections=500\n"
     "coordinator.max.percent.per.ip=100\n"
@@ -175,7 +175,7 @@ static void on_alarm(void *ctx)
     }
     if (has_input_ended()) {
         log_event(
-            throwaway->is_announced ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+            throwaway->is_announced ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
             "input_ended effect=\"a throwaway node runs only while its standard input is open\"");
         signals_hold(); /* a SIGTERM would count as the second one */
         stop_begin(server);

@@ -10,5 +10,6 @@ begin leave_expire_begin;
 view leave_show;
 view watch_show;
 view leader_show;
+view description_show;
 
 #endif

@@ -1,5 +1,5 @@
-"""The part of JSON Schema (2020-12) that docs/openapi.json uses. An unknown keyword is an error, so
-that no rule of the document is left out.
+"""The part of JSON Schema (2020-12) that the OpenAPI documents use. An unknown keyword is an
+error, so that no rule of the document is left out.
 """
 
 import re
@@ -70,6 +70,8 @@ class Schemas:
                 yield from self.errors(properties[name], one, f"{where}.{name}")
             elif schema.get("additionalProperties", True) is False:
                 yield f"{where}: {name} is not described"
+            elif isinstance(schema.get("additionalProperties"), dict):
+                yield from self.errors(schema["additionalProperties"], one, f"{where}.{name}")
 
     @staticmethod
     def _string(schema, value, where):

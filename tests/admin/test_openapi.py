@@ -2,8 +2,6 @@
 parameter, every status, and every member of every answer.
 """
 
-import json
-import re
 import signal
 import threading
 import unittest
@@ -12,90 +10,14 @@ import ask
 import base
 import consumers
 import groups
-from schema import Schemas
-
-ROOT = ask.HERE.parent.parent
-ROUTE = re.compile(r'^([A-Z]+)\((?:"([A-Z]+)", )?"([^"]+)"(?:, ROUTE_\w+)?(?:, "([^"]*)")?', re.M)
+from described import Described, operations
 
 
-def document():
-    return json.loads((ROOT / "docs/openapi.json").read_text())
-
-
-def routes():
-    """Reads routes.def. Returns {(method, path): parameters}."""
-    found = {}
-    for kind, method, path, query in ROUTE.findall(
-            (ROOT / "server/admin/routes.def").read_text().split("*/", 1)[1]):
-        found[method or "GET", path] = sorted(filter(None, query.split(",")))
-    assert len(found) > 15
-    return found
-
-
-def operations(api):
-    for path, item in api["paths"].items():
-        for method, operation in item.items():
-            if method != "parameters":
-                yield method.upper(), path, operation, item.get("parameters", [])
-
-
-class Document(unittest.TestCase):
-    def test_it_describes_the_table(self):
-        api = document()
-        schemas = Schemas(api)
-        described = {}
-        for method, path, operation, shared in operations(api):
-            parameters = [schemas.resolve(p) for p in operation.get("parameters", [])]
-            self.assertEqual({p["in"] for p in parameters} - {"query"}, set(), path)
-            described[method, path] = sorted(p["name"] for p in parameters)
-            self.assertEqual([schemas.resolve(p)["name"] for p in shared],
-                             re.findall(r"\{(\w+)\}", path), path)
-            self.assertIn("summary", operation, path)
-        self.assertEqual(described, routes())
-        self.assertEqual(len({o["operationId"] for _, _, o, _ in operations(api)}), len(described))
-
-    def test_every_reference_leads_somewhere_and_every_part_is_used(self):
-        api = document()
-        text = json.dumps(api)
-        schemas = Schemas(api)
-        for reference in set(re.findall(r'"\$ref": "([^"]+)"', text)):
-            self.assertTrue(schemas.resolve({"$ref": reference}), reference)
-        for kind, parts in api["components"].items():
-            for name in parts:
-                self.assertIn(f"#/components/{kind}/{name}", text)
-
-
-class Conformance(ask.AdminTest):
+class Conformance(Described, ask.AdminTest):
     """Causes each (method, path, status) of the document, and compares the answer with its schema.
     Other answers must not come."""
 
-    def setUp(self):
-        super().setUp()
-        self.api = document()
-        self.schemas = Schemas(self.api)
-        self.seen = set()
-
-    def check(self, answer, method, path):
-        operation = self.api["paths"][path][method.lower()]
-        self.assertIn(str(answer.status), operation["responses"], (method, path, answer))
-        described = self.schemas.resolve(operation["responses"][str(answer.status)])
-        content = described.get("content")
-        where = f"{method} {path} {answer.status}"
-        if content is None:
-            self.assertEqual(answer.body, b"", where)
-        elif (kind := next(iter(content))).startswith("text/"):
-            self.assertEqual(answer.headers["Content-Type"], f"{kind}; charset=utf-8", where)
-        elif "application/octet-stream" in content:
-            self.assertIn(answer.headers["Content-Type"], content, where)
-        else:
-            self.assertEqual(answer.headers["Content-Type"], "application/json", where)
-            schema = content["application/json"]["schema"]
-            self.assertEqual(list(self.schemas.errors(schema, answer.json)), [], where)
-        for name in described.get("headers", {}):
-            if name != "Retry-After":
-                self.assertIn(name, answer.headers, where)
-        self.seen.add((method, path, answer.status))
-        return answer
+    DOCUMENT, TABLE = "docs/openapi.json", "server/admin/routes.def"
 
     def ask(self, cluster, node, method, path, body=None, query="", headers=None,
             **names):

@@ -2,6 +2,7 @@
 foreach(name
         beats
         names
+        description
         owners
         port
         story

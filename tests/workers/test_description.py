@@ -1,0 +1,119 @@
+"""docs/workers.openapi.json, the table of routes and running nodes agree."""
+
+import uuid
+
+import door
+from door import ask
+
+from described import Described, operations
+
+MEMBER = "/v1/groups/{group}/members/{member}"
+OWNERS = "/v1/groups/{group}/owners"
+SHARDS = "/v1/topics/{topic}/shards"
+
+
+class Conformance(Described, door.Case):
+    DOCUMENT, TABLE = "docs/workers.openapi.json", "server/workers/routes.def"
+
+    def ask(self, status, method, path, body=None, query="", headers=None, **names):
+        """[status] None: any that the document has."""
+        names = {"group": "g", "member": uuid.uuid4(), "topic": "bots", "name": "a", **names}
+        answer = ask.send(self.port, method, path.format(**names) + query, body, headers)
+        self.assertIn(status, (None, answer.status), answer)
+        if body and answer.status < 300:
+            content = self.api["paths"][path][method.lower()]["requestBody"]["content"]
+            self.assertEqual([*self.schemas.errors(content["application/json"]["schema"], body)], [])
+        return self.check(answer, method, path)
+
+    def having(self, status):
+        return [(method, path) for method, path, operation, _ in operations(self.api)
+                if str(status) in operation["responses"]]
+
+    def test_all(self):
+        self.begin(settings={"group.consumer.migration.policy": "disabled"}, shards=8)
+        self.ask_of_members()
+        self.ask_of_shards()
+        self.ask_wrongly()
+        self.ask_throwaway()
+        self.ask_follower()
+        described = {(method, path, int(status)) for method, path, operation, _
+                     in operations(self.api) for status in operation["responses"]}
+        # The admin port has the same views of shards, and its test causes these.
+        self.assertEqual([row for row in sorted(described - self.seen)
+                          if not (row[1].startswith(SHARDS) and row[2] in (404, 409, 504))], [])
+
+    def ask_of_members(self):
+        for status in 201, 200:
+            self.ask(status, "PUT", SHARDS + "/{name}")
+        about = {"topics": ["bots"], "address": "h:80", "name": "n", "capacity": 2, "rack": "r",
+                 "release_ms": 600_000, "start": "latest", "delta": True, "leaving": False}
+        one = door.Member(self.cluster, **about)
+        self.settle([one], [1])
+        at = {**one.shards["bots/a"], "offset": 1, "time": 2}
+        self.ask(200, "PUT", MEMBER, one.body(version=0, progress={"bots/a": at, "bots/b": at},
+                                              load={"bots/a": 0.5}, finished={}), member=one.id)
+        version = self.ask(200, "GET", OWNERS).json["version"]
+        self.ask(200, "GET", OWNERS + "/{topic}/{name}")
+        self.ask(202, "DELETE", SHARDS + "/{name}", query="?wait_ms=0")
+        self.assertIn("release", self.ask(200, "PUT", MEMBER, one.body(), member=one.id).json)
+        self.ask(200, "PUT", "/v1/beats", {"beats": [
+            one.body(group=group, member=one.id, wait_ms=0) for group in ("g", "other")]})
+        self.ask(204, "DELETE", MEMBER, query="?back_ms=0", member=one.id)
+        self.ask(200, "GET", OWNERS, query=f"?version={version}")
+        self.ask(410, "PUT", MEMBER, one.body(), member=one.id)
+        self.ask(404, "PUT", MEMBER, {"topics": ["none"]})
+        ask.groups.rebalance([self.member(self.cluster, "classic", "c", session_ms=600_000)], [])
+        self.ask(409, "PUT", MEMBER, {"topics": ["jobs"]}, group="classic")
+
+    def ask_of_shards(self):
+        self.ask(204, "DELETE", SHARDS + "/{name}", name="unknown")
+        self.ask(200, "POST", SHARDS, {"create": ["b"]})
+        for change, numbers in ("split", [0]), ("merge", [1, 2]), ("seal", [3]), ("end", [4]):
+            self.ask(200, "POST", f"{SHARDS}/{change}",
+                     {"shards": [{"partition": n, "end": 5} for n in numbers]}, topic="jobs")
+
+    def ask_wrongly(self):
+        for status, how in ((400, {"query": "?what=1"}), (403, {"headers": {"Origin": "null"}}),
+                            (413, {"body": b"", "headers": {"Content-Length": 1 << 30}}),
+                            (415, {"headers": {"Content-Length": 2}})):
+            for method, path in self.having(status):
+                self.ask(status, method, path, **how)
+        for path in "/leaderz", "/readyz":
+            self.ask(200, "GET", path)
+        self.assertEqual(self.ask(200, "GET", "/openapi.json").json, self.api)
+
+    def ask_throwaway(self):
+        flags = [f"--{key}={value}" for key, value in door.ALONE.items()]
+        with door.Throwaway("--workers.max.connections.per.ip=8", *flags) as self.cluster:
+            self.port = self.cluster.workers_ports[1]
+            self.ask(201, "PUT", SHARDS + "/{name}", topic="jobs")
+            one = door.Member(self.cluster)
+            one.beat()
+            for status in 204, 404:
+                self.ask(status, "POST", "/v1/expire/{member}", member=one.id)
+            kept = []
+
+            def is_full():
+                kept.append(door.Held(self.port, "GET", "/leaderz"))
+                if kept[-1].answer().status == 429:
+                    kept.pop()
+                return len(kept) == 8
+            self.wait(is_full, 5, "the address does not get its connections")
+            for method, path in self.having(429):
+                self.ask(429, method, path)
+
+    def ask_follower(self):
+        cluster = self.make(3)
+        cluster.spawn(1)
+        self.wait_log(cluster, 1, "listener=workers")
+        self.port = cluster.workers_ports[1]
+        for method, path in self.having(503):
+            self.ask(503, method, path)
+        cluster.start()
+        for method, path in self.having(307):
+            def is_sent_on():
+                leader = cluster.wait_leader()
+                self.port = cluster.workers_ports[leader % 3 + 1]
+                return self.ask(None, method, path).headers.get("Location", "").startswith(
+                    f"http://{cluster.workers(leader)}/v1/")
+            self.wait(is_sent_on, 10, f"{method} {path} is not sent to the leader")
