@@ -22,7 +22,7 @@ class Conformance(Described, door.Case):
         self.assertIn(status, (None, answer.status), answer)
         if body and answer.status < 300:
             content = self.api["paths"][path][method.lower()]["requestBody"]["content"]
-            self.assertEqual([*self.schemas.errors(content["application/json"]["schema"], body)], [])
+            self.assertFalse([*self.schemas.errors(content["application/json"]["schema"], body)])
         return self.check(answer, method, path)
 
     def having(self, status):

@@ -1,0 +1,110 @@
+"""The costliest requests to the workers' port; attacks.py says how to add one."""
+
+import contextlib
+import functools
+import http.client
+import json
+import uuid
+
+from attacks import attack, delete_topics
+from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once
+
+MEMBER = "/v1/groups/{group}/members/{member}"
+OWNERS = "/v1/groups/{group}/owners"
+
+
+def ask(e, method, path, body=None, expected=(200, 204)):
+    """Returns the text of the answer."""
+    def answer():
+        port = e.cluster.workers_ports[e.cluster.wait_leader()]
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE_S)) as link:
+            link.request(method, path, body and json.dumps(body, separators=",:"),
+                         {"Content-Type": "application/json"})
+            reply = link.getresponse()
+            got[:] = reply.status, reply.read()
+        return got[0] not in (307, 503)
+
+    got = []
+    e.until(answer, f"{method} {path} is not served")
+    if got[0] not in expected:
+        raise RuntimeError(f"{method} {path}: {got[0]} {got[1][:200]}")
+    return got[1]
+
+
+class Worker:
+    """The only member of a new group, once it has [count] shards."""
+
+    def __init__(self, e, topic, count):
+        self.e, self.version, self.shards = e, 0, {}
+        self.who = {"group": e.new_name(), "member": str(uuid.uuid4())}
+        while len(self.shards) < count:
+            self.beat(topics=[topic], session_ms=LONG_MS, delta=True, address="a" * 200)
+
+    def beat(self, **more):
+        told = json.loads(ask(self.e, "PUT", MEMBER.format(**self.who),
+                              {"version": self.version, "wait_ms": 0, **more}))
+        self.version = told["version"]
+        self.shards |= told.get("shards", {})
+
+    def leave(self):
+        ask(self.e, "DELETE", MEMBER.format(**self.who))
+
+
+@contextlib.contextmanager
+def crew(e, count, shards):
+    topic = e.new_name()
+    e.add_topics([topic], shards)
+    workers = at_once(lambda _: Worker(e, topic, shards), range(count))
+    yield workers
+    at_once(Worker.leave, workers)
+    delete_topics(e, [[topic]])
+
+
+@attack("workers", f"PUT {MEMBER}, with the progress of 5,000 shards", is_sliced=True)
+def _(e, measured):
+    with crew(e, AT_ONCE, e.part(5000)) as workers, measured():
+        at_once(lambda one: one.beat(version=0, progress={
+            name: {**at, "offset": 1, "text": "\n" * 50} for name, at in one.shards.items()}),
+                workers)
+
+
+@attack("workers", f"PUT {MEMBER}, with 1 MiB of tiny items", is_sliced=True)
+def _(e, measured):
+    path = MEMBER.format(group="g", member=uuid.uuid4())
+    bodies = ({"topics": [{}] * e.part(340_000)}, {"topics": [""] * e.part(340_000)},
+              {"progress": dict.fromkeys(range(e.part(100_000)), 0)},
+              {"name": "x" * e.part(1_000_000)})
+    with measured():
+        at_once(lambda body: ask(e, "PUT", path, body, (400, 429)), bodies * (AT_ONCE // 4))
+
+
+@attack("workers", "PUT /v1/beats, each for 100 shares of 1,000 shards", is_sliced=True)
+def _(e, measured):
+    with crew(e, e.part(100), e.part(1000)) as workers, measured():
+        body = {"beats": [{**one.who, "version": 0} for one in workers]}
+        at_once(lambda _: ask(e, "PUT", "/v1/beats", body, (200, 429)), range(AT_ONCE))
+
+
+@attack("workers", f"DELETE {MEMBER}, each with 10,000 shards that are watched")
+def _(e, measured):
+    with crew(e, AT_ONCE, e.part(10_000)) as workers:
+        at_once(lambda one: ask(e, "GET", OWNERS.format(**one.who) + "/t/0"), workers)
+        with measured():
+            at_once(Worker.leave, workers)
+
+
+@attack("workers", f"GET {OWNERS}, of 100,000 shards", is_sliced=True)
+def _(e, measured):
+    with crew(e, 1, e.width) as (one,), measured():
+        at_once(lambda _: ask(e, "GET", OWNERS.format(**one.who)), range(AT_ONCE))
+
+
+def ask_route(method, route, status, e, measured):
+    path = route.format(group="g" * 5000, topic=e.wide[0], name=0, member=uuid.uuid4())
+    with measured():
+        at_once(lambda _: ask(e, method, path, None, [status]), range(AT_ONCE))
+
+
+for row in (("GET", OWNERS + "/{topic}/{name}", 200), ("GET", "/leaderz", 200),
+            ("POST", "/v1/expire/{member}", 403)):
+    attack("workers", f"{row[0]} {row[1]}")(functools.partial(ask_route, *row))
