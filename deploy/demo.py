@@ -1,183 +1,206 @@
-"""The demonstration behind deploy/demo: three nodes, a consumer group, the death of the leader.
+"""The story that deploy/demo tells: a worker is killed, and then the leading node.
 
-    demo.py PATH-OF-ROSTERD
+    demo.py PATH-OF-ROSTERD [--stay]
 
-The members are ordinary Kafka consumers (kafka-python), each a process of its own: this program
-started again with --member. They own shards of the topic "jobs", read nothing (there is no data in
-Roster) and commit how far they are. Exit status 0: the group went through the leader's death
-without a change; 1: it did not, and the lines above say what differs.
+The exit status is 0 if the other worker took over, and nobody noticed the leader's death.
 """
 
+import collections
+import contextlib
+import http.client
 import json
 import pathlib
+import shlex
+import signal
 import socket
 import subprocess
 import sys
 import time
+import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "lib"))
 
-TOPIC, PARTITIONS, GROUP, MEMBERS = "jobs", 6, "crawlers", 3
-SETTLE_S = 120
-AFTER_S = 5  # how long the members are watched after the leader's death
+from cluster import Cluster  # noqa: E402
+
+SHARDS = ["alice", "bob", "carol", "dave"]
+COUNT = 'n=$ROSTER_OFFSET; while sleep 0.2; do n=$((n + 1)); echo "offset $n"; done'
+SESSION_MS = 30_000  # a takeover does not wait for it
+WAIT_S = 120
+ADMIN, WORKERS, PEERS = 10, 20, 50  # how far these ports are from those for Kafka clients
+
+Row = collections.namedtuple("Row", "owner epoch position")
 
 
-# ---- A member: what a worker of yours would look like
+def consume(bootstrap, name):
+    """An ordinary Kafka consumer, which commits how far it is."""
+    from kafka import KafkaConsumer, OffsetAndMetadata, errors
 
-def member(bootstrap, client_id):
-    from kafka import ConsumerRebalanceListener, KafkaConsumer
-    from kafka.errors import KafkaError
-    from kafka.structs import OffsetAndMetadata
-
-    seen = {"assigned": 0, "revoked": 0, "commits": 0, "commit_errors": 0}
-
-    class Watcher(ConsumerRebalanceListener):
-        def on_partitions_assigned(self, assigned):
-            seen["assigned"] += 1
-
-        def on_partitions_revoked(self, revoked):
-            seen["revoked"] += 1
-
-    consumer = KafkaConsumer(bootstrap_servers=bootstrap.split(","), group_id=GROUP,
-                             client_id=client_id, enable_auto_commit=False,
-                             session_timeout_ms=10000, heartbeat_interval_ms=500)
-    consumer.subscribe([TOPIC], listener=Watcher())
+    consumer = KafkaConsumer("jobs", bootstrap_servers=bootstrap.split(","), group_id="crawlers",
+                             client_id=name, enable_auto_commit=False,
+                             session_timeout_ms=SESSION_MS, heartbeat_interval_ms=500)
+    rest = ("", -1)[:len(OffsetAndMetadata._fields) - 1]  # newer releases have a leader epoch
     done = 0
     while True:
         consumer.poll(timeout_ms=200)
-        mine = sorted(p.partition for p in consumer.assignment())
-        if mine:
-            done += 1
-            try:  # "I have worked through my shards up to here"
-                consumer.commit({p: OffsetAndMetadata(done, "") for p in consumer.assignment()})
-                seen["commits"] += 1
-            except KafkaError:
-                seen["commit_errors"] += 1
-        generation = consumer._coordinator.generation()
-        print(json.dumps({"partitions": mine, **seen,
-                          "generation": generation.generation_id if generation else None,
-                          "member_id": generation.member_id if generation else None}), flush=True)
-
-
-class Member:
-    """A member's process and the last line it printed."""
-
-    def __init__(self, bootstrap, client_id):
-        self.client_id = client_id
-        self.process = subprocess.Popen(
-            [sys.executable, __file__, "--member", bootstrap, client_id],
-            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-
-    def report(self):
-        line = self.process.stdout.readline()
-        if not line:
-            raise SystemExit(f"the member {self.client_id} ended by itself")
-        return json.loads(line)
-
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
-
-
-# ---- The group's table, as Kafka's users know it
-
-def table(bootstrap, generation):
-    from kafka import KafkaAdminClient, TopicPartition
-
-    admin = KafkaAdminClient(bootstrap_servers=bootstrap.split(","))
-    (group,) = admin.describe_consumer_groups([GROUP])
-    offsets = admin.list_consumer_group_offsets(GROUP)
-    admin.close()
-    rows = []
-    for m in group.members:
-        for topic, partitions in m.member_assignment.assignment:
-            for p in partitions:
-                tp = TopicPartition(topic, p)
-                committed = offsets[tp].offset if tp in offsets else "-"
-                rows.append((topic, p, committed, m.member_id, m.client_host, m.client_id))
-    rows.sort(key=lambda row: (row[0], row[1]))
-    head = ("TOPIC", "PARTITION", "CURRENT-OFFSET", "CONSUMER-ID", "HOST", "CLIENT-ID")
-    widths = [max(len(str(row[i])) for row in [head, *rows]) for i in range(len(head))]
-    print(f"GROUP {GROUP}  STATE {group.state}  GENERATION {generation}")
-    for row in [head, *rows]:
-        print("  ".join(str(cell).ljust(width) for cell, width in zip(row, widths)).rstrip())
-    print(flush=True)
-    return {(row[0], row[1]): row[5] for row in rows}
-
-
-def settled(members):
-    """The members' reports once every partition is owned and all agree on the generation."""
-    until = time.monotonic() + SETTLE_S
-    while time.monotonic() < until:
-        reports = [m.report() for m in members]
-        owned = sorted(p for r in reports for p in r["partitions"])
-        if owned == list(range(PARTITIONS)) and len({r["generation"] for r in reports}) == 1 \
-                and all(r["partitions"] and r["commits"] > 0 for r in reports):
-            return reports
-    raise SystemExit(f"the group did not settle in {SETTLE_S} s: {reports}")
-
-
-def differences(before, after, owners_before, owners_after):
-    for m, (a, b) in enumerate(zip(before, after), 1):
-        for what in ("member_id", "generation", "partitions", "assigned", "revoked"):
-            if a[what] != b[what]:
-                yield f"member {m}: {what} was {a[what]}, is {b[what]}"
-        if b["commits"] <= a["commits"]:
-            yield f"member {m}: no commit since the leader's death"
-    if owners_before != owners_after:
-        yield f"owners were {owners_before}, are {owners_after}"
+        done += 1
+        with contextlib.suppress(errors.KafkaError):
+            consumer.commit({p: OffsetAndMetadata(done, *rest) for p in consumer.assignment()})
 
 
 def free_base_port():
-    """A base for Cluster's ports (base + 1..3 and base + 51..53) with nobody on them."""
-    for base in range(19092, 29000, 100):
-        taken = False
-        for port in [base + i for i in (1, 2, 3, 51, 52, 53)]:
-            with socket.socket() as probe:
-                taken = taken or probe.connect_ex(("127.0.0.1", port)) == 0
-        if not taken:
+    def is_free(port):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) != 0
+
+    for base in range(19100, 29000, 100):
+        if all(is_free(base + kind + i) for kind in (0, ADMIN, WORKERS, PEERS) for i in (1, 2, 3)):
             return base
-    raise SystemExit("no free ports between 19092 and 29000 on 127.0.0.1")
+    raise SystemExit("There are no free ports between 19100 and 29000 on 127.0.0.1.")
 
 
-def main(binary):
-    from cluster import Cluster
-
-    with Cluster(3, binary, free_base_port()) as cluster:
-        bootstrap = ",".join(f"127.0.0.1:{port}" for port in cluster.ports.values())
-        print(f"Three nodes run on {bootstrap}; node {cluster.wait_leader()} leads.")
-        cluster.create_topic(TOPIC, PARTITIONS)
-        print(f"Topic {TOPIC} has {PARTITIONS} partitions; {MEMBERS} consumers join group {GROUP}.")
-        print(flush=True)
-        members = [Member(bootstrap, f"worker-{i + 1}") for i in range(MEMBERS)]
-        try:
-            before = settled(members)
-            owners_before = table(bootstrap, before[0]["generation"])
-            leader = cluster.wait_leader()
-            cluster.kill(leader)
-            print(f"Node {leader}, the leader, was killed (SIGKILL). ", end="", flush=True)
-            killed = time.monotonic()
-            now = cluster.wait_leader(other_than=leader)
-            print(f"Node {now} leads after {time.monotonic() - killed:.2f} s.")
-            print(flush=True)
-            while time.monotonic() < killed + AFTER_S:
-                after = [m.report() for m in members]
-            after = settled(members)
-            owners_after = table(bootstrap, after[0]["generation"])
-        finally:
-            for m in members:
-                m.stop()
-    wrong = list(differences(before, after, owners_before, owners_after))
-    for line in wrong:
-        print(line)
-    if wrong:
-        return 1
-    print("Same members, same generation, no partition moved; no member saw a rebalance.")
-    return 0
+def addresses(ports):
+    return ",".join(f"127.0.0.1:{port}" for port in ports.values())
 
 
-if __name__ == "__main__":
-    if sys.argv[1] == "--member":
-        member(sys.argv[2], sys.argv[3])
+def show(rows, epoch="OWNER-EPOCH"):
+    print()
+    for shard, row in {"SHARD": Row("OWNER", epoch, "POSITION"), **rows}.items():
+        print(f"  {shard:12}{row.owner:12}{row.epoch:>11}{row.position:>10}")
+    print()
+
+
+def owners(rows):
+    return {row.owner for row in rows.values()}
+
+
+class Demo:
+    def __init__(self, stack, binary):
+        base = free_base_port()
+        self.stack, self.rosterctl = stack, str(pathlib.Path(binary).with_name("rosterctl"))
+        Cluster.is_detached = True
+        self.cluster = stack.enter_context(
+            Cluster(3, binary, base, admin_base=base + ADMIN, workers_base=base + WORKERS))
+        self.http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def page(self):
+        return f"http://127.0.0.1:{self.cluster.admin_ports[self.cluster.alive()[0]]}"
+
+    def ask(self, path, body=None):
+        port = self.cluster.admin_ports[self.cluster.wait_leader()]
+        request = urllib.request.Request(f"http://127.0.0.1:{port}/v1/{path}",
+                                         body and json.dumps(body).encode(),
+                                         {"Content-Type": "application/json"})
+        with self.http.open(request, timeout=10) as answer:
+            return json.load(answer)
+
+    def until(self, find, complaint, pause_s=0.1):
+        deadline = time.monotonic() + WAIT_S
+        while time.monotonic() < deadline:
+            with contextlib.suppress(OSError, http.client.HTTPException):  # no leader, or no group
+                if found := find():
+                    return found
+            time.sleep(pause_s)
+        raise SystemExit(f"{complaint}\n{self.cluster.tails()}")
+
+    def rows(self, group):
+        """{shard: Row} of a group that is at rest; otherwise it is empty."""
+        head, owned, saved, again = (self.ask(f"groups/{group}{part}")
+                                     for part in ("", "/owners", "/offsets", ""))
+        if head["state"] != "Stable" or head != again:
+            return {}
+        names = {partition: member["instance_id"] or member["client_id"]
+                 for member in head["members"] for of in member["assignment"]
+                 for partition in of["partitions"]}
+        epochs = {row["partition"]: row["owner_epoch"] for row in owned["owners"]}
+        return {f"{row['topic']}/{row.get('name', p)}":
+                Row(names[p], epochs.get(p, head["epoch"]), row["committed"] or 0)
+                for row in saved["offsets"] if (p := row["partition"]) in names}
+
+    def shared(self, group, count, beyond=None):
+        """Waits until [count] members own all shards, and have worked on them since [beyond]."""
+        def find():
+            rows = self.rows(group)
+            return len(rows) == len(SHARDS) and len(owners(rows)) == count and all(
+                rows[shard].position >= row.position + 5
+                for shard, row in (beyond or {}).items()) and rows
+
+        return self.until(find, f"{count} members do not work on the shards of {group}.",
+                          0.1 if beyond else 0.005)
+
+    def working(self, group, count):
+        return self.shared(group, count, self.shared(group, count))
+
+    def start(self, command):
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                                   start_new_session=True)
+        self.stack.callback(process.wait)
+        self.stack.callback(process.terminate)
+        return process
+
+    def worker(self, name):
+        return [self.rosterctl, "work", "-b", addresses(self.cluster.workers_ports),
+                "--group", "crew", "--topic", "bots", "--name", name,
+                "--session-timeout-ms", str(SESSION_MS), "--", "sh", "-c", COUNT]
+
+    def kill_worker(self):
+        self.until(lambda: self.ask("topics/bots/shards", {"create": SHARDS}),
+                   "The cluster makes no shards.")
+        victim, _ = (self.start(self.worker(f"worker-{i}")) for i in (1, 2))
+        print("\nTwo workers share four shards, and save how far they are.")
+        show(self.working("crew", 2))
+        began = time.monotonic()
+        victim.kill()
+        self.shared("crew", 1)
+        print(f"kill -9 worker-1: after {(time.monotonic() - began) * 1000:.0f} ms worker-2 has"
+              " its shards, and goes on from their positions.")
+        show(self.working("crew", 1))
+
+    def kill_leader(self):
+        print("Kafka clients work, too. Two consumers (kafka-python) form a second group.")
+        self.cluster.create_topic("jobs", len(SHARDS))
+        for i in (1, 2):
+            self.start([sys.executable, __file__, "--consume", addresses(self.cluster.ports),
+                        f"consumer-{i}"])
+        crawlers, crew = self.working("crawlers", 2), self.shared("crew", 1)
+        show(crawlers, "GENERATION")
+        leader, began = self.cluster.wait_leader(), time.monotonic()
+        self.cluster.kill(leader)
+        heir = self.cluster.wait_leader(other_than=leader)
+        print(f"kill -9 node {leader}, the leader: after {(time.monotonic() - began) * 1000:.0f} ms"
+              f" node {heir} leads.")
+        after = {**self.working("crew", 1), **self.working("crawlers", 2)}
+        show(after, "EPOCH")
+        for shard, row in {**crew, **crawlers}.items():
+            if row[:2] != after[shard][:2]:
+                raise SystemExit(f"{shard} was {row}, and is {after[shard]}.")
+        print("Nobody noticed: the same owners, the same epochs, and the work goes on.")
+        return leader
+
+    def stay(self, dead):
+        self.cluster.restart(dead)
+        print(f"\nWatch {self.page()}/#view=group&group=crew while you start and kill another"
+              f" worker:\n\n  {shlex.join(self.worker('mine'))}\n\nCtrl-C ends the cluster.")
+        with contextlib.suppress(KeyboardInterrupt):
+            signal.pause()
+
+
+def main(binary, *options):
+    sys.stdout.reconfigure(line_buffering=True)
+    for number in signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, signal.default_int_handler)
+    with contextlib.ExitStack() as stack:
+        demo = Demo(stack, binary)
+        print(f"\nThree nodes run on this machine, and node {demo.cluster.wait_leader()} leads.")
+        demo.kill_worker()
+        dead = demo.kill_leader()
+        if "--stay" in options:
+            demo.stay(dead)
+
+
+try:
+    if sys.argv[1] == "--consume":
+        consume(*sys.argv[2:])
     else:
-        sys.exit(main(sys.argv[1]))
+        main(*sys.argv[1:])
+except KeyboardInterrupt:
+    sys.exit(130)

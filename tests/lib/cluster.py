@@ -38,6 +38,8 @@ class ClusterError(Exception):
 
 
 class Cluster:
+    is_detached = False  # True keeps Ctrl-C from the nodes, so that clients can end before them
+
     def __init__(self, n, binary, base_port, directory=None, settings=None, advertised=None,
                  keep=False, admin_base=None, workers_base=None):
         self.ids = list(range(1, n + 1))
@@ -135,7 +137,8 @@ class Cluster:
         with open(self.log(i), "ab") as log:
             self.processes[i] = subprocess.Popen(
                 [self.binary, "--config", str(self.config(i))],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=self.is_detached)
 
     def is_alive(self, i):
         return i in self.processes and self.processes[i].poll() is None

@@ -1,17 +1,15 @@
-"""Makes programs of the README's examples.
+"""Makes programs of the workers in the README and in docs/KAFKA.md.
 
 An example stays as it is printed, except that it gets this cluster's addresses and a group of
-its own. This file adds what the README leaves to the reader: imports, a main function if there
+its own. This file adds what docs/KAFKA.md leaves to the reader: imports, a main function if there
 is none, and work(). This function takes a moment, moves the position on by STEP, and prints what
-it was given. The shell's example has all of this in the README.
+it was given. The README's own examples are complete.
 """
 
 import dataclasses
 import re
-import shlex
 import shutil
 import subprocess
-import time
 
 import clients
 
@@ -31,36 +29,23 @@ class Language:
     command: list
     build: list = dataclasses.field(default_factory=list)
     borrowed: dict = dataclasses.field(default_factory=dict)  # maps a name here to a file or folder
-    beginning: str = ""  # how its command begins in the README; the command is stored in [command]
+    is_server_assigned: bool = True  # otherwise its group uses the classic protocol
+    step: int = STEP
 
     @property
     def place(self):
         return PLACE / self.name
 
     @property
-    def is_server_assigned(self):
-        """Whether its group uses the new consumer protocol."""
-        return bool(self.beginning)
-
-    @property
     def group(self):
         return f"{GROUP}-{self.name}"
 
 
-PYTHON = f"""
-import time
-
-def work(shard, position):
-    time.sleep({WORK_MS} / 1000)
-    print(shard, position, flush=True)
-    return position + {STEP}
-
-EXAMPLE
-"""
-
 JAVA = f"""
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.*;
@@ -96,7 +81,9 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -116,6 +103,7 @@ EXAMPLE
 C = f"""
 #include <inttypes.h>
 #include <librdkafka/rdkafka.h>
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -129,29 +117,25 @@ static int64_t work(int32_t shard, int64_t position) {{
 EXAMPLE
 """
 
-SHELL = "EXAMPLE\n"  # it is complete
-
-# Runs the README's single node and its worker in namespaces of their own. So they share no ports
-# with others, and all processes end together.
-ALONE = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
-         "--mount-proc", "sh", "-ec"]
-ALONE_S = 60
+COMPLETE = "EXAMPLE\n"
 
 JARS = f"{clients.CACHE}/java/lib/*"
 LANGUAGES = [
-    Language("shell", "", "sh", "crawl", SHELL, [], beginning="rosterctl work"),
-    Language("python", "confluent-kafka", "python", "worker.py", PYTHON,
+    Language("shell", "", "", "worker", COMPLETE, ["sh", "worker"], step=1),
+    Language("python", "confluent-kafka", "python", "worker.py", COMPLETE,
              [f"{clients.CACHE}/confluent-kafka/bin/python", "worker.py"]),
     Language("java", "java", "java", "Worker.java", JAVA,
              [*clients.JVM, "-cp", f".:{JARS}", "Worker"],
              ["javac", "-Xlint:all", "-Werror", "-cp", JARS, "Worker.java"]),
-    Language("node", "kafkajs", "js", "worker.mjs", NODE, ["node", "worker.mjs"],
-             borrowed={"node_modules": clients.CACHE / "kafkajs/node_modules"}),
+    Language("node", "platformatic", "js", "worker.mjs", NODE,
+             ["node_modules/.bin/node", "worker.mjs"],
+             borrowed={"node_modules": clients.CACHE / "platformatic/node_modules"}),
     Language("go", "franz-go", "go", "main.go", GO, ["./worker"],
              ["go", "build", "-o", "worker", "."],
              {name: clients.HERE / "franz-go" / name for name in ("go.mod", "go.sum")}),
     Language("c", "", "c", "worker.c", C, ["./worker"],
-             ["gcc", "-Wall", "-Wextra", "-Werror", "-o", "worker", "worker.c", "-lrdkafka"]),
+             ["gcc", "-Wall", "-Wextra", "-Werror", "-o", "worker", "worker.c", "-lrdkafka"],
+             is_server_assigned=False),
 ]
 
 
@@ -159,9 +143,10 @@ class ExampleError(Exception):
     """The README does not have such an example, or the example is no program."""
 
 
-def fenced(readme, language):
-    """The text of the only fenced block in this language."""
+def fenced(readme, language, mark):
+    """The text of the only fenced block in this language that has [mark] in it."""
     found = re.findall(rf"^```{language}\n(.*?)\n```$", readme, re.S | re.M)
+    found = [block for block in found if mark in block]
     if len(found) != 1:
         raise ExampleError(f"the README has {len(found)} blocks of {language}")
     return found[0]
@@ -185,18 +170,22 @@ def replaced(text, replacements):
     return text
 
 
-def make(language, readme, ports, rosterctl):
+def make(language, readme, cluster, rosterctl):
     """Writes and builds the program."""
     shutil.rmtree(language.place, ignore_errors=True)
     language.place.mkdir(parents=True)
-    here = {f"roster-{i}:9092": f"127.0.0.1:{port}" for i, port in ports.items()}
-    example = fenced(readme, language.fence)
-    if language.beginning:
-        line = replaced(indented(readme, language.beginning),
-                        {**here, rf"--group {GROUP} ": f"--group {language.group} "})
-        language.command[:] = [str(rosterctl), *shlex.split(line)[1:]]
+    if language.fence:
+        nodes = {i: f"127.0.0.1:{port}" for i, port in cluster.ports.items()}
+        example = replaced(fenced(readme, language.fence, GROUP), {
+            r"(?:roster-(\d)|localhost):9092":
+                lambda found: nodes[int(found[1])] if found[1] else ",".join(nodes.values())})
     else:
-        example = replaced(example, {**here, rf"(['\"]){GROUP}\1": rf"\1{language.group}\1"})
+        lines = (indented(readme, "count=").splitlines()[0],
+                 indented(readme, "rosterctl --bootstrap").splitlines()[1])
+        example = replaced("\n".join(lines), {
+            r"roster-(\d)": lambda found: cluster.workers(int(found[1])),
+            "rosterctl": f"exec {rosterctl}"})
+    example = replaced(example, {GROUP: language.group})
     program = language.place / language.file
     program.write_text(language.around.lstrip().replace("EXAMPLE", example))
     program.chmod(0o755)
@@ -213,37 +202,9 @@ def make(language, readme, ports, rosterctl):
                                f"{done.stdout[-3000:]}")
 
 
-def stand_alone(readme, binary, rosterctl):
-    """Follows the README's instructions for one node on this machine, until a shard's progress is
-    committed."""
-    place = PLACE / "alone"
-    shutil.rmtree(place, ignore_errors=True)
-    place.mkdir(parents=True)
-    (place / "crawl").write_text(fenced(readme, "sh"))
-    lines = replaced(indented(readme, "PATH=$(dirname"), {
-        "/tmp/roster": f"{place}/roster",
-        r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:"})
-    look = (f"until rosterctl -o json group describe {GROUP} | grep '\"committed\": [1-9]';"
-            " do sleep 0.5; done 2>/dev/null >seen; mv seen committed")
-    script = "ip link set lo up\n" + lines.replace("\n", f"\n({look}) &\n", 1)
-    with open(place / "log", "wb") as log:
-        running = subprocess.Popen([*ALONE, script], cwd=place, stdin=subprocess.DEVNULL,
-                                   stdout=log,
-                                   stderr=log)
-    deadline = time.monotonic() + ALONE_S
-    while not (place / "committed").exists() and running.poll() is None:
-        if time.monotonic() > deadline:
-            break
-        time.sleep(0.1)
-    running.kill()
-    running.wait()
-    if not (place / "committed").exists():
-        raise ExampleError(f"a node that stands alone:\n{lines}\n{(place / 'log').read_text()}")
-
-
 def install(languages):
     wanted = [clients.KAFKA_TOOLS]
-    wanted += [c for c in clients.CURRENT if c.name in {found.client for found in languages}]
+    wanted += [c for c in clients.EVERY if c.name in {found.client for found in languages}]
     clients.install_tools(wanted)
     for client in wanted:
         clients.install(client)

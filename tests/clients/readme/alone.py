@@ -1,0 +1,60 @@
+"""Follows the README's commands for a single node as they are printed, in one shell. Where a reader
+would look at the result before going on, the shell waits for it."""
+
+import shutil
+import subprocess
+
+import examples
+
+# In namespaces of their own the commands share no ports with others, and all end together.
+SHELL = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child",
+         "--mount-proc", "bash", "-ec"]
+LIMIT_S = 300
+
+SCRIPT = """
+ip link set lo up
+export no_proxy=localhost
+sees() {{ echo "waiting for $*"; until "${{@:2}}" | grep -E "$1" >/dev/null; do sleep 0.1; done; }}
+crew() {{ curl -s localhost:9094/v1/groups/crew/$1; }}
+{node}
+{workers}
+sees '"one".*"two"|"two".*"one"' crew owners
+sees '("committed":[1-9].*){{4}}' crew offsets
+sees Stable curl -s localhost:9094/v1/groups/crew
+sees '<title>Roster' curl -s localhost:9094
+{{ {kill} }} >owner
+grep '"bots/alice"' owner
+sees '("two".*){{4}}' crew owners
+{{ {history} }} >history
+grep -E 'bots/[a-z]+ +one +two' history
+wait $two
+{{ {curl} }} >by-hand
+grep -zE '"valid_ms":54000.*"bots/alice".*10.0.0.7:80' by-hand
+{python} >bots.log & python=$!
+sees 'frank' cat bots.log
+sees '("committed":[1-9].*){{6}}' crew offsets
+kill $python
+wait $python
+{topic}
+"""
+BLOCKS = {"node": "PATH=$(dirname", "workers": "count=", "kill": "curl localhost",
+          "history": "rosterctl group history", "curl": "me=", "python": "PYTHONPATH=",
+          "topic": "rosterctl topic create"}
+
+
+def follow(readme, root, binary, rosterctl):
+    place = examples.PLACE / "alone"
+    shutil.rmtree(place, ignore_errors=True)
+    place.mkdir(parents=True)
+    (place / "rpc").symlink_to(root / "rpc")
+    (place / "bots.py").write_text(examples.fenced(readme, "python", "import roster"))
+    blocks = {name: examples.indented(readme, beginning) for name, beginning in BLOCKS.items()}
+    blocks["python"] = blocks["python"].strip()
+    script = examples.replaced(SCRIPT.format(**blocks), {
+        "/tmp/roster": f"{place}/roster",
+        r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:"})
+    with open(place / "log", "wb") as log:
+        done = subprocess.run(["timeout", "-s", "KILL", str(LIMIT_S), *SHELL, script], cwd=place,
+                              stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+    if done.returncode != 0:
+        raise examples.ExampleError(f"a single node, in {place}:\n{(place / 'log').read_text()}")
