@@ -8,7 +8,8 @@ static void add_burdens(struct weighing *w, struct assignor_run run, int32_t bea
 {
     const int32_t *weights = w->plan->input->topics[run.topic].weights;
     for (int32_t p = run.first; p < run.first + run.count; p++) {
-        w->burdens[w->burdens_count++] = (struct burden){run.topic, p, weights[p], bearer, NULL};
+        w->burdens[w->burdens_count++] =
+            (struct burden){run.topic, p, weights[p], bearer, bearer, NULL};
     }
 }
 
@@ -54,6 +55,30 @@ static int by_weight(const void *left, const void *right)
     return a->weight != b->weight ? b->weight - a->weight : by_place(a, b);
 }
 
+static bool can_swap(const struct burden *a, const struct burden *b)
+{
+    return a->bearer != a->former && b->bearer != b->former && a->former == b->former &&
+           a->topic == b->topic && a->weight == b->weight;
+}
+
+/* Equal burdens were dealt out in turn. Each bearer gets neighbours instead, so shares have few
+ * runs. */
+static void gather(const struct weighing *w)
+{
+    int32_t *partitions = assign_plan_ints(w->plan, w->burdens_count);
+    for (int32_t at = 0, count; at < w->burdens_count; at += count) {
+        struct burden *equal = &w->burdens[at];
+        partitions[0] = equal->partition;
+        for (count = 1; at + count < w->burdens_count && can_swap(equal, &equal[count]); count++) {
+            partitions[count] = equal[count].partition;
+        }
+        qsort(equal, (size_t)count, sizeof *equal, by_place);
+        for (int32_t i = 0; i < count; i++) {
+            equal[i].partition = partitions[i];
+        }
+    }
+}
+
 static void collect(const struct weighing *w, struct assignor_share *shares)
 {
     const struct assign_plan *plan = w->plan;
@@ -97,5 +122,6 @@ void weighted_assign(struct assign_plan *plan, struct assignor_result *result)
     result->moves = weighted_moves(&w);
     result->steps = w.steps;
     result->is_exhausted = w.steps >= plan->input->steps;
+    gather(&w);
     collect(&w, result->shares);
 }

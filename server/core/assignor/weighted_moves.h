@@ -11,6 +11,7 @@ struct burden {
     int32_t partition;
     int32_t weight;
     int32_t bearer;      /* -1: none yet */
+    int32_t former;      /* the bearer that had it at first */
     struct burden *next; /* the next lighter one that its bearer might give away */
 };
 

@@ -84,7 +84,9 @@ struct coordinator {
     struct throttle *throttle;                /* live/throttle.c */
     struct retirement *retirement;            /* topics/retirement.c */
     struct reclaim *reclaim;                  /* topics/reclaim.c */
-    struct roster *announced;                 /* nodes.c */
+    uint64_t naming_since; /* topics/shard_naming.c: a proposal, and the names from it on */
+    int32_t naming_count;
+    struct roster *announced; /* nodes.c */
 };
 
 #endif

@@ -246,6 +246,22 @@ static struct refusal decide(struct coordinator *c, struct call *call, struct au
     return missing;
 }
 
+/* Every node applies a batch of the log in one turn. So all calls together get two portions for
+ * each round of the log. */
+static bool takes_turn(struct coordinator *c, const struct call *call)
+{
+    bool is_in_flight = c->applied < c->naming_since && c->naming_since < c->next_number;
+    if (!is_in_flight) {
+        c->naming_since = c->next_number;
+        c->naming_count = 0;
+    }
+    if (c->naming_count >= 2 * LIMIT_SHARD_PORTION) {
+        return false;
+    }
+    c->naming_count += portion_of(call).count;
+    return true;
+}
+
 void shard_naming_handle(struct coordinator *c, struct call *call)
 {
     if (call->attempts++ == 0) {
@@ -258,6 +274,10 @@ void shard_naming_handle(struct coordinator *c, struct call *call)
     }
     if (c->is_stopping || c->now_ms - call->arrived_ms > LIMIT_SHARD_WAIT_MS) {
         reply_timed_out(c, call);
+        return;
+    }
+    if (!takes_turn(c, call)) {
+        confirm_then(c, call, call_decide);
         return;
     }
     struct audit *audit = audit_new(c, call, (void *)(uintptr_t)call->response);

@@ -102,6 +102,21 @@ Test(names, each_portion_is_an_entry)
     cr_assert_eq(crew.rig.index, index + 3);
 }
 
+Test(names, all_calls_together_have_two_portions_in_the_log)
+{
+    struct shard_names_request requests[5];
+    int portions = 0;
+    for (int i = 0; i < 5; i++) {
+        requests[i] = (struct shard_names_request){
+            .topic = SPAN_LITERAL("t"), .create = crew_names(1000 * i, 1000), .create_count = 1000};
+        crew_begin(SHARD_CALL_ShardNames, 0, &requests[i]);
+        portions += crew.rig.waiting[i].records.len > 0;
+    }
+    cr_assert_eq(portions, 2);
+    crew_wait(0);
+    cr_assert_eq(shard_names_counts(topic()).live, 5000);
+}
+
 Test(names, waits_are_limited_in_number_and_time)
 {
     crew_create(0, 1, -1);
