@@ -104,7 +104,7 @@ void apply_shards_named(struct apply *apply, const void *body)
             set_label(state, topic, partition, label);
         }
     }
-    state_touch_topics(state);
+    state_touch_names(state, topic->id);
 }
 
 void apply_shards_succeeded(struct apply *apply, const void *body)
@@ -141,7 +141,7 @@ void apply_shards_deleted(struct apply *apply, const void *body)
             struct shard_label label = shard_names_label(topic, partition);
             label.phase = SHARD_ENDING;
             set_label(apply->state, topic, partition, label);
-            state_touch_topics(apply->state);
+            state_touch_names(apply->state, topic->id);
             apply->verdict.id++;
         }
     }

@@ -10,14 +10,14 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
 {
     struct census *census = &live->consumer->census;
     const struct group *group = live->slot->facts;
-    uint64_t topics_version = state_totals(c->state)->topics_version;
+    uint64_t topics_set = state_totals(c->state)->topics_set;
     if (census->subscriptions == NULL) {
         census->subscriptions = job_subscriptions_new(group);
         census->version = group->version;
-        census->topics_version = topics_version;
+        census->topics_set = topics_set;
     }
     /* One that is out of date ends with this turn, so that members get in before the next. */
-    bool is_current = census->version == group->version && census->topics_version == topics_version;
+    bool is_current = census->version == group->version && census->topics_set == topics_set;
     if (is_current && census->holds_epoch && deadline_is_set(&live->consumer->slice)) {
         census->is_awaited = true; /* it goes on with a tick, not with each call of the group */
         return NULL;
@@ -29,6 +29,10 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         census->is_awaited = census->subscriptions->survey != NULL;
     }
     if (is_current && !census->is_awaited) {
+        live->consumer->topics_filter = 0;
+        for (int32_t i = 0; i < census->subscriptions->topics_count; i++) {
+            live->consumer->topics_filter |= state_topic_bit(census->subscriptions->topics[i]);
+        }
         return census->subscriptions;
     }
     deadline_set(&c->deadlines, &live->consumer->slice, c->now_ms + 1);

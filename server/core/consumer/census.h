@@ -10,7 +10,7 @@
 struct census {
     struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
     uint64_t version;                        /* of the group, when it began */
-    uint64_t topics_version;
+    uint64_t topics_set;
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
     bool holds_epoch; /* it has done so in an earlier one */
 };

@@ -51,6 +51,7 @@ static void make(struct coordinator *c, struct live_group *live)
     own->live = live;
     own->batch.number = 1;
     own->counted_epoch = live->slot->facts->generation;
+    own->topics_filter = UINT64_MAX;
     own->target_ms = INT64_MIN;
     own->patterns_ms = INT64_MIN;
     live->consumer = own;
@@ -178,12 +179,17 @@ void consumer_live_shards_changed(struct coordinator *c, struct live_group *live
 
 void consumer_live_look(struct coordinator *c, struct live_group *live)
 {
-    const struct consumer_live *own = live->consumer;
+    struct consumer_live *own = live->consumer;
     /* If the next turn could not look, the group is marked by what that turn has to wait for. */
     bool can_look = live->gates == 0 && own->target_job == 0 && own->patterns_job == 0 &&
                     own->target == NULL && !deadline_is_set(&live->retry);
-    if (can_look && own->topics_version != state_totals(c->state)->topics_version) {
+    if (!can_look || own->topics_version == state_totals(c->state)->topics_version) {
+        return;
+    }
+    if (state_topics_concern(c->state, own->topics_version, own->topics_filter)) {
         live_mark(c, live);
+    } else {
+        own->topics_version = state_totals(c->state)->topics_version;
     }
 }
 

@@ -73,6 +73,7 @@ struct consumer_live {
     /* The topics (topic_changes.h, consumer_shards.h). */
     uint64_t topics_version; /* of the registry, when the group was last compared with it; 0: what
                               * the group may be given has changed since */
+    uint64_t topics_filter;  /* of the last census, for state_topics_concern() */
     struct run *released;    /* shards that are consumed but still held, so that children wait */
     int32_t released_count;
     int32_t released_cap;

@@ -58,6 +58,7 @@ struct job {
     uint64_t creator;        /* of the group (facts/usage.h) */
     int32_t epoch;           /* of the group */
     uint64_t topics_version; /* of the registry */
+    uint64_t topics_set;     /* the same */
     struct arena arena;      /* has all that follows, except the chunks */
 
     /* JOB_TARGET */

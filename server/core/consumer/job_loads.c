@@ -27,11 +27,11 @@ static void copy_topic(struct job *job,
                        int64_t now_ms)
 {
     const struct topic_loads *known = roll_find(&balance->loads.topics, topic->id);
-    size_t count = (size_t)topic->partitions_count;
+    size_t count = (size_t)topic_at(job, job->loads_count)->partition_count; /* it may have grown */
     float *loads = arena_alloc_raw(&job->arena, count * sizeof *loads);
     uint64_t *pinned = arena_alloc(&job->arena, (count + 63) / 64 * sizeof *pinned);
     bool has_weights = shard_names_counts(topic).weighted > 0;
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
+    for (int32_t i = 0; i < (int32_t)count; i++) {
         struct shard_load shard =
             known != NULL && i < known->count ? known->shards[i] : (struct shard_load){0};
         int32_t weight = has_weights ? shard_names_label(topic, i).weight : 0;

@@ -30,7 +30,7 @@ void target_build(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     struct job *job = own->building;
-    if (job->topics_version != state_totals(c->state)->topics_version) { /* begins anew */
+    if (job->topics_set != state_totals(c->state)->topics_set) { /* begins anew */
         job_free(job);
         own->building = NULL;
         own->target_job = 0;

@@ -283,6 +283,7 @@ void state_add_topic(struct state *state, struct topic *topic)
     topic->hash = topic_hash(topic);
     state->rows_hash += topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
+    state->totals.topics_set += hash_of_id(topic->id);
     state->totals.ending += shard_names_counts(topic).ending;
     state->totals.ended += topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
 }
@@ -295,15 +296,37 @@ void state_remove_topic(struct state *state, struct topic *topic)
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
     state->rows_hash -= topic->hash;
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
+    state->totals.topics_set -= hash_of_id(topic->id);
     state->totals.ending -= shard_names_counts(topic).ending;
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->editions, topic);
 }
 
-void state_touch_topics(struct state *state)
+static uint64_t next_topics_version(struct state *state)
 {
     uint64_t least = state->topics_version_before + 1;
     state->totals.topics_version = state->totals.index > least ? state->totals.index : least;
+    return state->totals.topics_version;
+}
+
+void state_touch_topics(struct state *state)
+{
+    state->touched_all = next_topics_version(state);
+}
+
+void state_touch_names(struct state *state, uint64_t topic)
+{
+    state->touched[topic % 64] = next_topics_version(state);
+}
+
+bool state_topics_concern(const struct state *state, uint64_t topics_version, uint64_t filter)
+{
+    for (; filter != 0; filter &= filter - 1) {
+        if (state->touched[__builtin_ctzll(filter)] > topics_version) {
+            return true;
+        }
+    }
+    return state->touched_all > topics_version;
 }
 
 struct topic *state_edit_topic(struct state *state, const struct topic *topic)

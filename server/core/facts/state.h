@@ -55,6 +55,7 @@ struct state_totals {
      * partitions may be handed out, at least to the index of its batch. That index alone would not
      * do, because the leader decides between two proposals of one batch. */
     uint64_t topics_version;
+    uint64_t topics_set; /* a hash of which topics there are */
     /* The size of the facts is the sum of these two (weight.h). */
     int64_t stored_weight;    /* topics, groups and offsets */
     int64_t members_weight;   /* what groups know of their members, and staged chunks */
@@ -62,6 +63,15 @@ struct state_totals {
     uint64_t hash;
 };
 const struct state_totals *state_totals(const struct state *state);
+/* Names may come and go all the time, and that must cost groups of other topics little. A filter
+ * is the union of the bits of some topics. */
+static inline uint64_t state_topic_bit(uint64_t topic)
+{
+    return UINT64_C(1) << topic % 64;
+}
+/* False if all that has happened since [topics_version] is that shards of other topics were made,
+ * weighed or deleted. Nodes may differ in when they know that. */
+bool state_topics_concern(const struct state *state, uint64_t topics_version, uint64_t filter);
 /* The part of the totals that counts for one creator. */
 struct usage state_usage(const struct state *state, uint64_t creator);
 

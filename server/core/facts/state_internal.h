@@ -39,6 +39,9 @@ struct state {
     struct table topics_by_name;
     struct table topics_by_id;
     struct table topics_by_uuid;
+    /* No facts: the last topics_version that concerned all groups, and each bit of a filter. */
+    uint64_t touched_all;
+    uint64_t touched[64];
     struct roll nodes; /* struct node */
     struct staged *staged;
     struct staged **staged_last;
@@ -269,6 +272,8 @@ void state_remove_node(struct state *state, uint64_t id); /* It must be there. *
 void state_clear(struct state *state, struct editions *editions);
 /* Notes that there are other partitions to assign now. */
 void state_touch_topics(struct state *state);
+/* The same, if only the names of one topic have changed. */
+void state_touch_names(struct state *state, uint64_t topic);
 /* Computes totals.hash. */
 void state_seal(struct state *state);
 

@@ -24,6 +24,7 @@ static bool restore_header(struct restoring *r, const void *body)
     state->totals.stamp_ms = row->stamp_ms;
     state->totals.feature_level = row->feature_level;
     state->totals.topics_version = row->topics_version;
+    state->touched_all = row->topics_version;
     state->next_id = row->next_id;
     return row->next_id >= 1 && row->feature_level >= 0;
 }

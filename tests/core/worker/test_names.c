@@ -117,6 +117,18 @@ Test(names, all_calls_together_have_two_portions_in_the_log)
     cr_assert_eq(shard_names_counts(topic()).live, 5000);
 }
 
+Test(names, a_name_concerns_only_the_groups_of_its_topic)
+{
+    crew_create(0, 1, -1);
+    struct state_totals before = *state_totals(state());
+    uint64_t bit = state_topic_bit(topic()->id);
+    crew_create(1, 1, -1);
+    cr_assert(state_topics_concern(state(), before.topics_version, bit));
+    cr_assert_not(state_topics_concern(state(), before.topics_version, ~bit));
+    cr_assert(state_topics_concern(state(), before.topics_version - 1, ~bit), "a new topic does");
+    cr_assert_eq(state_totals(state())->topics_set, before.topics_set);
+}
+
 Test(names, waits_are_limited_in_number_and_time)
 {
     crew_create(0, 1, -1);
