@@ -34,6 +34,11 @@ add_library(sim_lives OBJECT EXCLUDE_FROM_ALL
     clients/message_frame.c
     clients/tube.c
     clients/vandal.c
+    crew/errand.c
+    crew/hand.c
+    crew/ledger.c
+    crew/mischief.c
+    crew/play_crew.c
     life/changes.c
     life/nemesis.c
     life/options.c

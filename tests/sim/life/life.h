@@ -101,6 +101,8 @@ struct life {
     struct worker *workers;         /* WORKERS_MAX workers, followed by the ghosts */
     struct subscriber *subscribers; /* options.subscribers of them */
     struct loner *loners;
+    struct crew
+        *crew; /* not NULL: these are the only clients, with their own oracle (crew/crew.h) */
     bool is_traced;
     bool is_over;       /* the life is over, and the checks have ended */
     int64_t braked_ms;  /* until when a leader has said that its brake holds a client back */

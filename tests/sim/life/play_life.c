@@ -240,7 +240,7 @@ static void end_members(struct life *life)
 }
 
 /* The nodes end in good order. Every call must be answered by then. */
-static void stop_nodes(struct life *life)
+void play_life_stop_nodes(struct life *life)
 {
     int64_t end_ms = life->now_ms + STOP_MS;
     bool is_any_on = true;
@@ -282,7 +282,7 @@ static void check_work(struct life *life)
 
 /* ---- Beginning and end ---- */
 
-static void begin(struct life *life, const struct play_setting *setting)
+void play_life_open(struct life *life, const struct play_setting *setting)
 {
     *life = (struct life){.seed = setting->seed, .is_traced = setting->is_traced};
     life->chance.state = setting->seed * UINT64_C(0x2545f4914f6cdd1d) + 1;
@@ -297,6 +297,23 @@ static void begin(struct life *life, const struct play_setting *setting)
     oracle_init(life);
     tap_open(life);
     supervisor_open(life);
+}
+
+void play_life_close(struct life *life)
+{
+    supervisor_close(life);
+    wire_close(life);
+    oracle_close(life);
+    tap_close(life);
+    time_close();
+    world_set_epilogue(NULL, NULL);
+    free(life->faults);
+    free(life->cluster);
+}
+
+static void begin(struct life *life, const struct play_setting *setting)
+{
+    play_life_open(life, setting);
     workers_init(life);
     subscribers_init(life);
     loners_init(life);
@@ -325,18 +342,11 @@ static void end(struct life *life)
         .settled_ms = life->settled_ms,
         .simulated_ms = life->now_ms,
     };
-    supervisor_close(life);
     vandals_close();
     workers_close(life);
     subscribers_close(life);
     loners_close(life);
-    wire_close(life);
-    oracle_close(life);
-    tap_close(life);
-    time_close();
-    world_set_epilogue(NULL, NULL);
-    free(life->faults);
-    free(life->cluster);
+    play_life_close(life);
 }
 
 static void run(const struct play_setting *setting)
@@ -349,7 +359,7 @@ static void run(const struct play_setting *setting)
         be_quiet(&life);
     }
     end_members(&life);
-    stop_nodes(&life);
+    play_life_stop_nodes(&life);
     check_work(&life);
     end(&life);
 }

@@ -6,4 +6,10 @@
 
 extern const struct play play_life;
 
+/* For plays with other clients: the options, the nodes and the oracle of a life. */
+struct life;
+void play_life_open(struct life *life, const struct play_setting *setting);
+void play_life_stop_nodes(struct life *life);
+void play_life_close(struct life *life);
+
 #endif

@@ -13,6 +13,7 @@
 #include "tests/sim/clients/loner.h"
 #include "tests/sim/clients/tube.h"
 #include "tests/sim/clients/vandal.h"
+#include "tests/sim/crew/crew.h"
 #include "tests/sim/life/time.h"
 #include "tests/sim/oracle/copies.h"
 #include "tests/sim/oracle/machine.h"
@@ -114,13 +115,15 @@ static void append(struct life *life, const struct applied *applied)
     foreign.own = false;
     check_stamp(life, applied);
     tap.is_inside = true;
-    oracle_applies(life, applied->records);
+    if (life->crew == NULL) {
+        oracle_applies(life, applied->records);
+    }
     coordinator_apply(life->reference, &foreign, life->now_ms);
     if (effects_next(coordinator_effects(life->reference)) != NULL) {
         life_fail(life, "a follower has effects when it applies an entry");
     }
     life->position++;
-    oracle_applied(life, applied->records);
+    (life->crew == NULL ? oracle_applied : ledger_applied)(life, applied->records);
     tap.is_inside = false;
     if (tap.count == tap.cap) {
         tap.cap = tap.cap * 2 + 4096;
@@ -253,7 +256,9 @@ static void won(struct life *life, struct machine *machine, uint64_t term)
         life->term = term;
     }
     life_trace(life, "n%d wins term %" PRIu64, machine->at + 1, term);
-    probe_old_leader(life, machine);
+    if (life->crew == NULL) {
+        probe_old_leader(life, machine);
+    }
 }
 
 /* ---- Calls ---- */
@@ -280,8 +285,8 @@ static void called(struct life *life, struct machine *machine, const struct call
 {
     struct message *message = message_of(life, call);
     if (message == NULL) {
-        int32_t id = ((const struct request *)(const void *)call)->correlation_id;
         if (!is_vandals(call)) {
+            int32_t id = ((const struct request *)(const void *)call)->correlation_id;
             life_fail(life, "API %d (%d) reaches a coordinator twice", call->api_key, id);
         }
         tap.counts.foreign_calls++;
@@ -450,13 +455,17 @@ static void effect(void *ctx,
             break;
         case EFFECT_PROPOSE:
             tap_note_clocks(life);
-            oracle_proposed(life, machine, effect->records);
+            if (life->crew == NULL) {
+                oracle_proposed(life, machine, effect->records);
+            }
             break;
         case EFFECT_MAKE:
         case EFFECT_COMPUTE:
             break;
         case EFFECT_LOG:
-            oracle_logged(life, machine, effect->line);
+            if (life->crew == NULL) {
+                oracle_logged(life, machine, effect->line);
+            }
             break;
     }
 }

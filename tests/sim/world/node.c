@@ -38,6 +38,7 @@ struct machine {
     char words[WORDS_BYTES];
     int unnamed; /* so many of the last nodes are missing in its cluster.nodes */
     char *lines; /* of its configuration */
+    void (*visit)(struct server *server);
 };
 
 static struct {
@@ -219,6 +220,12 @@ void node_name_peers(int node, int count)
     machine_of(node)->unnamed = world_nodes() - count;
 }
 
+void node_visit(int node, void (*visit)(struct server *server))
+{
+    machine_of(node)->visit = visit;
+    loop_wake(node_process(node));
+}
+
 void node_watch_turns(void (*watch)(void *ctx, struct server *server), void *ctx)
 {
     nodes.watch = watch;
@@ -231,6 +238,9 @@ void __wrap_stop_turn(struct server *server)
 {
     if (nodes.watch != NULL) {
         nodes.watch(nodes.watch_ctx, server);
+    }
+    if (machine_of(node_current())->visit != NULL) {
+        machine_of(node_current())->visit(server);
     }
     __real_stop_turn(server);
 }

@@ -115,6 +115,8 @@ struct node_events {
 };
 void node_listen(const struct node_events *events, void *ctx);
 
+/* Wakes the loop of a node that is on. From now on it calls [visit] at the end of each turn. */
+void node_visit(int node, void (*visit)(struct server *server));
 /* Calls [watch] within each node, at the end of each turn of its loop. NULL: nobody is called. */
 void node_watch_turns(void (*watch)(void *ctx, struct server *server), void *ctx);
 
