@@ -18,6 +18,7 @@ struct member_copy {
     /* In a server-assigned group. */
     const char *state; /* NULL: the group is a classic one */
     struct span rack, regex, address;
+    int32_t capacity;  /* 0: it is no worker */
     struct span names; /* of topics, each behind two bytes with its length */
     struct runs owned, revoking, target;
 };
@@ -65,6 +66,7 @@ static void copy_consumer(struct arena *arena,
     copy->is_classic = consumer->is_classic;
     copy->epoch = consumer->epoch;
     copy->state = consumer->is_away ? "away" : states[consumer->state];
+    copy->capacity = consumer->worker.capacity;
     copy->rack = arena_copy(arena, consumer->rack_id);
     copy->regex = arena_copy(arena, consumer->regex);
     copy->address = arena_copy(arena, consumer->worker.address);
@@ -225,7 +227,13 @@ int32_t member_show(struct exchange *exchange, const struct member_copy *member)
     shape_set(json, "session_timeout_ms", json_integer(member->session_timeout_ms));
     shape_set(json, "rebalance_timeout_ms", json_integer(member->rebalance_timeout_ms));
     shape_set(json, "is_leader", json_boolean(member->is_leader));
-    shape_set(json, "protocol", json_string(member->is_classic ? "classic" : "consumer"));
+    shape_set(json, "protocol",
+              json_string(member->is_classic     ? "classic"
+                          : member->capacity > 0 ? "worker"
+                                                 : "consumer"));
+    if (member->capacity > 0) {
+        shape_set(json, "capacity", json_integer(member->capacity));
+    }
     shape_set(json, "epoch", json_integer(member->epoch));
     shape_set(json, "state", member->state == NULL ? json_null() : json_string(member->state));
     shape_set(json, "subscribed_regex", shape_text(member->regex));

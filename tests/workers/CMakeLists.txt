@@ -6,6 +6,7 @@ foreach(name
         owners
         port
         story
+        operator
         throwaway)
     add_test(NAME workers.${name}
         COMMAND /usr/bin/python3 -W ignore -m unittest -v test_${name}
