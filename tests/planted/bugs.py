@@ -47,6 +47,11 @@ BUGS = {
     32: Bug("an emptied disk passes for the listed one", ("eras",)),
     33: Bug("a node does not save its era", ("eras",)),
     34: Bug("the voters of the old era stay in the new one", ("eras",)),
+    60: Bug("a release counts whatever owner epoch it names", ("crew",)),
+    61: Bug("a promise counts from the answer, not from the beat", ("crew",)),
+    62: Bug("a beat is answered without a proof that the node leads", ("crew",)),
+    63: Bug("a removed worker loses its shards at once", ("crew",)),
+    64: Bug("a topic that is made anew does not wait for the old one's workers", ("crew",)),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 
@@ -111,6 +116,10 @@ SUITES = {
     "eras": Suite(
         "the same with few clients, and changes of the nodes in every life", "tests/sim", "sim",
         lambda seed: ["--seed", str(seed), "changes_ms=1000", "workers=3", "off=subscribers,large"],
+        r"^FAILED seed=\d+[^:]*: (.+)$"),
+    "crew": Suite(
+        "the same with workers whose beats are lost, doubled and late", "tests/sim", "sim",
+        lambda seed: ["--seed", str(seed), "--play", "crew", "segment_kb=128"],
         r"^FAILED seed=\d+[^:]*: (.+)$"),
     "coordinators": Suite(
         "coordinators alone over a log in memory", "tests/core/random", "sim_random",
