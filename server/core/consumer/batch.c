@@ -42,8 +42,12 @@ bool batch_is_open(const struct live_group *live)
 
 bool batch_may_raise(const struct live_group *live)
 {
-    return batch_is_open(live) && live->consumer->target_job == 0 &&
-           !live->consumer->census.holds_epoch;
+    return batch_is_open(live) && !batch_holds_epoch(live);
+}
+
+bool batch_holds_epoch(const struct live_group *live)
+{
+    return live->consumer->target_job != 0 || live->consumer->census.holds_epoch;
 }
 
 bool batch_has_seat(const struct live_group *live, const struct seat *seat)

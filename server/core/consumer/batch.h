@@ -27,6 +27,8 @@ bool batch_is_open(const struct live_group *live);
 /* Whether the batch may also raise the group epoch. It may not while a job computes a target for
  * the present epoch, since that target would be out of date (R14, computed results). */
 bool batch_may_raise(const struct live_group *live);
+/* Whether such a computation is under way. */
+bool batch_holds_epoch(const struct live_group *live);
 /* The group epoch that a record names: one that raises it, or any other. */
 int32_t batch_next_epoch(const struct live_group *live);
 int32_t batch_epoch(const struct live_group *live);

@@ -247,7 +247,8 @@ bool consumer_live_turn(struct coordinator *c, struct live_group *live)
     if (live->gates > 0 || !may_propose) {
         return false;
     }
-    if (live->removals != NULL && batch_may_raise(live)) {
+    /* Removals do not wait for room in the batch, since progress of workers may fill each one. */
+    if (live->removals != NULL && !batch_holds_epoch(live)) {
         consumer_seat_remove(c, live);
     }
     if (own->batch.records.len == 0) {

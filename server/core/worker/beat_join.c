@@ -76,6 +76,21 @@ static void take_name(const struct beat *beat,
     }
 }
 
+static void warn_of_missing_topic(const struct beat *beat)
+{
+    const struct worker_beat_request *request = beat->request;
+    struct effects *effects = &beat->c->effects;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        if (state_topic(beat->c->state, request->topics[i]) == NULL) {
+            effects_log(effects, EFFECT_WARN, "worker_topic_missing group=%s member=%s topic=%s",
+                        effect_text(effects, request->group_id),
+                        effect_text(effects, request->member_id),
+                        effect_text(effects, request->topics[i]));
+            return;
+        }
+    }
+}
+
 void beat_join(struct beat *beat, struct group_slot *slot)
 {
     const struct worker_beat_request *request = beat->request;
@@ -101,6 +116,9 @@ void beat_join(struct beat *beat, struct group_slot *slot)
         take_name(beat, holder, &record);
     } else {
         consumer_join_as_new(beat->c, beat->live, beat->call, &record);
+    }
+    if ((beat->call->done & STEP_JOINED) != 0) {
+        warn_of_missing_topic(beat);
     }
 }
 

@@ -44,11 +44,11 @@ static int64_t due_of(const struct beat *beat, uint64_t version)
 }
 
 /* A leader that wakes up on a frozen machine may have been replaced (call/confirm.h). It finds that
- * out while it holds a beat. So news need a proof, and so does an answer that comes early. */
+ * out if it holds a beat for long enough. Any earlier answer needs a proof, and so do news. One
+ * entry is the proof for all beats that came before it. */
 static bool needs_proof(const struct beat *beat, bool is_news)
 {
-    int64_t aware_ms = beat->came_ms + consumer_seat_unaware_ms(beat->c);
-    return is_news || beat->c->now_ms < least(aware_ms, beat_pace_idle_ms(beat));
+    return is_news || beat->c->now_ms < beat->came_ms + consumer_seat_unaware_ms(beat->c);
 }
 
 void beat_pace(struct beat *beat)

@@ -1,0 +1,269 @@
+/* What transcripts of workers cannot show: many workers, many shards, allocations, and a restore.
+ * The argument is the number of idle workers. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "rpc/codec.h"
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/facts/fence.h"
+#include "server/core/facts/state.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/records/record.h"
+#include "server/core/worker/worker_calls.h"
+#include "tests/core/allocations.h"
+#include "tests/core/rig.h"
+
+enum { SESSION_MS = 10000 };
+
+struct worker {
+    struct call call;
+    struct arena arena;
+    char id[16];
+    struct worker_beat_request request;
+    const struct worker_beat_response *told; /* NULL: its beat waits */
+};
+
+static struct rig rig;
+static struct worker *workers;
+static int workers_count;
+static struct span topics[LIMIT_WORKER_TOPICS + 1];
+
+static void reply(struct call *call, const void *response)
+{
+    struct worker *worker = (struct worker *)(void *)call;
+    if (call->api_key == WORKER_CALL_WorkerBeat) {
+        worker->told = response;
+        worker->request.version = worker->told->version;
+    }
+}
+
+static void ask(struct worker *worker, int16_t key, const void *request)
+{
+    arena_reset(&worker->arena, SIZE_MAX);
+    worker->told = NULL;
+    worker->call = (struct call){.api_key = key,
+                                 .request = request,
+                                 .arena = &worker->arena,
+                                 .client_id = SPAN_EMPTY,
+                                 .client_host = SPAN_EMPTY};
+    rig_request(&rig, &worker->call);
+}
+
+static const struct worker_beat_response *await(const struct worker *worker)
+{
+    for (rig_commit(&rig); worker->told == NULL; rig_commit(&rig)) {
+        rig_tick(&rig, rig.now_ms + 1);
+    }
+    return worker->told;
+}
+
+static const struct worker_beat_response *beat(struct worker *worker)
+{
+    ask(worker, WORKER_CALL_WorkerBeat, &worker->request);
+    return await(worker);
+}
+
+static void beat_all(void)
+{
+    for (int i = 0; i < workers_count; i++) {
+        ask(&workers[i], WORKER_CALL_WorkerBeat, &workers[i].request);
+    }
+    for (int i = 0; i < workers_count; i++) {
+        ensure(await(&workers[i])->error_code == KAFKA_NONE);
+    }
+}
+
+static void begin(int count, int32_t shards)
+{
+    struct buf records = BUF_EMPTY;
+    rig_init(&rig, reply);
+    record_append(&records, RECORD_FEATURE_LEVEL,
+                  &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
+    record_append(
+        &records, RECORD_TOPIC_CREATED,
+        &(struct record_topic_created){.name = topics[0], .uuid = {{7}}, .partitions = shards});
+    coordinator_apply(
+        rig.core, &(struct applied){.index = ++rig.index, .term = 1, .records = buf_span(&records)},
+        rig.now_ms);
+    buf_close(&records);
+    workers_count = count;
+    workers = calloc((size_t)count, sizeof *workers);
+    ensure(workers != NULL);
+    for (int i = 0; i < count; i++) {
+        struct worker_beat_request *request = &workers[i].request;
+        arena_init(&workers[i].arena, SIZE_MAX);
+        snprintf(workers[i].id, sizeof workers[i].id, "w%d", i);
+        codec_set_defaults(worker_beat_request_schema(), request);
+        request->group_id = SPAN_LITERAL("g");
+        request->member_id = span_from_cstr(workers[i].id);
+        request->topics = topics;
+        request->topics_count = 1;
+    }
+}
+
+static void end(void)
+{
+    rig_close(&rig);
+    for (int i = 0; i < workers_count; i++) {
+        arena_close(&workers[i].arena);
+    }
+    free(workers);
+}
+
+static double ms_since(clock_t began)
+{
+    return (double)(clock() - began) * 1000 / CLOCKS_PER_SEC;
+}
+
+/* The beats come one after the other, as they do in a fleet. */
+static void idle_round(void)
+{
+    for (int i = 0; i < workers_count; i++) {
+        ask(&workers[i], WORKER_CALL_WorkerBeat, &workers[i].request);
+        if (i % 10 == 0) {
+            rig_tick(&rig, rig.now_ms + 1);
+        }
+    }
+    for (int i = 0; i < workers_count; i++) {
+        ensure(await(&workers[i])->valid_ms > 0 && !workers[i].told->has_shards);
+    }
+}
+
+static void check_idle(int count)
+{
+    begin(count, 1);
+    beat_all();
+    idle_round();
+    uint64_t index = rig.index, allocations = allocations_made();
+    clock_t began = clock();
+    idle_round();
+    ensure(rig.index == index && allocations_made() == allocations);
+    printf("an idle beat of %d workers: %.2f us\n", count, ms_since(began) * 1000 / count);
+
+    /* One leaves. That takes its removal and a target, and no record of any other. */
+    struct worker *last = &workers[--workers_count];
+    struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
+                                         .member_id = last->request.member_id};
+    ask(last, WORKER_CALL_WorkerLeave, &leave);
+    idle_round();
+    idle_round();
+    ensure(rig.index == index + 2);
+    workers_count++;
+    end();
+}
+
+/* Beats until it has been told each shard, once. */
+static void gain_all(struct worker *worker)
+{
+    bool *is_told = calloc(LIMIT_PARTITIONS, sizeof *is_told);
+    ensure(is_told != NULL);
+    for (int i = 0; i < LIMIT_PARTITIONS / LIMIT_BEAT_SHARDS; i++) {
+        int64_t since = worker->request.version;
+        const struct worker_beat_response *told = beat(worker);
+        ensure(told->since == since && told->shards_count == LIMIT_BEAT_SHARDS);
+        for (int32_t k = 0; k < told->shards_count; k++) {
+            int number = 0;
+            for (size_t at = strlen("t/"); at < told->shards[k].shard.len; at++) {
+                number = 10 * number + told->shards[k].shard.data[at] - '0';
+            }
+            ensure(!is_told[number]);
+            is_told[number] = true;
+        }
+    }
+    free(is_told);
+}
+
+static void check_many_shards(void)
+{
+    begin(2, LIMIT_PARTITIONS);
+    struct worker *a = &workers[0];
+    int64_t began_ms = rig.now_ms;
+    clock_t began = clock();
+    a->request.delta = true;
+    gain_all(a);
+    ensure(rig.now_ms - began_ms < 1000);
+    printf("%d shards gained: %.0f ms of work, %d ms of waits\n", LIMIT_PARTITIONS, ms_since(began),
+           (int)(rig.now_ms - began_ms));
+
+    a->request.version = 0;
+    a->request.delta = false;
+    ensure(beat(a)->error_code == KAFKA_INVALID_REQUEST);
+    a->request.delta = true;
+    gain_all(a);
+
+    /* One change is one shard in the answer. */
+    a->request.released = &(struct worker_shard){SPAN_LITERAL("t/99999"), a->told->version};
+    a->request.released_count = 1;
+    ensure(beat(a)->shards_count == 0);
+    ensure(beat(a)->shards_count == 1);
+    ensure(beat(&workers[1])->shards_count == 0);
+    ensure(beat(a)->release_count == LIMIT_BEAT_SHARDS);
+    end();
+}
+
+static void check_limits(void)
+{
+    begin(1, LIMIT_BEAT_SHARDS + 1);
+    workers->request.topics_count = LIMIT_WORKER_TOPICS + 1;
+    ensure(beat(workers)->error_code == KAFKA_INVALID_REQUEST);
+    workers->request.topics_count = LIMIT_WORKER_TOPICS;
+    ensure(beat(workers)->shards_count == LIMIT_BEAT_SHARDS);
+    ensure(!beat(workers)->has_shards);
+    workers->request.delta = true;
+    ensure(beat(workers)->shards_count == 1);
+    end();
+}
+
+static void restore_from_backup(void)
+{
+    struct buf bytes = BUF_EMPTY;
+    struct state *state = state_new();
+    void *frozen = coordinator_freeze(rig.core);
+    coordinator_encode(frozen, &bytes);
+    coordinator_release(rig.core, frozen);
+    ensure(state_restore(state, buf_span(&bytes)) == 0 && state_fence(state, 1));
+    state_check(state);
+    bytes.len = 0;
+    frozen = state_freeze(state);
+    state_encode(frozen, &bytes);
+    state_release(state, frozen);
+    rig.index = state_totals(state)->index;
+    coordinator_deposed(rig.core, rig.now_ms);
+    ensure(coordinator_restore(rig.core, buf_span(&bytes)) == 0);
+    coordinator_elected(rig.core, 1, rig.now_ms);
+    state_free(state);
+    buf_close(&bytes);
+}
+
+/* The shard may have had another owner after the backup, so not even a DELETE frees it. */
+static void check_restore(void)
+{
+    begin(2, 1);
+    ensure(beat(&workers[0])->shards_count == 1);
+    restore_from_backup();
+    int64_t restored_ms = rig.now_ms;
+    ensure(beat(&workers[0])->error_code == KAFKA_UNKNOWN_MEMBER_ID);
+    struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
+                                         .member_id = SPAN_LITERAL("w0")};
+    ask(&workers[0], WORKER_CALL_WorkerLeave, &leave);
+    while (beat(&workers[1])->shards_count == 0) {
+        ensure(rig.now_ms < restored_ms + SESSION_MS);
+    }
+    ensure(rig.now_ms == restored_ms + SESSION_MS);
+    ensure(fence_restores((uint64_t)workers[1].told->shards->owner_epoch) == 1);
+    end();
+}
+
+int main(int argc, char **argv)
+{
+    for (int i = 0; i <= LIMIT_WORKER_TOPICS; i++) {
+        topics[i] = SPAN_LITERAL("t");
+    }
+    check_idle(argc > 1 ? atoi(argv[1]) : 1000);
+    check_many_shards();
+    check_limits();
+    check_restore();
+    return 0;
+}
