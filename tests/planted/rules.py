@@ -128,6 +128,12 @@ RULES = {
     2237: part("R23", "a disk that has lost entries stays listed", "raftlog.unit"),
     2238: part("R23", "nodes of two clusters with one name mix their logs", "raftlog.unit"),
 
+    2241: part("R24", "an early answer without news needs no proof", "scenario_worker_confirmed"),
+    2242: part("R24", "a short session ends before its margin", "scenario_worker_valid"),
+
+    2251: part("R25", "a delta builds on the version of a former member", "scenario_worker_late"),
+    2252: part("R25", "progress that is under way undoes a seek", "scenario_worker_seek"),
+
     2261: part("R26", "a name is free while a member holds its shard", "scenario_names_life"),
     2262: part("R26", "a commit to a deleted shard is stored", "scenario_names_life"),
     2263: part("R26", "a late commit does not prolong a number's rest", "scenario_names_life"),

@@ -261,7 +261,7 @@ int main(int argc, char **argv)
     for (int i = 0; i <= LIMIT_WORKER_TOPICS; i++) {
         topics[i] = SPAN_LITERAL("t");
     }
-    check_idle(argc > 1 ? atoi(argv[1]) : 1000);
+    check_idle(argc > 1 ? (int)strtol(argv[1], NULL, 10) : 1000);
     check_many_shards();
     check_limits();
     check_restore();

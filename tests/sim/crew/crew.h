@@ -44,6 +44,7 @@ struct account {
 struct crew {
     struct hand hands[CREW_HANDS];
     struct account accounts[CREW_SHARDS];
+    bool reports_load;
     uint64_t members, handovers, saves, dismissals, seeks;
     int64_t idle_ms_max;
 };

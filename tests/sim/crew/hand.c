@@ -176,6 +176,11 @@ static void report(struct life *life, struct hand *hand, struct worker_beat_requ
         struct grip *grip = &hand->grips[s];
         if (hand_works(life, hand, s)) {
             grip->offset += is_busy;
+            if (life->crew->reports_load) {
+                int64_t load =
+                    life->stage == STAGE_CHAOS ? 1000 << (s + life->now_ms / 20000) % 5 : 1000;
+                request->load[request->load_count++] = (struct worker_load){crew_shard(s), load};
+            }
             bool gives_back = life->stage == STAGE_CHAOS && chance_in(&life->chance, 20);
             grip->stop_ms = gives_back ? life->now_ms : grip->stop_ms;
         }
@@ -210,6 +215,7 @@ static void beat(struct life *life, void *who, uint64_t tag)
         .release_ms = RELEASE_MS,
         .progress = (struct worker_position[CREW_SHARDS]){{.offset = 0}},
         .released = (struct worker_shard[CREW_SHARDS]){{.owner_epoch = 0}},
+        .load = (struct worker_load[CREW_SHARDS]){{.load = 0}},
         .leaving = hand->is_leaving,
         .delta = hand->says_delta,
         .wait_ms = chance_in(&life->chance, 200) ? 0 : -1,

@@ -30,12 +30,14 @@ static void configure(struct life *life)
     static const int32_t sessions[] = {2000, 4000, 10000};
     int32_t election_ms = life->options.limits.election_timeout_ms;
     life->options.session_ms = election_ms > 300 ? 10000 : sessions[chance_below(&life->chance, 3)];
-    snprintf(life->cluster->config, sizeof life->cluster->config,
-             "raft.election.timeout.ms=%d\nraft.heartbeat.interval.ms=%d\n"
-             "raft.snapshot.threshold.bytes=65536\nraft.snapshot.trailing.bytes=4096\n"
-             "disk.free.min.bytes=8388608\ncluster.nodes.strict=false\n"
-             "offsets.retention.minutes=5000000\ngroup.max.rebalances.per.minute=%d\n",
-             election_ms, election_ms / 6, chance_in(&life->chance, 200) ? 30 : 0);
+    crew.reports_load = chance_in(&life->chance, 300);
+    snprintf(
+        life->cluster->config, sizeof life->cluster->config,
+        "raft.election.timeout.ms=%d\nraft.heartbeat.interval.ms=%d\n"
+        "raft.snapshot.threshold.bytes=65536\nraft.snapshot.trailing.bytes=4096\n"
+        "disk.free.min.bytes=8388608\ncluster.nodes.strict=false\ngroup.balance.interval.ms=200\n"
+        "offsets.retention.minutes=5000000\ngroup.max.rebalances.per.minute=%d\n",
+        election_ms, election_ms / 6, chance_in(&life->chance, 200) ? 30 : 0);
 }
 
 /* Hands die one by one, without a word, and then the leader does. That must move no shard. */
