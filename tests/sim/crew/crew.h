@@ -74,7 +74,8 @@ struct span hand_id(const struct hand *hand, char text[TEXT]);
 
 /* ---- ledger.c: the oracle ---- */
 
-/* A proposal has been applied: only an operator's seek may have lowered an offset. */
+/* A proposal has been applied. It must not free a shard under its hand, and only an operator's seek
+ * may have lowered an offset. */
 void ledger_applied(struct life *life, struct span records);
 /* A hand is told where to begin: at the offset with which its epoch began. */
 void ledger_begun(struct life *life, int shard, const struct grip *grip);

@@ -38,6 +38,20 @@ static struct account look_up(const struct life *life, int shard, bool *is_sough
     return now;
 }
 
+static const struct hand *find_owner(struct life *life, int shard)
+{
+    const struct hand *owner = NULL;
+    for (const struct hand *hand = life->crew->hands; hand < life->crew->hands + CREW_HANDS;
+         hand++) {
+        if (owner != NULL && hand_works(life, hand, shard)) {
+            life_fail(life, "h%" PRIu64 " and h%" PRIu64 " both work on %.3s", owner->number,
+                      hand->number, crew_shard(shard).data);
+        }
+        owner = hand_works(life, hand, shard) ? hand : owner;
+    }
+    return owner;
+}
+
 void ledger_applied(struct life *life, struct span records)
 {
     char key[TEXT];
@@ -58,6 +72,10 @@ void ledger_applied(struct life *life, struct span records)
             (now.offset < was.offset || (was_sought && now.offset != was.offset))) {
             life_fail(life, "the offset of %.3s goes from %" PRId64 " to %" PRId64,
                       crew_shard(s).data, was.offset, now.offset);
+        }
+        if (is_same && was.epoch != 0 && now.epoch != was.epoch && find_owner(life, s) != NULL) {
+            life_fail(life, "%.3s is freed while h%" PRIu64 " works on it", crew_shard(s).data,
+                      find_owner(life, s)->number);
         }
         /* A seek or a deletion counts as later than all progress of the epoch. */
         if (was.epoch != 0 && !was_sought) {
@@ -90,20 +108,6 @@ void ledger_saved(struct life *life, int shard, const struct grip *grip)
         life_fail(life, "offset %" PRId64 " of %.3s was accepted and not stored", grip->offset,
                   crew_shard(shard).data);
     }
-}
-
-static const struct hand *find_owner(struct life *life, int shard)
-{
-    const struct hand *owner = NULL;
-    for (const struct hand *hand = life->crew->hands; hand < life->crew->hands + CREW_HANDS;
-         hand++) {
-        if (owner != NULL && hand_works(life, hand, shard)) {
-            life_fail(life, "h%" PRIu64 " and h%" PRIu64 " both work on %.3s", owner->number,
-                      hand->number, crew_shard(shard).data);
-        }
-        owner = hand_works(life, hand, shard) ? hand : owner;
-    }
-    return owner;
 }
 
 void ledger_check_owners(struct life *life)
