@@ -15,6 +15,12 @@ class Alone(door.Case):
         self.one = door.Member(self.cluster)
         self.settle([self.one], [2])
 
+    def test_a_share_with_long_texts_is_told_whole(self):
+        member = door.Member(self.begin(shards=40))
+        self.settle([member], [40])
+        progress = {name: {**at, "text": name * 500} for name, at in member.shards.items()}
+        self.assertEqual(member.beat(version=0, progress=progress)["shards"], progress)
+
     def test_a_handover_carries_the_progress(self):
         held = self.one.hold()
         self.wait_held(1)

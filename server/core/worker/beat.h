@@ -27,6 +27,7 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
+    int32_t positions; /* how many shards of the response have theirs */
 
     /* These are good for one decision. */
     struct live_group *live;

@@ -1,11 +1,14 @@
 /* What a beat is told. A shard's owner epoch is the version with which the worker gained it. So the
  * facts alone say what is new since any version, under any leader. */
 #include "rpc/errors.h"
+#include "rpc/pace.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/worker/beat.h"
 #include "server/core/worker/position.h"
 #include "server/core/worker/shard_id.h"
+
+enum { TEXT_BYTES_AT_ONCE = 64 << 10 };
 
 /* The version on which the answer builds; 0: none. A version from before the first one is that of
  * an earlier member with this id, whose shards are not this one's. */
@@ -50,36 +53,68 @@ uint64_t beat_answer_version(const struct beat *beat)
     return fits;
 }
 
-static void tell_run(const struct beat *beat, const struct held_run *run)
+/* Tells where the work begins, for the next shard of the response. Returns the bytes of its text.
+ */
+static size_t tell_position(struct beat *beat, struct shard_id id)
 {
-    struct arena *arena = beat->call->arena;
-    const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
-    for (int32_t p = run->first; p < run->first + run->count; p++) {
-        const struct offset_row *row = offsets_find(&beat->group->offsets, run->topic, p);
-        struct worker_position position = position_of_row(row);
-        if (row == NULL && beat->member->consumer->worker.starts_latest &&
-            lineage_shard(topic, p)->end > 0) {
-            position.offset = lineage_shard(topic, p)->end;
+    struct worker_position *told = &beat->response->shards[beat->positions++];
+    const struct offset_row *row = offsets_find(&beat->group->offsets, id.topic->id, id.partition);
+    struct worker_position stored = position_of_row(row);
+    int64_t end = lineage_shard(id.topic, id.partition)->end;
+    told->offset = row == NULL && beat->member->consumer->worker.starts_latest && end > 0
+                       ? end
+                       : stored.offset;
+    told->time_ms = stored.time_ms;
+    told->text = arena_copy(beat->call->arena, stored.text);
+    return stored.text.len;
+}
+
+/* Texts may take megabytes, so the rest of them is copied in slices. If a shard is gone meanwhile,
+ * the answer is out of date, and the client must ask again. */
+static const void *tell_more_positions(struct coordinator *c, struct call *call)
+{
+    struct beat *beat = container_of(call->hold, struct beat, hold);
+    while (beat->positions < beat->response->shards_count) {
+        const struct worker_position *next = &beat->response->shards[beat->positions];
+        const struct group_slot *slot = state_group(c->state, beat->request->group_id);
+        struct shard_id id = shard_id_read(c->state, next->shard);
+        beat->group = slot == NULL ? NULL : slot->facts;
+        beat->member = slot == NULL ? NULL : group_member_by_id(slot->facts, beat->renewed);
+        if (beat->member == NULL ||
+            shard_id_held(id, beat->group, beat->member, next->owner_epoch) == NULL) {
+            return call->kind->error(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
         }
-        position.shard = shard_id_write(arena, (struct shard_id){topic, p});
-        position.owner_epoch = (int64_t)run->position;
-        position.text = arena_copy(arena, position.text);
-        beat->response->shards[beat->response->shards_count++] = position;
+        pace_step(call->pace, tell_position(beat, id));
+    }
+    return beat->response;
+}
+
+static void tell_run(struct beat *beat, const struct held_run *run, size_t *text_bytes)
+{
+    struct shard_id id = {state_topic_by_id(beat->c->state, run->topic), run->first};
+    for (; id.partition < run->first + run->count; id.partition++) {
+        struct worker_position *told = &beat->response->shards[beat->response->shards_count++];
+        told->shard = shard_id_write(beat->call->arena, id);
+        told->owner_epoch = (int64_t)run->position;
+        if (*text_bytes < TEXT_BYTES_AT_ONCE) {
+            *text_bytes += tell_position(beat, id);
+        }
     }
 }
 
-static void tell_shards(const struct beat *beat, uint64_t version)
+static void tell_shards(struct beat *beat, uint64_t version)
 {
     struct worker_beat_response *response = beat->response;
     struct held_runs owned = consumer_owned(beat->member);
     uint64_t since = since_of(beat);
+    size_t text_bytes = 0;
     response->has_shards = true;
     response->since = (int64_t)since;
     response->shards = arena_alloc_raw(
         beat->call->arena, (size_t)count_between(owned, since, version) * sizeof *response->shards);
     for (int32_t i = 0; i < owned.count; i++) {
         if (owned.at[i].position > since && owned.at[i].position <= version) {
-            tell_run(beat, &owned.at[i]);
+            tell_run(beat, &owned.at[i], &text_bytes);
         }
     }
 }
@@ -135,5 +170,9 @@ void beat_answer(struct beat *beat, uint64_t version)
         log_refused(beat);
     }
     beat->c->counters.heartbeats++;
-    reply_send(beat->c, beat->call, response);
+    if (beat->positions < response->shards_count) {
+        reply_make(beat->c, beat->call, tell_more_positions);
+    } else {
+        reply_send(beat->c, beat->call, response);
+    }
 }

@@ -7,6 +7,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "rpc/pace.h"
 #include "server/core/facts/fence.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/feature_level.h"
@@ -216,6 +217,48 @@ static void check_limits(void)
     end();
 }
 
+static void leave_meanwhile(struct pace *pace)
+{
+    struct worker_leave_request leave = {.group_id = SPAN_LITERAL("g"),
+                                         .member_id = SPAN_LITERAL("w0")};
+    pace->pause_at = INT64_MAX;
+    ask(&workers[1], WORKER_CALL_WorkerLeave, &leave);
+    rig_commit(&rig);
+}
+
+/* Long texts are copied in slices, and the worker may go between two of them. */
+static void check_long_texts(void)
+{
+    enum { SHARDS = 40 };
+    static const char text[4096];
+    struct worker_position progress[SHARDS];
+    begin(2, SHARDS);
+    memcpy(progress, beat(workers)->shards, sizeof progress);
+    for (int i = 0; i < SHARDS; i++) {
+        progress[i].shard = arena_copy(&workers[1].arena, progress[i].shard);
+        progress[i].offset = i;
+        progress[i].text = span_of(text, sizeof text);
+    }
+    workers->request.progress = progress;
+    workers->request.progress_count = SHARDS;
+    workers->request.version = 0;
+    const struct worker_position *told = beat(workers)->shards;
+    for (int i = 0; i < SHARDS; i++) {
+        ensure(told[i].offset == i && told[i].text.len == sizeof text);
+    }
+
+    workers->request.version = workers->request.progress_count = 0;
+    ask(workers, WORKER_CALL_WorkerBeat, &workers->request);
+    workers->call.is_sliced = true;
+    rig_tick(&rig, rig.now_ms + LIMIT_RETELL_MS);
+    rig_commit(&rig);
+    struct pace pace = {.pause = leave_meanwhile};
+    coordinator_made(rig.core, &workers->call, coordinator_make(rig.core, &workers->call, &pace));
+    rig_tick(&rig, coordinator_next_deadline(rig.core));
+    ensure(workers->told->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    end();
+}
+
 static void restore_from_backup(void)
 {
     struct buf bytes = BUF_EMPTY;
@@ -264,6 +307,7 @@ int main(int argc, char **argv)
     check_idle(argc > 1 ? (int)strtol(argv[1], NULL, 10) : 1000);
     check_many_shards();
     check_limits();
+    check_long_texts();
     check_restore();
     return 0;
 }
