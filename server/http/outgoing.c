@@ -48,6 +48,11 @@ bool outgoing_queue(struct exchange *exchange)
         exchange->is_answered = false;
         refusal_by_memory(exchange);
     }
+    if (exchange->tail.len == 0 && exchange->text.len > 0 &&
+        strcmp(exchange->type, "application/json") == 0 &&
+        exchange->text.data[exchange->text.len - 1] == '}') {
+        buf_put_u8(&exchange->text, '\n'); /* for whoever asks from a shell */
+    }
     struct MHD_Response *response = response_of(exchange);
     ensure(response != NULL);
     if (exchange->type != NULL) {

@@ -151,7 +151,7 @@ static void work(void *data, struct pace *pace)
         }
         pace_step(pace, line->text.len);
     }
-    buf_append(&listing->text, "}}", 2);
+    buf_append(&listing->text, "}}\n", 3);
     listing->phase = LISTING_READY;
 }
 
