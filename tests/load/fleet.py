@@ -1,4 +1,5 @@
-"""Thousands of clients of the workers' port in one thread, each on a connection of its own."""
+"""Thousands of clients of the workers' port in one thread, each on a connection of its own. They
+tell each other which node leads, because the thread has no time to let each of them search."""
 
 import collections
 import json
@@ -14,9 +15,11 @@ RETRY_S = 0.05
 
 
 class Fleet:
-    def __init__(self, cluster):
+    def __init__(self, cluster, session_ms):
+        self.session_ms = session_ms
         self.ports = list(cluster.workers_ports.values())
         self.poll, self.clients, self.resting = select.epoll(), {}, collections.deque()
+        self.leader = None  # the port that the last redirection named
         self.statuses = collections.Counter()
         self.back_at = []  # when workers were accepted again after an error
 
@@ -53,6 +56,7 @@ class Client:
         text = json.dumps(body) if body else ""
         try:
             if self.socket is None:
+                self.port = self.answered_at and self.fleet.leader or self.port
                 self.socket = socket.socket()
                 self.fleet.clients[self.socket.fileno()] = self
                 self.socket.connect(("127.0.0.1", self.port))
@@ -70,6 +74,8 @@ class Client:
 
     def move(self, port=None):
         self.close()
+        if port or self.port == self.fleet.leader:
+            self.fleet.leader = port
         self.port = port or self.fleet.ports[self.fleet.ports.index(self.port) - 1]
         self.rest()
 
@@ -117,7 +123,7 @@ class Worker(Client):
     def __init__(self, fleet, port, group, topic, gained):
         self.path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
         self.beat, self.epochs, self.gained = {"version": 0, "topics": [topic]}, {}, gained
-        self.beat["address"] = "10.0.0.7:8080"
+        self.beat |= {"address": "10.0.0.7:8080", "session_ms": fleet.session_ms}
         super().__init__(fleet, port)
 
     def request(self):
