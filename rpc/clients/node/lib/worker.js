@@ -1,0 +1,33 @@
+'use strict';
+// Keeps a process in a group.
+
+const { setTimeout: sleep } = require('node:timers/promises');
+const { Member, REST_MS } = require('./member');
+
+exports.Worker = class Worker {
+  #newMember;
+  #member;
+  #isStopping = false;
+
+  constructor(client, group, topics, work, options = {}) {
+    this.#newMember = () => new Member(client, group, topics, work, options);
+    this.#member = this.#newMember();
+  }
+
+  get member() {
+    return this.#member.id;
+  }
+
+  async run() {
+    while (!this.#isStopping) {
+      await this.#member.live();
+      if (!this.#isStopping) await sleep(REST_MS);
+      this.#member = this.#newMember();
+    }
+  }
+
+  stop() {
+    this.#isStopping = true;
+    this.#member.leave();
+  }
+};

@@ -1,0 +1,62 @@
+// What the conformance suite does not reach.
+
+import assert from 'node:assert/strict';
+import { EventEmitter, on } from 'node:events';
+import { test } from 'node:test';
+import { Throwaway, Worker } from 'roster-client';
+
+const GROUP = 'night crew', TEXT = 'page "4"\n\\ é';
+
+async function start(t) {
+  const node = await Throwaway.start();
+  t.after(() => node.close());
+  await node.client.createShards('bots', ['alice', 'bob']);
+  return node;
+}
+
+async function next(items, isWanted = () => true) {
+  const { value } = await items.next();
+  return isWanted(value) ? value : next(items, isWanted);
+}
+
+test('owners are seen, and flushed progress outlasts a session', async (t) => {
+  const node = await start(t), { client } = node;
+  const events = new EventEmitter(), starts = on(events, 'start'), watch = client.watch(GROUP);
+  assert.deepEqual(await next(watch), {});
+  const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
+    if (shard.name === 'alice') {
+      const { offset, text, timeMs } = shard;
+      shard.save(7, TEXT, 1700);
+      shard.reportLoad(1.5);
+      events.emit('start', offset, text, timeMs, await shard.flush());
+    }
+    await shard.sleep(3600000);
+  }, { address: 'here:80', sessionMs: 300000 });
+  const running = worker.run();
+  try {
+    assert.deepEqual(await next(starts), [0, '', undefined, true]);
+    assert.deepEqual(await next(watch, (o) => o['bots/bob']), await client.owners(GROUP));
+    await client.deleteShards('bots', ['bob']);
+    assert.deepEqual(Object.keys(await next(watch, (o) => !o['bots/bob'])), ['bots/alice']);
+    assert.equal((await client.owner(GROUP, 'bots/alice')).address, 'here:80');
+    await node.expire(worker.member);
+    assert.deepEqual(await next(starts), [7, TEXT, 1700, true]);
+  } finally {
+    worker.stop();
+    await running;
+  }
+  assert.equal(await client.owner(GROUP, 'bots/alice'), undefined);
+});
+
+test('work that fails is called again', async (t) => {
+  let failures = 0;
+  const worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => shard.save(-1), {
+    warn: () => ++failures === 3 && worker.stop(),
+  });
+  await worker.run();
+});
+
+test('a mistake ends the worker', async (t) => {
+  const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail, { sessionMs: 1 });
+  await assert.rejects(worker.run(), { status: 400, message: /session/ });
+});
