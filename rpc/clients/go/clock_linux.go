@@ -1,0 +1,15 @@
+package roster
+
+import (
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+// now reads the clock of promises. All processes share it, and it runs while the machine sleeps.
+func now() time.Duration {
+	const clockBoottime = 7
+	var t syscall.Timespec
+	syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&t)), 0)
+	return time.Duration(t.Nano())
+}

@@ -1,0 +1,52 @@
+// Counter is the program that the conformance suite judges.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"roster"
+)
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func step(shard *roster.Shard) {
+	offset := shard.Position().Offset + 1
+	fmt.Println(shard.ID, shard.OwnerEpoch, offset)
+	must(shard.Save(roster.Position{Offset: offset}))
+	time.Sleep(10 * time.Millisecond)
+}
+
+func work(ctx context.Context, shard *roster.Shard) error {
+	mode := os.Args[5]
+	for ctx.Err() == nil || mode == "stubborn" {
+		step(shard)
+		if mode == "finish" && shard.Name == "0" {
+			shard.Finish()
+			break
+		}
+	}
+	for i := 0; mode == "slow" && i < 20; i++ {
+		step(shard)
+	}
+	return nil
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	session, err := time.ParseDuration(os.Args[4] + "ms")
+	must(err)
+	must(roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
+		Group: os.Args[2], Topics: os.Args[3:4], Session: session, Work: work}.Run(ctx))
+}

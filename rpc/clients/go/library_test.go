@@ -1,0 +1,95 @@
+package roster_test
+
+// What the conformance suite does not reach.
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"roster"
+	"roster/rostertest"
+)
+
+const group = "night crew"
+
+var background = context.Background()
+
+func expect(t *testing.T, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func start(t *testing.T) (*rostertest.Throwaway, roster.Worker) {
+	node := rostertest.Start(t)
+	expect(t, node.Client.CreateShards(background, "bots", "alice", "bob"), nil)
+	return node, roster.Worker{Client: node.Client, Group: group, Topics: []string{"bots"}}
+}
+
+func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
+	node, worker := start(t)
+	ctx, stop := context.WithCancel(background)
+	saved := roster.Position{Offset: 7, Text: "page \"4\"\n\\ é", TimeMs: 1700}
+	starts, ended := make(chan roster.Position), make(chan error)
+	worker.Address, worker.Session = "here:80", 5*time.Minute
+	worker.Work = func(ctx context.Context, shard *roster.Shard) error {
+		if first := shard.Position(); shard.Name == "alice" {
+			shard.ReportLoad(1.5)
+			expect(t, shard.Save(saved), nil)
+			expect(t, shard.Flush(), nil)
+			starts <- first
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	go func() { ended <- worker.Run(ctx) }()
+	expect(t, <-starts, roster.Position{})
+	all, err := node.Client.Owners(ctx, group)
+	expect(t, err, nil)
+	expect(t, all["bots/alice"].Address, "here:80")
+
+	watching, enough := context.WithCancel(ctx)
+	expect(t, node.Client.Watch(watching, group, func(owners map[string]*roster.Owner) {
+		if owners["bots/bob"] != nil {
+			expect(t, node.Client.DeleteShards(ctx, "bots", "bob"), nil)
+		} else {
+			expect(t, owners, map[string]*roster.Owner{"bots/alice": all["bots/alice"]})
+			enough()
+		}
+	}), context.Canceled)
+
+	owner, err := node.Client.Owner(ctx, group, "bots/alice")
+	expect(t, err, nil)
+	expect(t, node.Expire(ctx, owner.Member), nil)
+	expect(t, <-starts, saved)
+	stop()
+	expect(t, <-ended, nil)
+	owner, err = node.Client.Owner(background, group, "bots/alice")
+	expect(t, owner == nil && err == nil, true)
+}
+
+func TestWorkThatFailsIsCalledAgain(t *testing.T) {
+	_, worker := start(t)
+	ctx, stop := context.WithCancel(background)
+	var failures atomic.Int32
+	worker.Work = func(_ context.Context, shard *roster.Shard) error {
+		err := shard.Save(roster.Position{Offset: -1})
+		if err != nil && failures.Add(1) == 3 {
+			stop()
+		}
+		return err
+	}
+	expect(t, worker.Run(ctx), nil)
+}
+
+func TestAMistakeEndsTheWorker(t *testing.T) {
+	_, worker := start(t)
+	worker.Session = time.Millisecond
+	var refused *roster.RefusedError
+	expect(t, errors.As(worker.Run(background), &refused) && refused.Status == 400, true)
+}

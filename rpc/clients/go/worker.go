@@ -1,0 +1,44 @@
+package roster
+
+import (
+	"context"
+	"log"
+	"time"
+)
+
+// Worker keeps a process in a group. The fields after Work are optional.
+type Worker struct {
+	Client *Client
+	Group  string
+	Topics []string
+
+	// Work runs in a goroutine of its own for each shard that this process owns. It must return
+	// soon after its context has ended. If it still runs when the cluster's promise ends, THE
+	// PROCESS IS KILLED. If it returns while the shard stays here, it is called again.
+	Work func(context.Context, *Shard) error
+
+	Address  string        // what those who look up an owner are told
+	Session  time.Duration // how long the shards of a silent machine wait for it
+	Capacity int           // how much load this worker takes, compared with the others
+	Name     string        // a name that outlasts restarts
+	Back     time.Duration // how long the shards wait for the next worker of that name
+	Log      *log.Logger   // takes the warnings, in place of the standard logger
+}
+
+// Run works until ctx ends, hands all shards over, and returns nil. It outlasts any outage, and
+// fails only on what no repetition would mend.
+func (w Worker) Run(ctx context.Context) error {
+	if w.Log == nil {
+		w.Log = log.Default()
+	}
+	for {
+		if err := live(ctx, w); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(restTime):
+		}
+	}
+}
