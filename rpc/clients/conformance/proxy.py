@@ -17,7 +17,8 @@ def ask(address, method, path, content=None, content_type="application/json"):
     with contextlib.closing(http.client.HTTPConnection(address)) as link:
         link.request(method, path, content, {"Content-Type": content_type} if content_type else {})
         reply = link.getresponse()
-        return Answer(reply.status, json.loads(reply.read() or "{}"))
+        text = reply.read()
+        return Answer(reply.status, json.loads(text) if text.startswith(b"{") else {})
 
 
 def refusal(status, error, code, location=None):

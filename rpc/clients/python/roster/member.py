@@ -13,7 +13,7 @@ from .shard import Shard
 
 log = logging.getLogger("roster")
 REST_S = 1  # after a refusal, and before work that has ended by itself is called again
-PROMPT_S = 1  # While work goes on, a silent node is given up after so long.
+PROMPT_S = 1  # While work goes on, a silent node gets so long, or a ninth of the promise.
 
 
 class Member:
@@ -99,7 +99,7 @@ class Member:
                 "released": {i: e for i, e in self.release.items() if i not in self.running},
                 "finished": {s.id: s.owner_epoch for s in finished},
                 "load": {i: s._load for i, s in self.shards.items() if s._load is not None},
-            }, wait_s + (PROMPT_S if sent < self.stop_at else ANSWER_S))
+            }, wait_s + (max(PROMPT_S, self.valid_s / 9) if sent < self.stop_at else ANSWER_S))
             if told:
                 self.settle(told.get("refused", {}), saves, finished, over)
                 self.renew(sent, told["valid_ms"] / 1000)

@@ -1,4 +1,4 @@
-"""What the conformance suite does not reach. The other libraries have the same tests."""
+"""What the conformance suite does not reach."""
 
 import queue
 import unittest
@@ -38,6 +38,23 @@ class Library(unittest.TestCase):
             self.node.expire(owner["member"])
             self.assertEqual(starts.get(), (7, TEXT, 1700, True))
         self.assertIsNone(client.owner(GROUP, "bots/alice"))
+
+    def test_shards_wait_for_the_next_worker_of_a_name(self):
+        starts = queue.Queue()
+
+        def worker(name):
+            def work(shard):
+                starts.put(name)
+                shard.sleep(3600)
+
+            return roster.Worker(self.client, GROUP, ["bots"], work, name=name, session_ms=300000,
+                                 back_ms=300000)
+
+        with worker("a"):
+            self.assertEqual([starts.get(), starts.get()], ["a", "a"])
+            for _ in range(2):
+                with worker("b"):
+                    self.assertEqual(starts.get(), "b")
 
     def test_work_that_fails_is_called_again(self):
         names = queue.Queue()

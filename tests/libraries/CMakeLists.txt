@@ -1,0 +1,10 @@
+# The Python library and the conformance suite. The program `run` here has all four libraries.
+set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
+add_test(NAME libraries.python COMMAND /usr/bin/python3 ${clients}/python/tests/test_library.py)
+add_test(NAME libraries.conformance COMMAND /usr/bin/python3 ${clients}/conformance/run
+    -- /usr/bin/python3 ${clients}/python/tests/counter.py)
+add_test(NAME libraries.page COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/page.py)
+set_tests_properties(libraries.page libraries.python libraries.conformance PROPERTIES TIMEOUT 600
+    ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
+set_tests_properties(libraries.conformance PROPERTIES LABELS long)
+add_test(NAME libraries.edits COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted --check)
