@@ -26,7 +26,7 @@ void caller_give_time(struct caller *caller, bool is_served)
 }
 
 /* The library does not look at a suspended connection, so clients that are gone would keep their
- * places. A client that has only ended its own direction still gets its answer. */
+ * places. A client that has only ended its own direction counts as gone, as in the library. */
 static void on_hung_up(struct port_source *source)
 {
     struct caller *caller = (struct caller *)source;

@@ -10,6 +10,7 @@
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
+#include "server/http/refusal.h"
 #include "server/http/writer.h"
 #include "server/server.h"
 #include "server/workers/beat_answer.h"
@@ -30,7 +31,8 @@ struct beat {
 struct round {
     struct exchange *exchange;
     bool is_list;
-    bool is_stepping; /* a step runs, or waits for its turn */
+    bool is_too_large; /* its answers have used up workers.queued.max.bytes */
+    bool is_stepping;  /* a step runs, or waits for its turn */
     size_t count;
     size_t sent;
     size_t hurried;
@@ -69,6 +71,11 @@ static void finish(struct round *round)
 {
     struct exchange *exchange = round->exchange;
     int64_t items = 0;
+    if (round->is_too_large) {
+        refusal_by_memory(exchange);
+        exchange_resume(exchange);
+        return;
+    }
     for (const struct beat *beat = round->beats; beat < round->beats + round->count; beat++) {
         const struct worker_beat_response *response = beat->response;
         int16_t error = response->error_code;
@@ -95,10 +102,16 @@ static void go_on(struct exchange *exchange);
 static void on_answered(struct call *call, const void *response)
 {
     struct beat *beat = (struct beat *)call;
+    struct round *round = beat->round;
+    struct exchange *exchange = round->exchange;
     beat->response = response;
-    beat->round->answered++;
-    exchange_charge(beat->round->exchange);
-    go_on(beat->round->exchange);
+    round->answered++;
+    if (!exchange_charge(exchange) ||
+        (round->is_list && exchange->charged_bytes > exchange->port->options.queued_bytes_max)) {
+        round->is_too_large = true;
+        round->count = round->sent;
+    }
+    go_on(exchange);
 }
 
 static void send_beat(struct round *round, struct beat *beat)
@@ -121,7 +134,7 @@ static void step(void *data, bool is_whole)
     (void)is_whole;
     if (round->sent < round->count) {
         send_beat(round, &round->beats[round->sent++]);
-    } else {
+    } else if (round->hurried < round->count) {
         struct driver *driver = &round->exchange->server->driver;
         struct beat *beat = &round->beats[round->hurried++];
         if (beat->response == NULL) {

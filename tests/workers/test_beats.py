@@ -1,7 +1,6 @@
 """Beats as JSON over HTTP, alone and in lists, and what becomes of held ones."""
 
 import signal
-import socket
 import time
 
 import door
@@ -62,9 +61,8 @@ class Alone(door.Case):
     def test_a_client_that_hangs_up_keeps_its_shards_but_no_connection(self):
         held = self.one.hold()
         self.wait_held(1)
-        held.sock.shutdown(socket.SHUT_WR)
+        held.close()
         self.wait_held(0)
-        self.assertEqual(held.answer().json["version"], self.one.version)
         self.assertNotIn("shards", self.one.beat())
 
     def listed(self, members, **more):

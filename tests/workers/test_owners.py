@@ -172,10 +172,19 @@ class Three(door.Case):
             return all(base.log_text(cluster, i).count("snapshot_taken") > 2
                        for i in cluster.alive())
         self.wait(fill_log, 10, "the nodes take no snapshots")
+        others = cluster.alive()
+        for i in others:
+            cluster.kill(i, signal.SIGSTOP)
+        cluster.spawn(away)
+        self.wait_log(cluster, away, "listener=workers", 2)
+        self.assertIsNone(Router().look(ports[away - 1]), "it has not caught up")
+        for i in others:
+            cluster.kill(i, signal.SIGCONT)
         cluster.start()
         for router, port in zip(routers, ports):
             self.wait(lambda: router.look(port) and router.owners == owners_of([last]), 10,
                       "a router does not learn the owners")
+        self.assertIn("installed=1", base.log_text(cluster, away))
         self.assertEqual(len({router.version for router in routers}), 1)
 
         for port in ports:

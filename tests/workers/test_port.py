@@ -64,8 +64,8 @@ class Port(door.Case):
         self.wait_held(1)
         with socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S) as silent:
             self.assertEqual(silent.recv(1), b"")
-        held.sock.shutdown(socket.SHUT_WR)
-        self.assert_refused(held.answer(), 503, "version")
+        self.cluster.kill(1, signal.SIGTERM)
+        self.assert_refused(held.answer(), 503, "Ask another")
 
     def test_memory(self):
         one = door.Member(self.begin(settings={"workers.queued.max.bytes": 65536}, shards=1000))
@@ -84,6 +84,10 @@ class Port(door.Case):
             one.beat()
         self.wait(lambda: used() == 0, 5, "the memory stays in use")
         one.beat(progress=one.shards)
+        self.wait(lambda: used() == 0, 5, "the memory stays in use")
+        beats = [{"group": "g", "member": one.id}] * 5
+        self.assert_refused(ask.send(self.port, "PUT", "/v1/beats", {"beats": beats}), 429,
+                            "workers.queued.max.bytes")
 
     def test_few_open_files(self):
         with door.Throwaway(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE,

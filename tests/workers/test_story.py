@@ -24,7 +24,8 @@ class Story(door.Case):
         self.assert_nothing_moves(members, [4, 3, 3])
         told = most.beat(finished={parent: most.shards[parent]["owner_epoch"]})
         self.assertNotIn("refused", told)
-        self.assert_nothing_moves(members, [4, 4, 3], but=parent)
+        self.wait(lambda: most.beat() and parent not in most.shards, 10, "the parent stays")
+        self.assert_nothing_moves(members, [4, 4, 3])
         self.assertEqual({name for member in members for name in member.shards},
                          {f"jobs/{n}" for n in range(12)} - {parent})
 
@@ -39,8 +40,8 @@ class Story(door.Case):
         members.pop(0).leave()
         self.assert_nothing_moves(members, [6, 5])
 
-    def assert_nothing_moves(self, members, counts, but=None):
-        before = [{k: v for k, v in member.shards.items() if k != but} for member in members]
+    def assert_nothing_moves(self, members, counts):
+        before = [member.shards for member in members]
         self.settle(members, counts)
         for shards, member in zip(before, members):
             self.assertLessEqual(shards.items(), member.shards.items())
