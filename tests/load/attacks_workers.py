@@ -108,3 +108,19 @@ def ask_route(method, route, status, e, measured):
 for row in (("GET", OWNERS + "/{topic}/{name}", 200), ("GET", "/leaderz", 200),
             ("POST", "/v1/expire/{member}", 403)):
     attack("workers", f"{row[0]} {row[1]}")(functools.partial(ask_route, *row))
+
+
+@attack("workers", "POST /v1/topics/{topic}/shards, each with 10,000 long names", is_sliced=True)
+def _(e, measured):
+    topics = [e.new_name() for _ in range(AT_ONCE // 2)]  # the cluster has room for no more
+    names = [f"{i:x>100}" for i in range(e.part(10_000))]
+    with measured():
+        for body in ({"create": names}, {"delete": names}):
+            at_once(lambda t: ask(e, "POST", f"/v1/topics/{t}/shards", body), topics * 2)
+    delete_topics(e, [topics])
+
+
+@attack("workers", f"PUT {MEMBER}, with the loads of 5,000 shards", is_sliced=True)
+def _(e, measured):
+    with crew(e, AT_ONCE, e.part(5000)) as workers, measured():
+        at_once(lambda one: one.beat(load=dict.fromkeys(one.shards, 1.5)), workers)
