@@ -37,10 +37,10 @@ ALONE_S = LIMIT_S * timing.PATIENCE
 SCRIPT = """#!/bin/sh
 note() {
     read now _ </proc/uptime
-    echo "$1 $ROSTER_SHARD $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
+    echo "$1 $ROSTER_PARTITION $next $ROSTER_OWNER_EPOCH $NAME $$ $now" >>"$J/journal"
 }
 next=$ROSTER_OFFSET
-exec 9>"$J/lock.$ROSTER_SHARD"
+exec 9>"$J/lock.$ROSTER_PARTITION"
 flock -n 9 || { note conflict; exit 1; }
 trap 'stop=1' TERM
 while [ -z "$stop" ]; do
@@ -89,12 +89,12 @@ class Copies:
         script.write_text(SCRIPT)
         script.chmod(0o755)
 
-    def start_copy(self, *options, work=("--group", "g", "--topic", "jobs")):
+    def start_copy(self, *options, work=("--group", "g", "--topic", "jobs"), program=ROSTERCTL):
         self.number += 1
         name = f"w{self.number}"
         with open(self.place / f"{name}.err", "wb") as err:
             self.copies[name] = subprocess.Popen(
-                [ROSTERCTL, "work", "-b", ",".join(map(self.cluster.workers, self.cluster.ids)),
+                [program, "work", "-b", ",".join(map(self.cluster.workers, self.cluster.ids)),
                  *work, "--commit-interval=0", f"--session-timeout-ms={SESSION_MS}", *options,
                  "--", str(self.place / "shard")],
                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=err,

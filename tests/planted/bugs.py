@@ -52,6 +52,13 @@ BUGS = {
     62: Bug("a beat is answered without a proof that the node leads", ("crew",)),
     63: Bug("a removed worker loses its shards at once", ("crew",)),
     64: Bug("a topic that is made anew does not wait for the old one's workers", ("crew",)),
+    # jepsen/planted hunts those that have no suite here.
+    50: Bug("the commands of a stopped worker go on", ()),
+    51: Bug("a removed worker's shards are free at once", ()),
+    52: Bug("a worker is promised more than its session", ()),
+    53: Bug("progress that comes with a release is lost", ()),
+    54: Bug("a run of --cron starts before it is stored", ()),
+    55: Bug("the owner epoch wraps around", ()),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 

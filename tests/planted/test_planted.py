@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import runpy
 import sys
 import tempfile
 import types
@@ -58,8 +59,10 @@ class Planted(unittest.TestCase):
         self.assertEqual(hunt_rules.words_of("nothing"), "fails")
 
     def test_each_bug_has_a_suite_and_the_short_plan_is_part_of_the_long(self):
+        chaos = runpy.run_path(str(bugs.ROOT / "jepsen/planted"))["PLAN"]
         for bug, about in bugs.BUGS.items():
-            self.assertTrue(about.suites and set(about.suites) <= set(bugs.SUITES), bug)
+            self.assertTrue(about.suites or bug in chaos, bug)
+            self.assertLessEqual(set(about.suites), set(bugs.SUITES), bug)
         for bug, suite in bugs.SHORT:
             self.assertIn(suite, bugs.BUGS[bug].suites)
 

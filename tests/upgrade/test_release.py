@@ -14,6 +14,7 @@ sys.path.insert(0, str(HERE.parent / "admin"))
 from operated import OperatedTest  # noqa: E402
 import base  # noqa: E402
 from test_ctl import rosterctl  # noqa: E402
+from test_work import ALONE_S, Copies, journal, now as uptime  # noqa: E402
 
 RELEASED_LEVEL, PRESENT_LEVEL = 0, 2
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
@@ -106,6 +107,25 @@ class Release(OperatedTest):
             cluster.spawn(2)
             self.run_as(third, 3)
             self.assertEqual(self.levels()["feature_level"], level)
+
+
+class Workers(Copies, base.ClusterTest):
+    def test_a_new_worker_takes_over_from_a_released_one(self):
+        """The two share a group over different ports. Offsets stay, and owner epochs rise."""
+        def wait_shares(*wanted):
+            self.wait(lambda: tuple(map(len, self.owned().values())) == wanted, 20, "not shared")
+
+        self.cluster = self.start(1, {"group.consumer.min.heartbeat.interval.ms": 200,
+                                      "group.consumer.heartbeat.interval.ms": 200})
+        self.prepare(2)
+        old = self.start_copy("-b", self.cluster.bootstrap(),
+                              program=pathlib.Path(Release.released).with_name("rosterctl"))
+        wait_shares(2)
+        self.start_copy()
+        wait_shares(1, 1)
+        self.copies[old].terminate()
+        wait_shares(0, 2)
+        self.assertEqual(journal.judge(self.text(), range(2), {}, uptime(), ALONE_S, 0), [])
 
 
 if __name__ == "__main__":
