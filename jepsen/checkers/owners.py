@@ -118,4 +118,6 @@ def count(groups):
     epochs = {(group, line.shard, line.epoch) for group, line in lines if line.epoch}
     return {"strikes": sum(line.what in STRIKES for _, line in lines),
             "handovers": len(epochs) - len({key[:2] for key in epochs}),
+            "dismissals": sum(log.count(" dismissed group=") for _, log in groups.values()),
+            "offsets_read": sum(line.what == "saved" for _, line in lines),
             "cron_runs": sum(line.what == "run" for _, line in lines)}

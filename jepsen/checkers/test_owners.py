@@ -38,4 +38,5 @@ class Owners(unittest.TestCase):
         groups = group(BEFORE + "begin a 1 5 0; kill a - 0 0; begin b 0 6 2; begin c 1 6 0; "
                        "stop b - 0 0; spared b - 0 0; begin c 0 7 2")
         self.assertEqual(owners.takeovers(groups), {"kill": [2]})
-        self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0})
+        self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0,
+                                                "dismissals": 0, "offsets_read": 0})

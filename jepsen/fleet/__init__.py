@@ -159,10 +159,10 @@ class Fleet:
             return None if is_over else chance.choice(self.strikes)
 
     def ask(self, call):
-        """Tries a call of Kafka's protocol once. Returns None if there was no answer."""
-        with groups.Coordinator(self.lab) as coordinator, contextlib.suppress(OSError):
-            return call(coordinator.client) if coordinator.find() else None
-        return None
+        """Tries a call of Kafka's protocol once, at the node that was last seen to lead."""
+        node = self.lab.nodes[self.lab.names[self.lab.watch.led_by or 1]]
+        with contextlib.suppress(OSError), groups.Client(*node, 3.0) as client:
+            call(client)
 
     def read(self):
         """Writes down the offsets that the cluster has stored, again and again."""

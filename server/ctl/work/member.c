@@ -12,7 +12,13 @@
 #include "server/system/log.h"
 
 enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
-enum { STATUS_NOT_FOUND = 404, STATUS_NOT_NOW = 409, STATUS_GONE = 410, STATUS_LIMIT = 429 };
+enum {
+    STATUS_NOT_FOUND = 404,
+    STATUS_TOO_SLOW = 408,
+    STATUS_NOT_NOW = 409,
+    STATUS_GONE = 410,
+    STATUS_LIMIT = 429
+};
 
 static const char topic_hint[] =
     " hint=\"rosterctl topic create and rosterctl shard create make one, too\"";
@@ -57,7 +63,8 @@ static void take_refusal(struct worker *worker, const struct link_answer *answer
     struct member *member = &worker->member;
     const char *group = worker->options.group;
     long status = answer->status;
-    if (status == STATUS_NOT_FOUND || status == STATUS_NOT_NOW || status == STATUS_LIMIT) {
+    if (status == STATUS_NOT_FOUND || status == STATUS_TOO_SLOW || status == STATUS_NOT_NOW ||
+        status == STATUS_LIMIT) {
         log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"%s", group,
                     status, answer->message, status == STATUS_NOT_FOUND ? topic_hint : "");
         member->retry_at_ms += REFUSED_PAUSE_MS;
