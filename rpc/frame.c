@@ -124,15 +124,3 @@ size_t frame_begin_request(struct buf *buf,
     }
     return start;
 }
-
-enum codec_error frame_read_response(struct reader *reader,
-                                     const struct api *api,
-                                     int version,
-                                     int32_t correlation_id)
-{
-    if ((int32_t)reader_be32(reader) != correlation_id || reader_is_failed(reader)) {
-        return CODEC_MALFORMED;
-    }
-    bool is_flexible = api_is_flexible(api, version) && api->key != API_ApiVersions;
-    return is_flexible ? skip_tagged_section(reader) : CODEC_OK;
-}

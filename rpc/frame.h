@@ -65,11 +65,4 @@ size_t frame_begin_request(struct buf *buf,
                            int32_t correlation_id,
                            struct span client_id);
 
-/* Reads a response's header. Afterwards the reader is at the body. Returns CODEC_MALFORMED also if
- * the response is for another request. */
-enum codec_error frame_read_response(struct reader *reader,
-                                     const struct api *api,
-                                     int version,
-                                     int32_t correlation_id);
-
 #endif

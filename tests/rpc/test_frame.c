@@ -248,37 +248,3 @@ Test(request, is_what_the_other_side_reads)
         buf_close(&buf);
     }
 }
-
-static enum codec_error read_response(struct span bytes, int key, int version, size_t *left)
-{
-    struct reader r = reader_of(bytes);
-    enum codec_error error = frame_read_response(&r, api_find(key), version, 7);
-    *left = reader_left(&r);
-    return error;
-}
-
-Test(response, is_read_as_it_was_begun)
-{
-    const int keys[] = {API_Heartbeat, API_ApiVersions};
-    size_t left;
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-        for (int version = 0; version <= 4; version++) {
-            struct buf buf = BUF_EMPTY;
-            frame_begin_response(&buf, api_find(keys[i]), version, 7);
-            buf_append(&buf, "body", 4);
-            struct span content =
-                span_of(buf.data + FRAME_PREFIX_BYTES, buf.len - FRAME_PREFIX_BYTES);
-            cr_assert_eq(read_response(content, keys[i], version, &left), CODEC_OK);
-            cr_assert_eq(left, 4);
-            buf_close(&buf);
-        }
-    }
-    cr_assert_eq(read_response(SPAN_LITERAL("\0\0\0\x08"), API_Heartbeat, 0, &left),
-                 CODEC_MALFORMED, "another request's");
-    cr_assert_eq(read_response(SPAN_LITERAL("\0\0\0"), API_Heartbeat, 0, &left), CODEC_MALFORMED);
-    cr_assert_eq(read_response(SPAN_LITERAL("\0\0\0\x07"), API_Heartbeat, 4, &left),
-                 CODEC_MALFORMED, "no tagged section");
-    cr_assert_eq(read_response(SPAN_LITERAL("\0\0\0\x07\1\2\1xbody"), API_Heartbeat, 4, &left),
-                 CODEC_OK);
-    cr_assert_eq(left, 4);
-}
