@@ -29,7 +29,8 @@ class Browser:
         self.profile.cleanup()
 
     def call(self, method, **params):
-        request = {"id": 1, "method": method, "params": params, **self.session}
+        request = {"id": 1, "method": method, "params": params,
+                   **({} if method.startswith("SystemInfo") else self.session)}
         self.process.stdin.write(json.dumps(request).encode() + b"\0")
         self.process.stdin.flush()
         while True:
@@ -43,6 +44,9 @@ class Browser:
                 assert "result" in message, (request, message)
                 return message["result"]
             self.events.append(message)
+
+    def processor_s(self):
+        return sum(one["cpuTime"] for one in self.call("SystemInfo.getProcessInfo")["processInfo"])
 
     def heard(self, method):
         return [event["params"] for event in self.events if event["method"] == method]
