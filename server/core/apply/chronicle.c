@@ -73,7 +73,7 @@ static void note_step(struct draft *draft,
                       const struct member *member,
                       const struct consumer_step *step)
 {
-    struct arena *arena = &draft->arena;
+    struct arena *arena = &draft->state->arena;
     struct span name = draft_name(draft, member);
     struct run_set had = held(arena, consumer_owned(member), consumer_revoking(member));
     struct run_set has = held(arena, (struct held_runs){step->owned, step->owned_count},
@@ -106,12 +106,11 @@ void chronicle_step(struct state *state,
                     const struct member *member,
                     const struct consumer_step *step)
 {
-    struct draft draft;
     bool keeps_all = equal(consumer_owned(member), step->owned, step->owned_count) &&
                      equal(consumer_revoking(member), step->revoking, step->revoking_count);
-    if (!keeps_all && draft_resume(&draft, state, group)) {
-        note_step(&draft, member, step);
-        draft_save(&draft);
+    struct draft *draft = keeps_all ? NULL : draft_share(state, group);
+    if (draft != NULL) {
+        note_step(draft, member, step);
     }
 }
 

@@ -1,5 +1,7 @@
 #include "server/core/apply/draft.h"
 
+#include <stdlib.h>
+
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "server/core/facts/shard_names.h"
@@ -7,6 +9,7 @@
 bool draft_resume(struct draft *draft, struct state *state, struct group *group)
 {
     struct rebalance *rebalance = &draft->rebalance;
+    draft_flush(state);
     draft->state = state;
     draft->group = group;
     arena_init(&draft->arena, SIZE_MAX);
@@ -101,6 +104,28 @@ void draft_save(struct draft *draft)
     draft->rebalance.members = draft->group->members_count;
     timeline_put(draft->state, draft->group, &draft->rebalance);
     arena_close(&draft->arena);
+}
+
+struct draft *draft_share(struct state *state, struct group *group)
+{
+    if (timeline_progress(group) >= PROGRESS_DONE) {
+        return NULL;
+    }
+    if (state->draft == NULL || state->draft->group != group) {
+        struct draft *draft = memory_new(sizeof *draft);
+        draft_resume(draft, state, group);
+        state->draft = draft;
+    }
+    return state->draft;
+}
+
+void draft_flush(struct state *state)
+{
+    if (state->draft != NULL) {
+        draft_save(state->draft);
+        free(state->draft);
+        state->draft = NULL;
+    }
 }
 
 /* ---- Names ---- */

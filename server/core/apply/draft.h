@@ -25,6 +25,13 @@ void draft_advance(struct draft *draft, enum rebalance_progress progress);
 /* Stores the rebalance, and ends the draft. */
 void draft_save(struct draft *draft);
 
+/* A proposal may have the steps of hundreds of members. They share one draft, because to read and
+ * store it costs ten times as much as a step. NULL: no rebalance is under way. */
+struct draft *draft_share(struct state *state, struct group *group);
+/* Saves that draft, if there is one. Any other draft does so first, and so must the proposal's end.
+ */
+void draft_flush(struct state *state);
+
 /* These copy a text, or the name of a member, with at most TIMELINE_TEXT_BYTES. */
 struct span draft_text(struct draft *draft, struct span text);
 struct span draft_name(struct draft *draft, const struct member *member);

@@ -2,7 +2,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
-#include "server/core/facts/timeline.h"
+#include "server/core/apply/draft.h"
 
 enum { ARENA_KEPT = 256 << 10 };
 /* Each proposal frees so many offsets of deleted groups, and one more for each of its bytes. That
@@ -104,6 +104,7 @@ int state_apply(struct state *state,
     arena_reset(&state->arena, ARENA_KEPT);
     buf_close(&whole);
     state_sweep_offsets(state, &state->editions, SWEPT_ROWS + (uint32_t)records.len);
+    draft_flush(state);
     timeline_trim(state);
     state_seal(state);
     return result < 0 ? -1 : count;

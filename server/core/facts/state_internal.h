@@ -52,6 +52,7 @@ struct state {
     struct state_events events;
     void *events_ctx;
     struct owners_observer observer;
+    struct draft *draft;            /* apply/draft.h; NULL between two proposals */
     uint64_t topics_version_before; /* the proposal that is being applied */
     struct arena arena;             /* for the record that is being applied */
 };

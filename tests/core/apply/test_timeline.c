@@ -116,6 +116,31 @@ Test(timeline, the_next_rebalance_inherits_what_is_between_two_owners)
     cr_assert_eq(told(0).moved, 5);
 }
 
+Test(timeline, steps_of_two_groups_in_one_proposal_stay_apart)
+{
+    uint64_t groups[] = {g, consumers_group(&t, "other")};
+    uint64_t members[2];
+    for (int i = 0; i < 2; i++) {
+        g = groups[i];
+        consumers_join(&t, g, "idle");
+        members[i] = join(i == 0 ? "a" : "b");
+    }
+    for (uint64_t count = 1; count <= 5; count++) {
+        struct record_run run = {topic, 0, count};
+        g = groups[count == 3];
+        struct record_consumer_current step = {.group = g,
+                                               .member = members[count == 3],
+                                               .epoch = trial_facts(&t, g)->generation,
+                                               .owned = &run,
+                                               .owned_count = 1};
+        record_append(&t.records, RECORD_CONSUMER_CURRENT, &step);
+    }
+    trial_apply(&t);
+    cr_assert_str_eq(moves(0), "0+5:-a ");
+    g = groups[1];
+    cr_assert_str_eq(moves(0), "0+3:-b ");
+}
+
 Test(timeline, limits_of_a_group)
 {
     uint64_t a = join("a");
