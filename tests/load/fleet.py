@@ -10,18 +10,19 @@ import time
 import uuid
 
 LENGTH = re.compile(rb"Content-Length: (\d+)")
-LOCATION = re.compile(rb"Location: http://[\d.]+:(\d+)")
 RETRY_S = 0.05
 
 
 class Fleet:
     def __init__(self, cluster, session_ms):
-        self.session_ms = session_ms
-        self.ports = list(cluster.workers_ports.values())
+        self.cluster, self.session_ms = cluster, session_ms
+        self.find_leader()
         self.poll, self.clients, self.resting = select.epoll(), {}, collections.deque()
-        self.leader = None  # the port that the last redirection named
         self.statuses = collections.Counter()
         self.back_at = []  # when workers were accepted again after an error
+
+    def find_leader(self):
+        self.leader = self.cluster.workers_ports[self.cluster.wait_leader()]
 
     def run(self, seconds, until=None):
         """Serves the clients for so long, or [until] something holds, which it must by then."""
@@ -56,7 +57,6 @@ class Client:
         text = json.dumps(body) if body else ""
         try:
             if self.socket is None:
-                self.port = self.answered_at and self.fleet.leader or self.port
                 self.socket = socket.socket()
                 self.fleet.clients[self.socket.fileno()] = self
                 self.socket.connect(("127.0.0.1", self.port))
@@ -72,11 +72,11 @@ class Client:
         self.socket.close()
         self.socket, self.input = None, b""
 
-    def move(self, port=None):
+    def move(self):
         self.close()
-        if port or self.port == self.fleet.leader:
-            self.fleet.leader = port
-        self.port = port or self.fleet.ports[self.fleet.ports.index(self.port) - 1]
+        if self.port == self.fleet.leader:
+            self.fleet.find_leader()
+        self.port = self.fleet.leader
         self.rest()
 
     def rest(self):
@@ -96,7 +96,7 @@ class Client:
         status, self.input = int(head[9:12]), b""
         self.fleet.statuses[status] += 1
         if status == 307:
-            return self.move(int(LOCATION.search(head)[1]))
+            return self.move()
         if status == 503:
             return self.rest()
         if status > 201:
