@@ -27,7 +27,10 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
-    int32_t positions; /* how many shards of the response have theirs */
+
+    /* The lengths of the lists of its answer, and the hash of the holding that they come from. */
+    int32_t shards_count, release_count;
+    uint64_t holding;
 
     /* These are good for one decision. */
     struct live_group *live;

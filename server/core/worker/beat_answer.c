@@ -8,7 +8,7 @@
 #include "server/core/worker/position.h"
 #include "server/core/worker/shard_id.h"
 
-enum { TEXT_BYTES_AT_ONCE = 64 << 10 };
+enum { SHARDS_AT_ONCE = 16 };
 
 /* The version on which the answer builds; 0: none. A version from before the first one is that of
  * an earlier member with this id, whose shards are not this one's. */
@@ -53,89 +53,89 @@ uint64_t beat_answer_version(const struct beat *beat)
     return fits;
 }
 
-/* Tells where the work begins, for the next shard of the response. Returns the bytes of its text.
- */
-static size_t tell_position(struct beat *beat, struct shard_id id)
+/* ---- The lists. Long ones are made in slices, and the facts may change in between ---- */
+
+static uint64_t holding_of(const struct member *member)
 {
-    struct worker_position *told = &beat->response->shards[beat->positions++];
-    const struct offset_row *row = offsets_find(&beat->group->offsets, id.topic->id, id.partition);
-    struct worker_position stored = position_of_row(row);
-    int64_t end = lineage_shard(id.topic, id.partition)->end;
-    told->offset = row == NULL && beat->member->consumer->worker.starts_latest && end > 0
-                       ? end
-                       : stored.offset;
-    told->time_ms = stored.time_ms;
-    told->text = arena_copy(beat->call->arena, stored.text);
-    return stored.text.len;
+    return member->consumer->holding == NULL ? 0 : member->consumer->holding->hash;
 }
 
-/* Texts may take megabytes, so the rest of them is copied in slices. If a shard is gone meanwhile,
- * the answer is out of date, and the client must ask again. */
-static const void *tell_more_positions(struct coordinator *c, struct call *call)
+/* Looks the worker up again. False: it does not hold the same any more. */
+static bool is_current(struct beat *beat)
+{
+    const struct group_slot *slot = state_group(beat->c->state, beat->request->group_id);
+    beat->group = slot == NULL ? NULL : slot->facts;
+    beat->member = slot == NULL ? NULL : group_member_by_id(slot->facts, beat->renewed);
+    return beat->member != NULL && holding_of(beat->member) == beat->holding;
+}
+
+/* Adds a shard to one of the lists, and returns how many bytes that took. */
+typedef size_t tell_fn(const struct beat *beat, struct shard_id id, int64_t owner_epoch);
+
+static size_t tell_owned(const struct beat *beat, struct shard_id id, int64_t owner_epoch)
+{
+    const struct offset_row *row = offsets_find(&beat->group->offsets, id.topic->id, id.partition);
+    struct worker_position told = position_of_row(row);
+    int64_t end = lineage_shard(id.topic, id.partition)->end;
+    if (row == NULL && beat->member->consumer->worker.starts_latest && end > 0) {
+        told.offset = end;
+    }
+    told.shard = shard_id_write(beat->call->arena, id);
+    told.owner_epoch = owner_epoch;
+    told.text = arena_copy(beat->call->arena, told.text);
+    beat->response->shards[beat->response->shards_count++] = told;
+    return told.shard.len + told.text.len;
+}
+
+static size_t tell_release(const struct beat *beat, struct shard_id id, int64_t owner_epoch)
+{
+    struct worker_shard told = {shard_id_write(beat->call->arena, id), owner_epoch};
+    beat->response->release[beat->response->release_count++] = told;
+    return told.shard.len;
+}
+
+/* False: the answer is out of date. */
+static bool tell_run(struct beat *beat, struct held_run run, tell_fn *tell)
+{
+    for (int32_t p = run.first; p < run.first + run.count; p++) {
+        struct shard_id id = {state_topic_by_id(beat->c->state, run.topic), p};
+        if (id.topic == NULL ||
+            (pace_step(beat->call->pace, tell(beat, id, (int64_t)run.position)) &&
+             !is_current(beat))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const void *make_lists(struct coordinator *c, struct call *call)
 {
     struct beat *beat = container_of(call->hold, struct beat, hold);
-    while (beat->positions < beat->response->shards_count) {
-        const struct worker_position *next = &beat->response->shards[beat->positions];
-        const struct group_slot *slot = state_group(c->state, beat->request->group_id);
-        struct shard_id id = shard_id_read(c->state, next->shard);
-        beat->group = slot == NULL ? NULL : slot->facts;
-        beat->member = slot == NULL ? NULL : group_member_by_id(slot->facts, beat->renewed);
-        if (beat->member == NULL ||
-            shard_id_held(id, beat->group, beat->member, next->owner_epoch) == NULL) {
-            return call->kind->error(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
-        }
-        pace_step(call->pace, tell_position(beat, id));
-    }
-    return beat->response;
-}
-
-static void tell_run(struct beat *beat, const struct held_run *run, size_t *text_bytes)
-{
-    struct shard_id id = {state_topic_by_id(beat->c->state, run->topic), run->first};
-    for (; id.partition < run->first + run->count; id.partition++) {
-        struct worker_position *told = &beat->response->shards[beat->response->shards_count++];
-        told->shard = shard_id_write(beat->call->arena, id);
-        told->owner_epoch = (int64_t)run->position;
-        if (*text_bytes < TEXT_BYTES_AT_ONCE) {
-            *text_bytes += tell_position(beat, id);
-        }
-    }
-}
-
-static void tell_shards(struct beat *beat, uint64_t version)
-{
     struct worker_beat_response *response = beat->response;
-    struct held_runs owned = consumer_owned(beat->member);
-    uint64_t since = since_of(beat);
-    size_t text_bytes = 0;
-    response->has_shards = true;
-    response->since = (int64_t)since;
-    response->shards = arena_alloc_raw(
-        beat->call->arena, (size_t)count_between(owned, since, version) * sizeof *response->shards);
-    for (int32_t i = 0; i < owned.count; i++) {
-        if (owned.at[i].position > since && owned.at[i].position <= version) {
-            tell_run(beat, &owned.at[i], &text_bytes);
+    bool is_good = is_current(beat);
+    (void)c;
+    response->shards_count = response->release_count = 0; /* a chore may be begun anew */
+    response->shards =
+        arena_alloc_raw(call->arena, (size_t)beat->shards_count * sizeof *response->shards);
+    response->release =
+        arena_alloc_raw(call->arena, (size_t)beat->release_count * sizeof *response->release);
+    for (int32_t i = 0; is_good && response->shards_count < beat->shards_count; i++) {
+        struct held_run run = consumer_owned(beat->member).at[i];
+        if (run.position > (uint64_t)response->since &&
+            run.position <= (uint64_t)response->version) {
+            is_good = tell_run(beat, run, tell_owned);
         }
     }
+    for (int32_t i = 0; is_good && response->release_count < beat->release_count; i++) {
+        struct held_run run = consumer_revoking(beat->member).at[i];
+        int32_t room = beat->release_count - response->release_count;
+        run.count = run.count < room ? run.count : room;
+        is_good = tell_run(beat, run, tell_release);
+    }
+    return is_good ? response : call->kind->error(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-static void tell_release(const struct beat *beat)
-{
-    struct worker_beat_response *response = beat->response;
-    struct arena *arena = beat->call->arena;
-    struct held_runs revoking = consumer_revoking(beat->member);
-    int64_t count = held_runs_partitions(revoking.at, revoking.count);
-    count = count < LIMIT_BEAT_SHARDS ? count : LIMIT_BEAT_SHARDS;
-    response->release = arena_alloc_raw(arena, (size_t)count * sizeof *response->release);
-    for (const struct held_run *run = revoking.at; response->release_count < count; run++) {
-        struct shard_id id = {state_topic_by_id(beat->c->state, run->topic), run->first};
-        for (; id.partition < run->first + run->count && response->release_count < count;
-             id.partition++) {
-            response->release[response->release_count++] =
-                (struct worker_shard){shard_id_write(arena, id), (int64_t)run->position};
-        }
-    }
-}
+/* ---- The answer ---- */
 
 static void log_refused(const struct beat *beat)
 {
@@ -163,16 +163,21 @@ void beat_answer(struct beat *beat, uint64_t version)
     response->version = (int64_t)version;
     response->valid_ms = consumer_seat_valid_ms(beat->c, beat->member);
     if (response->version != beat->request->version) {
-        tell_shards(beat, version);
+        response->has_shards = true;
+        response->since = (int64_t)since_of(beat);
+        beat->shards_count =
+            (int32_t)count_between(consumer_owned(beat->member), since_of(beat), version);
     }
-    tell_release(beat);
+    int64_t revoking = count_between(consumer_revoking(beat->member), 0, UINT64_MAX);
+    beat->release_count = revoking < LIMIT_BEAT_SHARDS ? (int32_t)revoking : LIMIT_BEAT_SHARDS;
+    beat->holding = holding_of(beat->member);
     if (response->refused_count > 0) {
         log_refused(beat);
     }
     beat->c->counters.heartbeats++;
-    if (beat->positions < response->shards_count) {
-        reply_make(beat->c, beat->call, tell_more_positions);
+    if (beat->shards_count + beat->release_count > SHARDS_AT_ONCE) {
+        reply_make(beat->c, beat->call, make_lists);
     } else {
-        reply_send(beat->c, beat->call, response);
+        reply_send(beat->c, beat->call, make_lists(beat->c, beat->call));
     }
 }
