@@ -34,7 +34,8 @@ Test(runs, are_in_order)
 Test(runs, are_found)
 {
     struct run runs[] = {{1, 3, 2}, {1, 7, 1}, {4, 0, 5}};
-    struct held_run held[] = {{1, 3, 2, 1, 1}, {1, 7, 1, 1, 1}, {4, 0, 5, 1, 1}};
+    struct held_run held[] = {
+        {1, 3, 2, 1, false, 1}, {1, 7, 1, 1, false, 1}, {4, 0, 5, 1, false, 1}};
     for (uint64_t topic = 0; topic < 6; topic++) {
         for (int32_t p = -1; p < 10; p++) {
             int expected = -1;
