@@ -5,6 +5,8 @@
 #include "server/core/worker/beat.h"
 
 enum { SECOND_MS = 1000, IDLE_BEAT_MS = SECOND_MS / LIMIT_IDLE_BEATS };
+/* To wake the process costs about as much as a beat. So a crowd's idle beats end in bundles. */
+enum { CROWD_CALLS = 500, BUNDLE_MS = 16 };
 
 static int64_t least(int64_t a, int64_t b)
 {
@@ -19,7 +21,11 @@ static int64_t most(int64_t a, int64_t b)
 /* A promise is two waits old when the next one arrives, so half of it is left then. */
 int64_t beat_pace_idle_ms(const struct beat *beat)
 {
-    return beat->came_ms + least(consumer_seat_valid_ms(beat->c, beat->member) / 4, LIMIT_HOLD_MS);
+    int64_t hold_ms = least(consumer_seat_valid_ms(beat->c, beat->member) / 4, LIMIT_HOLD_MS);
+    int64_t due_ms = beat->came_ms + hold_ms;
+    bool is_bundled =
+        beat->c->parked >= CROWD_CALLS && hold_ms >= consumer_seat_unaware_ms(beat->c) + BUNDLE_MS;
+    return is_bundled ? due_ms - due_ms % BUNDLE_MS : due_ms;
 }
 
 static int64_t due_of(const struct beat *beat, uint64_t version)
