@@ -31,7 +31,8 @@ static int64_t count_between(struct held_runs runs, uint64_t since, uint64_t ver
     return count;
 }
 
-/* No step gains more than one answer takes, so each answer gets further. */
+/* Searches for the highest version whose new shards fit into one answer. The shards of one step
+ * always fit, so the client advances with each answer. */
 uint64_t beat_answer_version(const struct beat *beat)
 {
     const struct consumer_worker *worker = &beat->member->consumer->worker;

@@ -51,6 +51,13 @@ static void oust(const struct beat *beat, struct seat *seat, const struct member
     gate_wait(c, beat->live, beat->call);
 }
 
+static void refuse_name(const struct beat *beat)
+{
+    beat_refuse(beat, reply_refusal(beat->call, KAFKA_UNRELEASED_INSTANCE_ID,
+                                    "A Kafka consumer of the group has this name as its "
+                                    "instance id. Stop it, or choose another name."));
+}
+
 static void take_name(const struct beat *beat,
                       const struct member *holder,
                       struct record_consumer_member *record)
@@ -61,9 +68,7 @@ static void take_name(const struct beat *beat,
     if (seat->removal != CAUSE_NONE || batch_has_seat(beat->live, seat)) {
         gate_wait(c, beat->live, call);
     } else if (!consumer_is_worker(holder) && !holder->consumer->is_away) {
-        beat_refuse(beat, reply_refusal(call, KAFKA_UNRELEASED_INSTANCE_ID,
-                                        "A Kafka consumer of the group has this name as its "
-                                        "instance id. Stop it, or choose another name."));
+        refuse_name(beat);
     } else if (!holder->consumer->is_away) {
         oust(beat, seat, holder);
     } else if (!consumer_member_is_too_heavy(c, beat->live, call, holder, record)) {
@@ -105,13 +110,18 @@ void beat_join(struct beat *beat, struct group_slot *slot)
         beat_refuse(beat, refusal);
         return;
     }
+    struct span name = beat->hold.applicant.instance_id;
+    const struct member *holder = slot == NULL ? NULL : group_member_by_instance(slot->facts, name);
+    if (holder != NULL && slot->facts->consumer == NULL) {
+        refuse_name(beat); /* an upgrade in vain would cost the classic group a rebalance */
+        return;
+    }
     if (slot == NULL || slot->facts->consumer == NULL) {
         upgrade_for(beat->c, slot, beat->call);
         return;
     }
     beat->live = live_of(beat->c, slot);
     struct record_consumer_member record = record_of(beat);
-    const struct member *holder = group_member_by_instance(slot->facts, record.instance_id);
     if (holder != NULL) {
         take_name(beat, holder, &record);
     } else {

@@ -5,7 +5,8 @@
 #include "server/core/worker/beat.h"
 
 enum { SECOND_MS = 1000, IDLE_BEAT_MS = SECOND_MS / LIMIT_IDLE_BEATS };
-/* To wake the process costs about as much as a beat. So a crowd's idle beats end in bundles. */
+/* Waking the process costs about as much as a beat. So if many calls wait, idle beats are answered
+ * together, at multiples of BUNDLE_MS. */
 enum { CROWD_CALLS = 500, BUNDLE_MS = 16 };
 
 static int64_t least(int64_t a, int64_t b)
@@ -18,7 +19,8 @@ static int64_t most(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-/* A promise is two waits old when the next one arrives, so half of it is left then. */
+/* A promise counts from the sending of one beat, and the answer to the next beat renews it. If each
+ * is held for a quarter of the promise, half of it is left at the renewal. */
 int64_t beat_pace_idle_ms(const struct beat *beat)
 {
     int64_t hold_ms = least(consumer_seat_valid_ms(beat->c, beat->member) / 4, LIMIT_HOLD_MS);

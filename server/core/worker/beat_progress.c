@@ -11,8 +11,8 @@ struct tally {
     struct beat *beat;
     struct record_worker_beat *record;
     int64_t new_rows;
-    bool
-        is_full[ROOM_METADATA + 1]; /* a beat asks only once in vain, so that it leaves few lines */
+    /* Each refusal of room is logged, so after the first one the beat does not ask again. */
+    bool is_full[ROOM_METADATA + 1];
 };
 
 static const char *take_room(struct tally *tally,

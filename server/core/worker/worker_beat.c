@@ -45,8 +45,8 @@ static struct beat *beat_of(struct coordinator *c, struct call *call)
     return beat;
 }
 
-/* A beat renews the session once, and not with its answer: the promise counts from its sending. A
- * newer beat ends the wait of an older one. */
+/* A beat renews the session only when it is first decided, because the promise counts from its
+ * sending. A newer beat ends the wait of an older one. */
 static void hear(struct beat *beat)
 {
     struct share_report *share = beat->seat->share;
@@ -102,7 +102,8 @@ static void hear_loads(const struct beat *beat)
     }
 }
 
-/* Adds what the beat changes to the group's batch. False: it changes nothing more. */
+/* Adds the beat's changes to the group's batch, or lets the call wait for the next batch. Returns
+ * false if there is nothing to write. */
 static bool writes(struct beat *beat)
 {
     struct record_worker_beat record = {.group = beat->group->id, .member = beat->member->id};
@@ -137,6 +138,13 @@ static bool awaits_target(const struct beat *beat)
            beat->c->now_ms < beat_pace_idle_ms(beat);
 }
 
+/* Progress is compared with the facts, so an earlier record of the worker must be applied first. */
+static bool awaits_earlier_beat(const struct beat *beat)
+{
+    return !beat->is_reported && batch_has_seat(beat->live, beat->seat) &&
+           beat->request->progress_count + beat->request->finished_count > 0;
+}
+
 static void decide(struct beat *beat)
 {
     hear(beat);
@@ -144,6 +152,8 @@ static void decide(struct beat *beat)
         beat_join_undo(beat);
     } else if (awaits_target(beat)) {
         hold_begin(beat->c, beat->seat, &beat->hold, beat_pace_idle_ms(beat));
+    } else if (awaits_earlier_beat(beat)) {
+        gate_wait(beat->c, beat->live, beat->call);
     } else if (is_throttled(beat) || writes(beat)) {
         return;
     } else if (consumer_is_dismissed(beat->member)) {
@@ -153,7 +163,8 @@ static void decide(struct beat *beat)
     }
 }
 
-/* Shards of a deleted topic have no ids any more, so only the end of their worker frees them. */
+/* A worker cannot release shards of a deleted topic, because their ids no longer resolve. So it is
+ * dismissed, and they are free when it has gone. */
 static void dismiss_if_lost(const struct beat *beat)
 {
     struct coordinator *c = beat->c;
