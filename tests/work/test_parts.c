@@ -9,6 +9,8 @@
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/lines.h"
 #include "server/ctl/work/options.h"
+#include "server/ctl/work/worker.h"
+#include "server/system/clock.h"
 
 /* ---- The lease ---- */
 
@@ -30,6 +32,22 @@ Test(lease, ends_before_the_promise_however_short_it_is)
         cr_assert_gt(lease.term_at_ms, 100 + valid_ms / 2);
         cr_assert_eq(lease.kill_at_ms - lease.term_at_ms, valid_ms / 3);
     }
+}
+
+/* The guard has sent SIGTERM, and the worker reads an answer before it looks at its tasks. */
+Test(lease, a_late_renewal_does_not_take_a_stop_back)
+{
+    enum { DAY_MS = 86400000 };
+    static struct worker worker;
+    struct task task = {.worker = &worker, .state = TASK_RUNNING};
+    int64_t now_ms = clock_boottime_ms();
+    worker.tasks = &task;
+    worker.lease = lease_of(now_ms, DAY_MS, 0);
+    worker_renew(&worker, now_ms, DAY_MS);
+    cr_assert_eq(task.state, TASK_RUNNING);
+    worker.lease.term_at_ms = now_ms;
+    worker_renew(&worker, now_ms, DAY_MS);
+    cr_assert_eq(task.state, TASK_STOPPING);
 }
 
 /* ---- Times ---- */

@@ -188,8 +188,8 @@ static void beat(struct worker *worker, enum share_news news, int64_t now_ms)
 {
     struct member *member = &worker->member;
     const struct options *options = &worker->options;
-    /* A quarter of what is left leaves time to notice a silent node, and to find the next leader.
-     */
+    /* The node may hold the beat for a quarter of the remaining lease. That leaves time to notice a
+     * silent node, and to find the next leader. */
     int64_t wait_ms = (worker->lease.term_at_ms - now_ms) / 4;
     if (news == SHARE_URGENT || member->has_failed || wait_ms < 0) {
         wait_ms = 0;
@@ -199,7 +199,8 @@ static void beat(struct worker *worker, enum share_news news, int64_t now_ms)
         member->commit_at_ms = now_ms + options->commit_interval_ms;
     }
     if (now_ms >= worker->lease.kill_at_ms) {
-        member->version = 0; /* only a majority answers that, and no leader that has slept */
+        /* The answer to version 0 needs a majority, so a deposed leader cannot give it. */
+        member->version = 0;
     }
     json_t *body = member->version == 0 ? introduction(options) : json_object();
     json_object_set_new(body, "version", json_integer(member->version));

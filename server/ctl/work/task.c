@@ -129,6 +129,15 @@ void task_renew(struct task *task)
     }
 }
 
+void task_stop(struct task *task, int64_t now_ms)
+{
+    if (task->state == TASK_RUNNING) {
+        task->state = TASK_STOPPING;
+        task->stop_kill_at_ms = now_ms + task->worker->options.stop_timeout_ms;
+        task_renew(task);
+    }
+}
+
 static void start(struct task *task, int64_t now_ms)
 {
     struct worker *worker = task->worker;
@@ -195,15 +204,13 @@ static int64_t run(struct task *task, int64_t now_ms)
         if (is_wanted(task) && lease_is_good(lease, now_ms)) {
             return lease->term_at_ms;
         }
-        task->state = TASK_STOPPING;
-        task->stop_kill_at_ms = now_ms + task->worker->options.stop_timeout_ms;
-        task_renew(task);
+        task_stop(task, now_ms);
     }
     int64_t kill_at_ms = order_of(task).kill_at_ms;
     if (now_ms < kill_at_ms) {
         return kill_at_ms;
     }
-    task->stop_kill_at_ms = kill_at_ms; /* a later promise may be for other shards */
+    task->stop_kill_at_ms = kill_at_ms; /* a renewed lease must not put the kill off any more */
     if (now_ms >= kill_at_ms + GUARD_LATE_MS) {
         command_kill_guard(task->command);
     }

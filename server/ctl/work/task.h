@@ -64,6 +64,9 @@ int64_t task_turn(struct task *task, int64_t now_ms);
 /* Tells the guard that the lease has changed. */
 void task_renew(struct task *task);
 
+/* Asks a running command to stop. It is killed after --stop-timeout at the latest. */
+void task_stop(struct task *task, int64_t now_ms);
+
 /* Whether no command runs, and none will. */
 bool task_is_over(const struct task *task);
 

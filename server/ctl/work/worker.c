@@ -5,9 +5,16 @@
 
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
 {
+    struct lease old = worker->lease;
     worker->lease = lease_of(sent_ms, valid_ms, worker->options.stop_timeout_ms);
     for (struct task *task = worker->tasks; task != NULL; task = task->next) {
         task_renew(task);
+        /* If the order came too late, the guard has sent SIGTERM already. The command's end is then
+         * an interruption, and a command that hangs in its shutdown must be killed. */
+        int64_t now_ms = clock_boottime_ms();
+        if (!lease_is_good(&old, now_ms)) {
+            task_stop(task, now_ms);
+        }
     }
     if (worker->is_out_of_touch && lease_is_good(&worker->lease, clock_boottime_ms())) {
         worker->is_out_of_touch = false;
