@@ -4,7 +4,7 @@
 #include "server/core/facts/shard_labels.h"
 #include "server/core/limits.h"
 
-/* The time of the batch, within bounds that leave room for a rest. */
+/* The time of the batch, clamped so that adding LIMIT_SHARD_REST_MS cannot overflow. */
 static int64_t now_of(const struct state *state)
 {
     int64_t stamp_ms = state->totals.stamp_ms;

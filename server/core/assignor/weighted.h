@@ -4,6 +4,8 @@
  * 1. Members keep what they have.
  * 2. Each partition without a member goes to the lowest member, the heaviest partition first.
  * 3. Members that had nothing take partitions from the highest ones, while that lowers these.
+ *    This step is left out if input.moves_max is above 0. Nobody has just joined then, so a move to
+ *    an empty member is a move for load, which step 4 has to damp and to count.
  * 4. Up to input.moves_max partitions that are not pinned move from the highest members to the
  *    lowest. This begins only if one is WEIGHTED_BEGIN_PERCENT above the mean, and ends when none
  *    is WEIGHTED_END_PERCENT above it. A member that nothing can help does not count for the mean.

@@ -62,7 +62,7 @@ static int32_t find_taker(struct weighing *w, const struct burden *burden)
 
 /* ---- Who gives what ---- */
 
-/* Step 3 or step 4. */
+/* A series of moves: step 3 of weighted.h, or step 4 if it is damped. */
 struct round {
     bool is_damped;
     int percent;      /* how much higher than the mean, and than its taker, a giver must be */
@@ -172,6 +172,8 @@ static int32_t play_round(struct weighing *w, struct round round, int32_t moves_
         if (round.is_damped && !is_above(level_with(giver, 0), mean, round.percent)) {
             break;
         }
+        /* A large giver might rank as its own best taker. make_move() ranks it again. */
+        tournament_set(&w->takers, at, TOURNAMENT_OUT);
         struct move move = find_move(w, &round, giver);
         if (move.link != NULL) {
             make_move(w, move);
@@ -212,7 +214,9 @@ int32_t weighted_moves(struct weighing *w)
             add_load(w, burden->bearer, burden->weight);
         }
     }
-    play_round(w, (struct round){.is_damped = false}, has_new ? INT32_MAX : 0);
+    if (has_new && input->moves_max == 0) {
+        play_round(w, (struct round){.is_damped = false}, INT32_MAX);
+    }
     int percent = input->is_levelling ? WEIGHTED_END_PERCENT : WEIGHTED_BEGIN_PERCENT;
     return play_round(w, (struct round){.is_damped = true, .percent = percent}, input->moves_max);
 }

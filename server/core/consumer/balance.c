@@ -93,6 +93,7 @@ void balance_prepare(struct coordinator *c, struct live_group *live, struct job 
 {
     struct balance *balance = &live->consumer->balance;
     calm_if_joined(c, live);
+    loads_keep_only(&balance->loads, job->topics, job->input.topic_count);
     bool may_move = balance->may_move;
     if (job->is_trial) {
         job->is_plan = !balance->is_due;

@@ -20,11 +20,11 @@ struct balance {
 
     struct deadline due;
     uint32_t round;
-    bool is_due;       /* the trial of this round has not begun */
+    bool is_due;       /* the trial of this round is not back yet */
     bool may_move;     /* it has found moves, and no target has made them yet */
-    bool is_levelling; /* assignor_input has it */
+    bool is_levelling; /* the last round used up its moves, so the next one goes on */
     uint64_t newest_member;
-    int64_t calm_until_ms; /* after a join or a takeover */
+    int64_t calm_until_ms; /* no shard moves for its load until then, after a join or a takeover */
 
     struct plan_wish {
         bool is_open;

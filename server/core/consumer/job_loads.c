@@ -27,7 +27,8 @@ static void copy_topic(struct job *job,
                        int64_t now_ms)
 {
     const struct topic_loads *known = roll_find(&balance->loads.topics, topic->id);
-    size_t count = (size_t)topic_at(job, job->loads_count)->partition_count; /* it may have grown */
+    struct assignor_topic *input = topic_at(job, job->loads_count);
+    size_t count = (size_t)input->partition_count; /* the topic may have grown since */
     float *loads = arena_alloc_raw(&job->arena, count * sizeof *loads);
     uint64_t *pinned = arena_alloc(&job->arena, (count + 63) / 64 * sizeof *pinned);
     bool has_weights = shard_names_counts(topic).weighted > 0;
@@ -38,7 +39,7 @@ static void copy_topic(struct job *job,
         pinned[i / 64] |= (uint64_t)(shard.pinned_until > balance->round) << i % 64;
         if (weight > 0) {
             loads[i] = (float)weight;
-        } else if (shard.known_until_ms > now_ms) {
+        } else if (shard.known_until_ms > now_ms && !is_withheld(input, i)) {
             loads[i] = shard.load;
             job->reported_load += (double)shard.load;
             job->reported_count++;
@@ -46,7 +47,7 @@ static void copy_topic(struct job *job,
             loads[i] = -1;
         }
     }
-    topic_at(job, job->loads_count)->pinned = pinned;
+    input->pinned = pinned;
     job->loads[job->loads_count++] = loads;
 }
 

@@ -4,6 +4,7 @@
 
 #include "server/core/limits.h"
 #include "server/core/store/editions.h"
+#include "server/core/store/ids.h"
 
 _Static_assert(LIMIT_LOAD_MEMORY_MS < LIMIT_SHARD_REST_MS, "a new shard inherits no load");
 
@@ -21,7 +22,7 @@ struct shard_load *loads_edit(struct loads *loads,
     struct topic_loads *of = roll_find(&loads->topics, topic->id);
     size_t had = of == NULL ? 0 : (size_t)of->count;
     if ((size_t)partition >= had) {
-        size_t count = (size_t)topic->partitions_count + had / 8; /* it may go on growing */
+        size_t count = (size_t)partition + 1 + had / 4; /* higher partitions may follow */
         of = memory_resize(of, sizeof *of + count * sizeof *of->shards);
         memset(of->shards + had, 0, (count - had) * sizeof *of->shards);
         of->count = (int32_t)count;
@@ -46,6 +47,17 @@ void loads_forget(struct loads *loads, int64_t now_ms)
     uint64_t at = 0;
     for (struct topic_loads *of; (of = roll_next(&loads->topics, &at)) != NULL;) {
         if (of->kept_until_ms <= now_ms) {
+            roll_remove(&loads->topics, at - 1);
+            free(of);
+        }
+    }
+}
+
+void loads_keep_only(struct loads *loads, const uint64_t *topics, int32_t count)
+{
+    uint64_t at = 0;
+    for (struct topic_loads *of; (of = roll_next(&loads->topics, &at)) != NULL;) {
+        if (ids_find(topics, count, at - 1) < 0) {
             roll_remove(&loads->topics, at - 1);
             free(of);
         }

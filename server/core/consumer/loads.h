@@ -1,16 +1,17 @@
 /* What the leader remembers of a group's shards for its balance (balance.h): their smoothed loads,
- * and which of them have moved lately. These are no facts. A new leader hears the loads anew. */
+ * and which of them have moved lately. None of it is replicated: a new leader hears the loads anew.
+ */
 #ifndef SERVER_CORE_CONSUMER_LOADS_H
 #define SERVER_CORE_CONSUMER_LOADS_H
 
 #include "server/core/facts/topic.h"
 #include "server/core/store/roll.h"
 
-/* Zeroed, it knows nothing. */
+/* All zero: no load was reported, and the shard may move. */
 struct shard_load {
     int64_t known_until_ms; /* LIMIT_LOAD_MEMORY_MS after the last report */
     float load;
-    uint32_t pinned_until; /* a round of the balance */
+    uint32_t pinned_until; /* the first round in which the shard may move for its load again */
 };
 
 struct topic_loads {
@@ -35,5 +36,7 @@ struct shard_load *loads_edit(struct loads *loads,
 void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms);
 /* Drops the topics that were not edited for LIMIT_LOAD_MEMORY_MS. */
 void loads_forget(struct loads *loads, int64_t now_ms);
+/* Drops all topics but those with these ids, which are sorted. */
+void loads_keep_only(struct loads *loads, const uint64_t *topics, int32_t count);
 
 #endif

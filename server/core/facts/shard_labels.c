@@ -24,7 +24,7 @@ static uint64_t hash_of(const struct topic *topic,
                         const struct shard_label *label)
 {
     if (label->phase == SHARD_VACANT && label->from_ms == 0) {
-        return 0; /* so growing changes nothing */
+        return 0; /* so new, unused numbers do not change the hash */
     }
     uint64_t hash = hash_word(hash_begin(81), topic->id);
     hash = hash_word(hash, (uint64_t)partition << 8 | label->phase);

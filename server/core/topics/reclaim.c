@@ -11,8 +11,8 @@
 #include "server/core/topics/shard_pass.h"
 
 enum {
-    GROUP_WORK = 4,    /* to look at a group costs as much as to look at so many rows, ... */
-    REMOVAL_WORK = 20, /* ... and so does it to remove an offset */
+    GROUP_WORK = 4,    /* the cost of looking at a group; looking at one row costs 1 */
+    REMOVAL_WORK = 20, /* the cost of removing an offset */
     PAUSE_MS = 10      /* after a pass, for each of its turns that had nothing to propose */
 };
 
@@ -171,7 +171,7 @@ static void given_up(struct coordinator *c, struct proposal *proposal, int16_t e
         return;
     }
     r->is_proposed = false;
-    r->pass.stage = PASS_IDLE; /* groups that it has passed still have their offsets */
+    r->pass.stage = PASS_IDLE; /* the offsets were not removed, so the pass begins anew */
     r->pause_ms += LIMIT_RETRY_MS;
     go_on(c);
 }

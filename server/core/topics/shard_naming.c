@@ -287,8 +287,9 @@ void shard_naming_handle(struct coordinator *c, struct call *call)
         return;
     }
     audit_free(audit);
-    if (!confirm_facts(c,
-                       call)) { /* a new entry also brings the time by which numbers have rested */
+    /* The entry that confirms the facts also advances their time, so a number may have rested when
+     * the call is decided again. */
+    if (!confirm_facts(c, call)) {
         shard_calls_refuse(c, call, refusal);
     }
 }

@@ -50,7 +50,8 @@ Test(weighted, any_group_comes_to_rest_and_never_gets_worse)
             instance_keep(&instance);
             instance_solve(&instance, ASSIGNOR_WEIGHTED);
             cr_assert_leq(highest_level(&instance), before);
-            cr_assert(has_empty || instance_moves(&instance) <= instance.moves_max);
+            cr_assert((has_empty && instance.moves_max == 0) ||
+                      instance_moves(&instance) <= instance.moves_max);
             cr_assert_lt(runs++, 30);
         } while (instance_moves(&instance) > 0);
         instance_close(&instance);

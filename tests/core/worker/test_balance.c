@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "rpc/errors.h"
+#include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/group_plan.h"
 #include "tests/core/worker/crew.h"
 
@@ -217,6 +218,81 @@ Test(balance, loads_are_forgotten)
     cr_assert_eq(plan(SPAN_NULL)->members[0].tally.load[0], 20);
     crew_work(10000);
     cr_assert(span_equal(plan(SPAN_NULL)->assignor, SPAN_LITERAL("uniform")));
+}
+
+Test(balance, a_small_member_without_shards_gets_one_when_loads_ask_for_it)
+{
+    crew_create(0, 3, -1);
+    crew_hire(1, 4);
+    crew_hire(1, 1);
+    cr_assert_eq(load_of(1), 0);
+    crew.load[0] = crew.load[1] = 100;
+    crew.load[2] = 40;
+    crew_work(5 * MINUTE_MS);
+    cr_assert_eq(load_of(1), 40);
+    cr_assert_eq(coordinator_counters(crew.rig.core)->balance_moves, 1);
+}
+
+static void delete_shards(int32_t first, int32_t count)
+{
+    struct shard_names_request request = {
+        .topic = SPAN_LITERAL("t"), .remove = crew_names(first, count), .remove_count = count};
+    crew_call(SHARD_CALL_ShardNames, 0, &request);
+}
+
+Test(balance, a_deleted_shard_does_not_count_for_the_mean)
+{
+    begin(1, 2, 10);
+    crew.load[1] = 1000;
+    crew_beat();
+    delete_shards(1, 1);
+    crew_create(2, 1, -1);
+    cr_assert_eq(plan(SPAN_NULL)->members[0].tally.load[1], 20);
+}
+
+/* ---- Memory ---- */
+
+/* For how many shards the leader has made room. */
+static int32_t loads_kept(void)
+{
+    struct live_group *live = state_group(coordinator_state(crew.rig.core), group()->name)->live;
+    const struct topic_loads *of;
+    int32_t count = 0;
+    for (uint64_t at = 0; live != NULL && live->consumer != NULL &&
+                          (of = roll_next(&live->consumer->balance.loads.topics, &at)) != NULL;) {
+        count += of->count;
+    }
+    return count;
+}
+
+Test(balance, vacant_numbers_after_the_last_shard_take_no_room)
+{
+    crew_create(0, 1000, -1);
+    delete_shards(1, 999);
+    begin(1, 1, 10);
+    crew_beat();
+    cr_assert_eq(loads_kept(), 1);
+}
+
+Test(balance, the_loads_of_a_deleted_topic_go_at_once)
+{
+    struct span name = SPAN_LITERAL("t");
+    begin(2, 1, 10);
+    crew_beat();
+    cr_assert_eq(loads_kept(), 1);
+    crew_call(API_DeleteTopics, 5,
+              &(struct delete_topics_request){.topic_names = &name, .topic_names_count = 1});
+    plan(SPAN_NULL);
+    cr_assert_eq(loads_kept(), 0);
+}
+
+Test(balance, a_group_without_members_keeps_no_loads)
+{
+    begin(1, 1, 10);
+    crew_beat();
+    crew_wait(MINUTE_MS + 1000);
+    cr_assert_eq(group()->members_count, 0);
+    cr_assert_eq(loads_kept(), 0);
 }
 
 /* ---- Dry runs ---- */
