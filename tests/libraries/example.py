@@ -8,9 +8,9 @@ import os
 import signal
 import subprocess
 import sys
-from pathlib import Path
 
 import roster
+from processes import child_of
 
 
 @contextlib.contextmanager
@@ -25,14 +25,6 @@ def working(node):
             yield worker, child_of(worker.pid), set(starts.values())
         finally:
             worker.kill()
-
-
-def child_of(pid):
-    for status in Path("/proc").glob("[0-9]*/status"):
-        with contextlib.suppress(OSError):
-            if b"\nPPid:\t%d\n" % pid in status.read_bytes():
-                return int(status.parent.name)
-    raise AssertionError("the worker has no keeper")
 
 
 with roster.Throwaway() as node:

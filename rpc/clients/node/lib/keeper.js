@@ -50,11 +50,13 @@ exports.Keeper = class Keeper {
 exports.keep = async (worker, farewell) => {
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => {});
   console.log('ready');
-  let timer, end, nodes;
+  let timer, verdict, end, nodes;
   const look = () => {
-    if (now() < end) {
-      timer = setTimeout(look, Math.min(end - now(), LOOK_MS));
-    } else if (worker === 1) {
+    if (now() < end) timer = setTimeout(look, Math.min(end - now(), LOOK_MS));
+    else verdict = setImmediate(kill); // Node reads the pipe first, where a later time may wait.
+  };
+  const kill = () => {
+    if (worker === 1) {
       process.exit(); // Nobody in a container can kill its first process. It ends when we do.
     } else if (process.ppid === worker) {
       process.kill(worker, 'SIGKILL');
@@ -65,6 +67,7 @@ exports.keep = async (worker, farewell) => {
     end = parseFloat(order);
     nodes = order.split(' ').slice(1);
     clearTimeout(timer);
+    clearImmediate(verdict);
     if (end > 0) timer = setTimeout(look);
   }
   clearTimeout(timer);

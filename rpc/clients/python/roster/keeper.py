@@ -69,12 +69,13 @@ def keep():
     print("ready", flush=True)
     orders, end, nodes = open(0, "rb", buffering=0), 0, []
     while True:
-        if select.select([orders], [], [], max(0, min(end - now(), LOOK_S)) if end else None)[0]:
+        left = end - now()  # The clock comes before the pipe, where a later time may wait.
+        if select.select([orders], [], [], max(0, min(left, LOOK_S)) if end else None)[0]:
             order = orders.readline().decode().split()
             if not order:
                 break
             end, nodes = float(order[0]), order[1:]
-        elif now() >= end:
+        elif left <= 0:
             end = 0
             if worker == 1:
                 return  # Nobody in a container can kill its first process. It ends when we do.
