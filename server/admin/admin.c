@@ -56,6 +56,7 @@ bool admin_open(struct admin *admin,
         .head_bytes = ADMIN_HEAD_BYTES,
         .body_bytes_max = (size_t)config->admin_body_bytes_max,
         .queued_bytes_max = SIZE_MAX,
+        .queued_bytes_per_ip_max = SIZE_MAX,
         .timeout_ms = config->admin_timeout_ms,
         .limit_status = 409,
     };

@@ -14,6 +14,7 @@ add_library(http STATIC
     percent.c
     port.c
     query.c
+    quota.c
     refusal.c
     route.c
     sender.c

@@ -3,9 +3,11 @@
 #include <microhttpd.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 
 #include "rpc/ensure.h"
 #include "server/http/exchange.h"
+#include "server/http/quota.h"
 #include "server/server.h"
 
 static void stop_time(struct caller *caller)
@@ -30,7 +32,8 @@ void caller_give_time(struct caller *caller, bool is_served)
 static void on_hung_up(struct port_source *source)
 {
     struct caller *caller = (struct caller *)source;
-    caller->has_hung_up = true;
+    caller->has_hung_up = caller->is_end_untold = true;
+    caller->desk->ready(caller->desk);
     if (caller->held != NULL && caller->held->hurry != NULL) {
         caller->held->hurry(caller->held);
     }
@@ -45,13 +48,9 @@ struct caller *caller_new(struct port *port,
     *caller = (struct caller){
         .source = {on_hung_up}, .port = port, .desk = desk, .connection = connection};
     caller->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    caller->address = address_of(
+    struct address address = address_of(
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
-    caller->is_excess =
-        addresses_count(&port->addresses, &caller->address) >= port->options.connections_per_ip_max;
-    if (!caller->is_excess) {
-        addresses_add(&port->addresses, &caller->address);
-    }
+    caller->quota = quota_add(port, address, &caller->is_excess);
     port->counters.connections++;
     port->conns_count++;
     port_watch(port, caller->fd, EPOLLRDHUP | EPOLLONESHOT, &caller->source);
@@ -65,9 +64,7 @@ void caller_free(struct caller *caller)
     stop_time(caller);
     /* To close the socket is not enough while another process looks at it through /proc. */
     epoll_ctl(port->poll_set, EPOLL_CTL_DEL, caller->fd, NULL);
-    if (!caller->is_excess) {
-        addresses_remove(&port->addresses, &caller->address);
-    }
+    quota_remove(port, caller->quota, caller->is_excess);
     port->conns_count--;
     free(caller);
 }
@@ -77,6 +74,17 @@ void caller_end(struct caller *caller)
 {
     stop_time(caller);
     shutdown(caller->fd, SHUT_RDWR);
+}
+
+/* After the last bytes the library waits for a new event, so it misses an end that came with them.
+ * shutdown() makes that event. */
+void caller_tell_end(struct caller *caller)
+{
+    int unread;
+    if (caller->is_end_untold && ioctl(caller->fd, FIONREAD, &unread) == 0 && unread == 0) {
+        caller->is_end_untold = false;
+        shutdown(caller->fd, SHUT_RD);
+    }
 }
 
 void caller_hold(struct caller *caller, struct exchange *exchange)

@@ -15,7 +15,7 @@ struct caller {
     struct port *port;
     struct port_source *desk;
     struct MHD_Connection *connection;
-    struct address address;
+    struct quota *quota; /* of its address */
     int fd;
     struct exchange *held; /* NULL: the connection is not suspended */
     int64_t since_ms;
@@ -23,7 +23,9 @@ struct caller {
     bool is_served; /* its request has arrived, so it does not count as silent */
     bool is_excess; /* its address had all the connections that it may have */
     bool has_hung_up;
+    bool is_end_untold; /* the library may not know that it has hung up */
     TAILQ_ENTRY(caller) link;
+    LIST_ENTRY(caller) desk_link;
 };
 
 struct caller *caller_new(struct port *port,
@@ -35,6 +37,8 @@ void caller_free(struct caller *caller);
 void caller_give_time(struct caller *caller, bool is_served);
 /* Closes the connection. Its desk frees it later. */
 void caller_end(struct caller *caller);
+/* Makes the library notice that the client has hung up. Call this after each run of the desk. */
+void caller_tell_end(struct caller *caller);
 
 /* Suspends the connection until [exchange] has its answer, and lets it go on. */
 void caller_hold(struct caller *caller, struct exchange *exchange);

@@ -18,6 +18,7 @@ struct desk {
     struct port_source source;
     struct port *port;
     struct MHD_Daemon *daemon;
+    LIST_HEAD(, caller) callers;
     int conns_count;
     bool is_busy; /* it is in port.busy_desks */
     SLIST_ENTRY(desk) link;
@@ -33,20 +34,37 @@ static void on_connection(void *ctx,
 {
     struct desk *desk = ctx;
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        *socket_context = caller_new(desk->port, &desk->source, connection);
+        struct caller *caller = caller_new(desk->port, &desk->source, connection);
+        *socket_context = caller;
+        LIST_INSERT_HEAD(&desk->callers, caller, desk_link);
         desk->conns_count++;
     } else {
-        caller_free(*socket_context);
+        struct caller *caller = *socket_context;
+        LIST_REMOVE(caller, desk_link);
+        caller_free(caller);
         desk->conns_count--;
+    }
+}
+
+/* The library is about to take the query apart, in this very buffer. If the parameters do not fit
+ * into the connection's memory, version 0.9.75 neither answers nor calls on_completed(). query.c
+ * reads the exchange's copy, so the library needs none of them. */
+static void hide_query(const char *target)
+{
+    char *mark = strchr((char *)(uintptr_t)target, '?');
+    if (mark != NULL) {
+        mark[1] = '\0';
     }
 }
 
 static void *on_target(void *ctx, const char *target, struct MHD_Connection *connection)
 {
     (void)ctx;
-    return exchange_new(
+    struct exchange *exchange = exchange_new(
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context,
         target);
+    hide_query(target);
+    return exchange;
 }
 
 static enum MHD_Result send_answer(struct exchange *exchange)
@@ -190,6 +208,10 @@ bool desk_run_next(struct port *port)
     TAILQ_REMOVE(&port->busy_desks, desk, busy_link);
     desk->is_busy = false;
     ensure(MHD_run(desk->daemon) == MHD_YES);
+    for (struct caller *caller = LIST_FIRST(&desk->callers); caller != NULL;
+         caller = LIST_NEXT(caller, desk_link)) {
+        caller_tell_end(caller);
+    }
     /* The library has no timeouts of its own, so it names one only if it has more to do now. */
     if (MHD_get_timeout(desk->daemon, &wait_ms) == MHD_YES) {
         line_up(&desk->source);

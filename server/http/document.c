@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/http/exchange.h"
 #include "server/http/limits.h"
 
 /* To parse so many bytes takes about as long as other steps. */
@@ -48,8 +49,7 @@ static bool is_too_deep(struct span text, struct pace *pace)
 
 struct input {
     struct span rest;
-    struct arena *arena;
-    struct pace *pace;
+    struct exchange *exchange;
 };
 
 static size_t read_more(void *to, size_t most, void *ctx)
@@ -57,25 +57,26 @@ static size_t read_more(void *to, size_t most, void *ctx)
     struct input *input = ctx;
     size_t len = input->rest.len < most ? input->rest.len : most;
     current = NULL;
-    pace_steps(input->pace, (int64_t)len / STEP_BYTES);
-    current = input->arena;
+    pace_steps(input->exchange->pace, (int64_t)len / STEP_BYTES);
+    current = &input->exchange->json_arena;
+    if (!exchange_charge(input->exchange)) {
+        return 0;
+    }
     memcpy(to, input->rest.data, len);
     input->rest = span_of(input->rest.data + len, input->rest.len - len);
     return len;
 }
 
-json_t *document_parse(struct span text,
-                       struct arena *arena,
-                       struct pace *pace,
-                       json_error_t *error)
+json_t *document_parse(struct exchange *exchange, json_error_t *error)
 {
-    if (is_too_deep(text, pace)) {
+    struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
+    if (is_too_deep(text, exchange->pace)) {
         snprintf(error->text, sizeof error->text, "its depth is more than %d lists and objects",
                  HTTP_JSON_DEPTH);
         return NULL;
     }
-    struct input input = {text, arena, pace};
-    current = arena;
+    struct input input = {text, exchange};
+    current = &exchange->json_arena;
     json_t *json =
         json_load_callback(read_more, &input, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, error);
     current = NULL;

@@ -8,6 +8,7 @@
 #include "server/http/answer.h"
 #include "server/http/caller.h"
 #include "server/http/limits.h"
+#include "server/http/quota.h"
 #include "server/http/refusal.h"
 #include "server/server.h"
 #include "server/system/disposal.h"
@@ -21,7 +22,7 @@ struct exchange *exchange_new(struct caller *caller, const char *target)
     exchange->port = caller->port;
     exchange->caller = caller;
     exchange->connection = caller->connection;
-    address_format(&caller->address, exchange->client_host);
+    address_format(&caller->quota->address, exchange->client_host);
     arena_init(&exchange->arena, SIZE_MAX);
     arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));
@@ -29,6 +30,13 @@ struct exchange *exchange_new(struct caller *caller, const char *target)
     exchange->agent = "";
     exchange->began_ms = driver_now_ms(&exchange->server->driver);
     return exchange;
+}
+
+static void set_charge(struct exchange *exchange, size_t bytes)
+{
+    exchange->port->queued_bytes += bytes - exchange->charged_bytes;
+    exchange->caller->quota->queued_bytes += bytes - exchange->charged_bytes;
+    exchange->charged_bytes = bytes;
 }
 
 void exchange_free(struct exchange *exchange)
@@ -41,7 +49,7 @@ void exchange_free(struct exchange *exchange)
         exchange->ended(exchange);
     }
     exchange_drop_body(exchange);
-    exchange->port->queued_bytes -= exchange->charged_bytes;
+    set_charge(exchange, 0);
     buf_close(&exchange->scratch);
     disposal_arena(&exchange->server->loop, &exchange->arena);
     disposal_buf(&exchange->server->loop, &exchange->text);
@@ -51,12 +59,12 @@ void exchange_free(struct exchange *exchange)
 bool exchange_charge(struct exchange *exchange)
 {
     struct port *port = exchange->port;
-    size_t others = port->queued_bytes - exchange->charged_bytes;
     size_t bytes =
         exchange->body.cap + exchange->json_arena.held + exchange->arena.held + exchange->text.cap;
-    exchange->charged_bytes = bytes > HTTP_PIECE_BYTES ? bytes : 0;
-    port->queued_bytes = others + exchange->charged_bytes;
-    return exchange->charged_bytes == 0 || others < port->options.queued_bytes_max;
+    set_charge(exchange, bytes > HTTP_PIECE_BYTES ? bytes : 0);
+    return exchange->charged_bytes == 0 ||
+           (port->queued_bytes - bytes < port->options.queued_bytes_max &&
+            exchange->caller->quota->queued_bytes - bytes < port->options.queued_bytes_per_ip_max);
 }
 
 void exchange_drop_body(struct exchange *exchange)

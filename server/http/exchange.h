@@ -84,7 +84,7 @@ struct exchange *exchange_new(struct caller *caller, const char *target);
 void exchange_free(struct exchange *exchange);
 
 /* Counts the memory that a large exchange has now. Returns false if the others have taken all that
- * the port allows. */
+ * the port allows, in all or to this address. */
 bool exchange_charge(struct exchange *exchange);
 /* Frees the body and its JSON, for a view that has copied what it needs and will wait long. */
 void exchange_drop_body(struct exchange *exchange);

@@ -143,15 +143,14 @@ void incoming_body(struct exchange *exchange, const char *data, size_t len)
 static void read_json(struct exchange *exchange, const void *response)
 {
     json_error_t error;
-    struct span text = exchange->body.len == 0 ? SPAN_LITERAL("{}") : buf_span(&exchange->body);
     (void)response;
-    exchange->json = document_parse(text, &exchange->json_arena, exchange->pace, &error);
-    if (!json_is_object(exchange->json)) {
+    exchange->json = document_parse(exchange, &error);
+    if (!exchange_charge(exchange)) {
+        refusal_by_memory(exchange);
+    } else if (!json_is_object(exchange->json)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "The body is not a JSON object%s%s.", exchange->json == NULL ? ": " : "",
                      exchange->json == NULL ? error.text : "");
-    } else if (!exchange_charge(exchange)) {
-        refusal_by_memory(exchange);
     }
 }
 

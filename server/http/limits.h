@@ -15,6 +15,9 @@ enum {
     /* While all connections of a port are in use, one whose request has not arrived is closed after
      * this time. The request of a health probe arrives at once. */
     HTTP_SILENT_MS = 100,
+    /* Of the connections that an address must leave to others, it may use so many to hear status
+     * 429. Further ones are closed at once, because silent ones would fill the port. */
+    HTTP_EXCESS_PERCENT = 25,
     /* Bytes of a request's path in the log. The rest is cut off. */
     HTTP_LINE_BYTES = 1024,
 };

@@ -9,6 +9,7 @@
 #include "server/http/caller.h"
 #include "server/http/desk.h"
 #include "server/http/limits.h"
+#include "server/http/quota.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -67,7 +68,11 @@ static void accept_some(struct port_source *source)
         struct sockaddr_storage from;
         socklen_t len = sizeof from;
         int fd = accept4(port->fd, (struct sockaddr *)&from, &len, SOCK_CLOEXEC | SOCK_NONBLOCK);
-        if (fd >= 0) {
+        if (fd >= 0 && !quota_admits(port, address_of((struct sockaddr *)&from))) {
+            close(fd);
+            port_note_limit(port, &port->counters.limit_connections_per_ip,
+                            "max.connections.per.ip", port->options.connections_per_ip_max);
+        } else if (fd >= 0) {
             desk_take(port, fd, (struct sockaddr *)&from, len);
         } else if (errno == EAGAIN || errno == ECONNABORTED) {
             return;
@@ -159,7 +164,6 @@ void port_open(struct port *port, struct server *server, const struct port_optio
     *port = (struct port){.source = {accept_some}, .server = server, .options = *options, .fd = fd};
     TAILQ_INIT(&port->busy_desks);
     TAILQ_INIT(&port->timed);
-    addresses_init(&port->addresses);
     port->poll_set = epoll_create1(EPOLL_CLOEXEC);
     ensure(uv_poll_init(&server->loop, &port->poll, port->poll_set) == 0);
     ensure(uv_idle_init(&server->loop, &port->idle) == 0);
@@ -177,7 +181,7 @@ void port_close(struct port *port)
     close(port->fd);
     desk_close_all(port);
     ensure(port->conns_count == 0);
-    addresses_close(&port->addresses);
+    table_close(&port->quotas);
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);
     alarm_close(&port->alarm);

@@ -17,6 +17,7 @@
 
 #include "server/config/endpoint.h"
 #include "server/core/facts/node.h"
+#include "server/core/store/table.h"
 #include "server/net/addresses.h"
 #include "server/system/alarm.h"
 #include "server/system/log.h"
@@ -60,6 +61,7 @@ struct port_options {
     size_t head_bytes; /* a connection's memory for the request line and the headers */
     size_t body_bytes_max;
     size_t queued_bytes_max;
+    size_t queued_bytes_per_ip_max;
     int64_t timeout_ms;
     unsigned limit_status; /* of a change that a limit of the cluster refuses */
 };
@@ -82,7 +84,7 @@ struct port {
     SLIST_HEAD(, desk) desks;
     TAILQ_HEAD(, desk) busy_desks;
     TAILQ_HEAD(, caller) timed; /* in the order in which their time ends */
-    struct addresses addresses;
+    struct table quotas;        /* by address */
     size_t conns_count;
     size_t held_count;   /* requests that had to wait, until their answer has left */
     size_t queued_bytes; /* of large requests and answers */

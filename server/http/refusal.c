@@ -118,7 +118,8 @@ void refusal_by_memory(struct exchange *exchange)
     exchange_drop_body(exchange);
     refuse_at_limit(exchange, &port->counters.limit_queued_bytes, "queued.max.bytes",
                     port->options.queued_bytes_max,
-                    "This node has no memory left for large requests and answers");
+                    "This node has no memory left for large requests and answers, or your address "
+                    "has used its part (coordinator.max.percent.per.ip)");
 }
 
 /* ---- The coordinator refuses ---- */

@@ -107,7 +107,8 @@ static void on_answered(struct call *call, const void *response)
     beat->response = response;
     round->answered++;
     if (!exchange_charge(exchange) ||
-        (round->is_list && exchange->charged_bytes > exchange->port->options.queued_bytes_max)) {
+        (round->is_list &&
+         exchange->charged_bytes > exchange->port->options.queued_bytes_per_ip_max)) {
         round->is_too_large = true;
         round->count = round->sent;
     }

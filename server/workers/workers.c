@@ -99,6 +99,8 @@ void workers_open(struct workers *workers, struct server *server)
         .head_bytes = WORKERS_HEAD_BYTES,
         .body_bytes_max = (size_t)config->workers_body_bytes_max,
         .queued_bytes_max = (size_t)config->workers_queued_bytes_max,
+        .queued_bytes_per_ip_max =
+            (size_t)(config->workers_queued_bytes_max / 100 * config->percent_per_ip_max),
         .timeout_ms = config->workers_timeout_ms,
         .limit_status = 429,
     };

@@ -9,12 +9,25 @@ import door
 from door import Figures, ask, base, timing
 
 MIB = 1 << 20
+UPLOAD = (b"PUT /v1/beats HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
+          b"Content-Length: %d\r\n\r\n")
+PROBE = b"GET /leaderz HTTP/1.1\r\nHost: x\r\n\r\n"
 
 
 class Port(door.Case):
     def watch(self, **options):
         return door.Held(self.port, "GET", "/v1/groups/g/owners?version=9999&wait_ms=25000",
                          **options)
+
+    def connect(self, sent=b""):
+        """From another address than that of members."""
+        client = self.enterContext(
+            socket.create_connection(("127.0.0.1", self.port), timing.REPLY_S, ("127.0.0.2", 0)))
+        client.sendall(sent)
+        return client
+
+    def queued(self):
+        return Figures(self.cluster, 1)("roster_limit_used", limit="workers.queued.max.bytes")
 
     def test_bodies_and_browsers(self):
         one = door.Member(self.begin())
@@ -70,24 +83,62 @@ class Port(door.Case):
     def test_memory(self):
         one = door.Member(self.begin(settings={"workers.queued.max.bytes": 65536}, shards=1000))
         self.settle([one], [1000])
-
-        def used():
-            return Figures(self.cluster, 1)("roster_limit_used", limit="workers.queued.max.bytes")
-        self.wait(lambda: used() == 0, 5, "the memory stays in use")
+        self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         with socket.create_connection(("127.0.0.1", self.port)) as slow:
-            slow.sendall(b"PUT /v1/beats HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
-                         b"Content-Length: 200000\r\n\r\n" + b" " * 100_000)
-            self.wait(lambda: used() > 65536, 5, "the body does not count")
+            slow.sendall(UPLOAD % 200_000 + b" " * 100_000)
+            self.wait(lambda: self.queued() > 65536, 5, "the body does not count")
             for answer in (one.send(progress=one.shards), one.send(version=0),
                            ask.send(self.port, "GET", "/v1/groups/g/owners")):
                 self.assert_refused(answer, 429, "workers.queued.max.bytes")
             one.beat()
-        self.wait(lambda: used() == 0, 5, "the memory stays in use")
+        self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         one.beat(progress=one.shards)
-        self.wait(lambda: used() == 0, 5, "the memory stays in use")
+        self.wait(lambda: self.queued() == 0, 5, "the memory stays in use")
         beats = [{"group": "g", "member": one.id}] * 5
         self.assert_refused(ask.send(self.port, "PUT", "/v1/beats", {"beats": beats}), 429,
                             "workers.queued.max.bytes")
+
+    def test_one_address_leaves_memory_to_others(self):
+        one = door.Member(self.begin(settings={"workers.queued.max.bytes": MIB}))
+        self.connect(UPLOAD % MIB + b" " * 500_000)
+        self.wait(lambda: self.queued() >= MIB // 2, 5, "the body does not count")
+        self.assertIn(b" 429 ", self.connect(UPLOAD % 50_000 + b" " * 50_000).recv(100))
+        body = json.dumps(one.body(wait_ms=0)).encode().ljust(50_000)
+        self.assertEqual(door.call(self.cluster, "PUT", one.path, body).status, 200)
+
+    def test_the_parser_stops_when_memory_is_used_up(self):
+        self.begin(settings={"workers.queued.max.bytes": 8 * MIB})
+        body = b"[" + b"{}," * 170_000  # its values take more than 30 MiB
+        clients = [self.connect(UPLOAD % (len(body) + 1) + body) for _ in range(4)]
+        self.wait(lambda: self.queued() >= 4 * len(body), 5, "the bodies do not count")
+        self.cluster.kill(1, signal.SIGSTOP)
+        for client in clients:
+            client.sendall(b"x")
+        self.cluster.kill(1, signal.SIGCONT)
+        self.assertIn(b"429", [client.recv(100).split()[1] for client in clients])
+
+    def test_one_silent_address_does_not_fill_the_port(self):
+        self.begin(settings={"workers.max.connections": 16, "workers.request.timeout.ms": 3600_000})
+        clients = [self.connect() for _ in range(16)]
+        for client in clients[10:]:
+            self.assertEqual(client.recv(1), b"")
+        for i, status in (7, b" 200 "), (8, b" 429 "), (9, b" 429 "):
+            clients[i].sendall(PROBE)
+            self.assertIn(status, clients[i].recv(100))
+
+    def test_an_end_that_comes_with_the_last_bytes(self):
+        self.begin(settings={"workers.request.timeout.ms": 3600_000})
+        self.cluster.kill(1, signal.SIGSTOP)
+        clients = [self.connect(sent) for sent in (PROBE[:-2], UPLOAD % 9 + b"{", PROBE, 3 * PROBE)]
+        for client in clients:
+            client.shutdown(socket.SHUT_WR)
+        self.cluster.kill(1, signal.SIGCONT)
+        self.assertEqual([client.makefile("rb").read().count(b" 200 OK") for client in clients],
+                         [0, 0, 1, 3])
+
+    def test_very_many_parameters(self):
+        self.begin()
+        self.assert_refused(ask.send(self.port, "GET", "/leaderz?" + "a&" * 1000), 400, '"a"')
 
     def test_few_open_files(self):
         with door.Throwaway(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE,
