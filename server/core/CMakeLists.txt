@@ -177,6 +177,7 @@ add_library(core STATIC
     store/roll.c
     store/shelf.c
     store/sort.c
+    store/sparse.c
     store/table.c
     topics/create_partitions.c
     topics/create_topics.c

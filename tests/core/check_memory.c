@@ -7,6 +7,8 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/schema.h"
+#include "server/core/consumer/loads.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state.h"
 #include "tests/core/rig.h"
 
@@ -110,11 +112,41 @@ static bool measure(const char *what,
     return bytes > 0 && bytes <= most && bytes <= weight + weight / 8;
 }
 
+/* The tables of owners and of loads, in groups that held all partitions and keep the last one. */
+static bool measure_tables(int32_t last, int64_t most)
+{
+    enum { GROUPS = 100 };
+    struct consumer_owners *owners[GROUPS];
+    struct loads loads[GROUPS] = {0};
+    int64_t before = heap_bytes();
+    for (int32_t i = 0; i < GROUPS; i++) {
+        owners[i] = consumer_owners_new();
+        consumer_owners_move(owners[i], &(struct held_run){.topic = 1, .first = last, .count = 1},
+                             0, 7);
+        consumer_owners_move(owners[i], &(struct held_run){.topic = 1, .count = last}, 0, 8);
+        ensure(consumer_owners_find(owners[i], 1, last / 2) == 8);
+        consumer_owners_move(owners[i], &(struct held_run){.topic = 1, .count = last}, 8, 0);
+        loads_edit(&loads[i], &(struct topic){.id = 1}, last, 0)->load = 1;
+    }
+    int64_t bytes = (heap_bytes() - before) / GROUPS;
+    for (int32_t p = -1; p <= last + SPARSE_PAGE; p++) {
+        ensure(consumer_owners_find(owners[0], 1, p) == (p == last ? 7 : 0));
+    }
+    for (int32_t i = 0; i < GROUPS; i++) {
+        consumer_owners_free(owners[i]);
+        loads_close(&loads[i]);
+    }
+    printf("tables for partition %d: %d bytes (at most %d)\n", last, (int)bytes, (int)most);
+    return bytes > 0 && bytes <= most;
+}
+
 int main(void)
 {
     bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 77);
     is_good &= measure("offsets", add_offsets, OFFSETS, 100, 56);
     is_good &= measure("members", add_members, MEMBERS / 4, 10, 700);
     is_good &= measure("members", add_members, MEMBERS, GROUP_MAX, 640);
+    is_good &= measure_tables(9, 950);
+    is_good &= measure_tables(99999, 2400);
     return is_good ? 0 : 1;
 }

@@ -58,7 +58,7 @@ static bool is_there(const struct giving *giving, uint64_t topic, int32_t at, in
 /* Where the partitions end that no member holds, from [at] on. */
 static int32_t end_of_free(const struct consumer_owners_row *owners, int32_t at, int32_t end)
 {
-    while (at < end && (at >= owners->count || owners->members[at] == 0)) {
+    while (at < end && consumer_owners_at(owners, at) == 0) {
         at++;
     }
     return at;
@@ -78,7 +78,7 @@ static int32_t give_part(struct giving *giving,
                          struct held_list *list)
 {
     int32_t end = run->first + run->count;
-    uint64_t owner = at < owners->count ? owners->members[at] : 0;
+    uint64_t owner = consumer_owners_at(owners, at);
     const struct held_run *kept = NULL;
     if (owner == giving->member->id) {
         struct held_runs owned = consumer_owned(giving->member);
@@ -112,11 +112,11 @@ static bool give(struct giving *giving,
                  struct held_list *list)
 {
     for (int32_t i = 0; i < count; i++) {
-        struct consumer_owners_row owners =
+        const struct consumer_owners_row *owners =
             consumer_owners_row(giving->group->consumer->owners, runs[i].topic);
         int32_t end = runs[i].first + runs[i].count;
         for (int32_t at = runs[i].first; at < end;) {
-            at = give_part(giving, &runs[i], &owners, at, list);
+            at = give_part(giving, &runs[i], owners, at, list);
             if (at < 0) {
                 return false;
             }

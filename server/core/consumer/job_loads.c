@@ -33,8 +33,9 @@ static void copy_topic(struct job *job,
     uint64_t *pinned = arena_alloc(&job->arena, (count + 63) / 64 * sizeof *pinned);
     bool has_weights = shard_names_counts(topic).weighted > 0;
     for (int32_t i = 0; i < (int32_t)count; i++) {
-        struct shard_load shard =
-            known != NULL && i < known->count ? known->shards[i] : (struct shard_load){0};
+        const struct shard_load *found =
+            known == NULL ? NULL : sparse_find(&known->shards, sizeof *found, i);
+        struct shard_load shard = found == NULL ? (struct shard_load){0} : *found;
         int32_t weight = has_weights ? shard_names_label(topic, i).weight : 0;
         pinned[i / 64] |= (uint64_t)(shard.pinned_until > balance->round) << i % 64;
         if (weight > 0) {

@@ -20,16 +20,12 @@ struct shard_load *loads_edit(struct loads *loads,
                               int64_t now_ms)
 {
     struct topic_loads *of = roll_find(&loads->topics, topic->id);
-    size_t had = of == NULL ? 0 : (size_t)of->count;
-    if ((size_t)partition >= had) {
-        size_t count = (size_t)partition + 1 + had / 4; /* higher partitions may follow */
-        of = memory_resize(of, sizeof *of + count * sizeof *of->shards);
-        memset(of->shards + had, 0, (count - had) * sizeof *of->shards);
-        of->count = (int32_t)count;
-        (had == 0 ? roll_put : roll_replace)(&loads->topics, topic->id, of);
+    if (of == NULL) {
+        of = memory_new(sizeof *of);
+        roll_put(&loads->topics, topic->id, of);
     }
     of->kept_until_ms = now_ms + LIMIT_LOAD_MEMORY_MS;
-    return &of->shards[partition];
+    return sparse_edit(&of->shards, sizeof(struct shard_load), partition);
 }
 
 void loads_smooth(struct shard_load *shard, double load, int64_t half_life_ms, int64_t now_ms)
@@ -48,6 +44,7 @@ void loads_forget(struct loads *loads, int64_t now_ms)
     for (struct topic_loads *of; (of = roll_next(&loads->topics, &at)) != NULL;) {
         if (of->kept_until_ms <= now_ms) {
             roll_remove(&loads->topics, at - 1);
+            sparse_close(&of->shards);
             free(of);
         }
     }
@@ -59,6 +56,7 @@ void loads_keep_only(struct loads *loads, const uint64_t *topics, int32_t count)
     for (struct topic_loads *of; (of = roll_next(&loads->topics, &at)) != NULL;) {
         if (ids_find(topics, count, at - 1) < 0) {
             roll_remove(&loads->topics, at - 1);
+            sparse_close(&of->shards);
             free(of);
         }
     }

@@ -6,6 +6,7 @@
 
 #include "server/core/facts/topic.h"
 #include "server/core/store/roll.h"
+#include "server/core/store/sparse.h"
 
 /* All zero: no load was reported, and the shard may move. */
 struct shard_load {
@@ -16,8 +17,7 @@ struct shard_load {
 
 struct topic_loads {
     int64_t kept_until_ms;
-    int32_t count; /* the topic may have more partitions */
-    struct shard_load shards[];
+    struct sparse shards; /* struct shard_load, by partition */
 };
 
 /* Zeroed, it is empty. */

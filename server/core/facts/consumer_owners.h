@@ -8,18 +8,17 @@
 #include "server/core/facts/runs.h"
 
 struct consumer_owners;
+struct consumer_owners_row;
 
 struct consumer_owners *consumer_owners_new(void);
 void consumer_owners_free(struct consumer_owners *owners); /* NULL is fine */
 
-/* The members that hold the partitions of one topic, by partition. 0 means that no member does, and
- * so it is for all partitions from [count] on. */
-struct consumer_owners_row {
-    const uint64_t *members;
-    int32_t count;
-};
-struct consumer_owners_row consumer_owners_row(const struct consumer_owners *owners,
-                                               uint64_t topic);
+/* The members that hold the partitions of one topic; NULL: no member holds any. The row is good
+ * until the next move. */
+const struct consumer_owners_row *consumer_owners_row(const struct consumer_owners *owners,
+                                                      uint64_t topic);
+/* 0: no member. [row] may be NULL. */
+uint64_t consumer_owners_at(const struct consumer_owners_row *row, int32_t partition);
 
 /* 0: no member. */
 uint64_t consumer_owners_find(const struct consumer_owners *owners,

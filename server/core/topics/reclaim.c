@@ -74,8 +74,7 @@ static bool is_ending(const struct topic *topic, int32_t partition)
 static bool is_stranger(struct reclaim *r, const struct group *group, uint64_t topic, int32_t most)
 {
     if (group->offsets.count > (uint32_t)most || group_shards_passed(group).count > 0 ||
-        (group->consumer != NULL &&
-         consumer_owners_row(group->consumer->owners, topic).count > 0)) {
+        (group->consumer != NULL && consumer_owners_row(group->consumer->owners, topic) != NULL)) {
         return false;
     }
     r->pass.work -= group->offsets.count;

@@ -36,11 +36,10 @@ static struct run_set take_free(const struct beat *beat,
     for (int32_t i = 0; i < lacking->count && lacking->runs[i].topic < lost && most > 0; i++) {
         const struct run *run = &lacking->runs[i];
         const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
-        struct consumer_owners_row owners =
+        const struct consumer_owners_row *owners =
             consumer_owners_row(beat->group->consumer->owners, run->topic);
         for (int32_t p = run->first; p < run->first + run->count && most > 0; p++) {
-            if ((p >= owners.count || owners.members[p] == 0) &&
-                !lineage_is_withheld(beat->group, topic, p)) {
+            if (consumer_owners_at(owners, p) == 0 && !lineage_is_withheld(beat->group, topic, p)) {
                 run_set_push(&taken, beat->scratch, (struct run){run->topic, p, 1});
                 most--;
             }

@@ -260,7 +260,7 @@ static int32_t loads_kept(void)
     int32_t count = 0;
     for (uint64_t at = 0; live != NULL && live->consumer != NULL &&
                           (of = roll_next(&live->consumer->balance.loads.topics, &at)) != NULL;) {
-        count += of->count;
+        count += of->shards.low_count + of->shards.pages_count * SPARSE_PAGE;
     }
     return count;
 }
