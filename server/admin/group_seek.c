@@ -65,7 +65,7 @@ static bool read_request(struct exchange *exchange, struct offset_commit_request
     if (json_array_size(list) == 0 || json_array_size(list) > HTTP_PAGE_ITEMS ||
         (dry_run != NULL && !json_is_boolean(dry_run))) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"offsets\" must be a list of 1 to %d offsets, and \"dry_run\" "
+                     "The field \"offsets\" must be a list of 1 to %d offsets, and \"dry_run\" "
                      "true or false.",
                      HTTP_PAGE_ITEMS);
         return false;

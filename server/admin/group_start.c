@@ -20,7 +20,7 @@ void group_start_begin(struct exchange *exchange)
     request->at_latest = span_equal(at, SPAN_LITERAL("latest"));
     if (!request->at_latest && !span_equal(at, SPAN_LITERAL("earliest"))) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"at\" must be \"latest\" or \"earliest\".");
+                     "The field \"at\" must be \"latest\" or \"earliest\".");
         return;
     }
     exchange_call(exchange, SHARD_CALL_ShardStart, 0, request);

@@ -26,14 +26,14 @@ bool body_has_only(struct exchange *exchange, const json_t *object, const char *
     json_t *value;
     if (!json_is_object(object)) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "This must be a JSON object with the members %s.", names);
+                     "This must be a JSON object with the fields %s.", names);
         return false;
     }
     json_object_foreach((json_t *)(uintptr_t)object, name, value)
     {
         if (!is_among(names, name)) {
             answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                         "There is no member \"%.60s\" here. The members are: %s.", name, names);
+                         "There is no field \"%.60s\" here. The fields are: %s.", name, names);
             return false;
         }
     }
@@ -44,7 +44,7 @@ bool body_text(struct exchange *exchange, const json_t *object, const char *name
 {
     const json_t *value = json_object_get(object, name);
     if (!json_is_string(value)) {
-        answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The member \"%s\" must be a text.",
+        answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be a text.",
                      name);
         return false;
     }
@@ -71,7 +71,7 @@ bool body_texts(struct exchange *exchange,
     }
     if (!is_good) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"%s\" must be a list of at most %d strings.", name, most);
+                     "The field \"%s\" must be a list of at most %d strings.", name, most);
     }
     return is_good;
 }
@@ -92,7 +92,7 @@ bool body_number(struct exchange *exchange,
     int64_t number = json_integer_value(value);
     if (!json_is_integer(value) || number < least || number > most) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"%s\" must be a whole number from %" PRId64 " to %" PRId64 ".",
+                     "The field \"%s\" must be a whole number from %" PRId64 " to %" PRId64 ".",
                      name, least, most);
         return false;
     }

@@ -60,8 +60,11 @@ static void find_route(struct exchange *exchange, struct span path)
                      "This path has no method %.20s; it has %s. /openapi.json lists all paths.",
                      exchange->method, allowed);
     } else if (exchange->route == NULL) {
-        answer_error(exchange, MHD_HTTP_NOT_FOUND, KAFKA_INVALID_REQUEST,
-                     "There is no such path. /openapi.json lists all paths.");
+        answer_error(
+            exchange, MHD_HTTP_NOT_FOUND, KAFKA_INVALID_REQUEST,
+            "There is no such path on this port (%s.listen). /openapi.json lists its paths. "
+            "Workers send their beats to workers.listen, and operators use admin.listen.",
+            exchange->port->options.name);
     } else if (!decode_parts(exchange)) {
         answer_error(
             exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,

@@ -17,7 +17,7 @@ static const double load_max = 1e12;
 
 static bool refuse(struct exchange *exchange, const char *name, const char *expected)
 {
-    answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The member \"%s\" must be %s.", name,
+    answer_error(exchange, 400, KAFKA_INVALID_REQUEST, "The field \"%s\" must be %s.", name,
                  expected);
     return false;
 }

@@ -182,7 +182,7 @@ static void read_round(struct exchange *exchange, const void *unused)
     }
     if (count < 1 || count > WORKERS_BEATS) {
         answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                     "The member \"beats\" must be a list of 1 to %d beats.", WORKERS_BEATS);
+                     "The field \"beats\" must be a list of 1 to %d beats.", WORKERS_BEATS);
         return;
     }
     struct round *round =

@@ -72,7 +72,7 @@ class Writes(ask.AdminTest):
                              (b'{"topic": "\xff"}', "0xff"), (b'{"\\u0000": "t"}', "JSON"),
                              (b"[" * 5000, "JSON"), ({}, '"topic" must be a text'),
                              ({"topic": 5}, "must be a text"),
-                             ({"topic": "a", "x": 1}, 'no member "x"'),
+                             ({"topic": "a", "x": 1}, 'no field "x"'),
                              ({"topic": "a", "partitions": "3"}, "whole number"),
                              ({"topic": "a", "partitions": 1.5}, "whole number"),
                              ({"topic": "a", "partitions": 0}, "from 1"),
@@ -154,7 +154,7 @@ class Writes(ask.AdminTest):
     def test_where_a_group_starts(self):
         start = "/v1/groups/to%20come/start"
         for body, phrase in (({}, '"at" must be a text'), ({"at": "x"}, '"latest" or "earliest"'),
-                             ({"at": "latest", "x": 1}, 'no member "x"'),
+                             ({"at": "latest", "x": 1}, 'no field "x"'),
                              (b"", "must be a text")):
             self.refused("PUT", start, 400, "INVALID_REQUEST", phrase, body)
         self.send("PUT", "/v1/groups/" + "g" * 250 + "/start", 400, {"at": "latest"})
