@@ -6,6 +6,7 @@ package roster
 // It reads lines from a pipe: the time at which to kill (0: never), then the nodes.
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -23,6 +24,8 @@ const (
 	keeperName = "roster-keeper"
 	// Timers stand still while the machine sleeps, so the keeper looks at the clock.
 	lookTime = 100 * time.Millisecond
+	// A log that nobody reads delays the end of a worker no longer than this.
+	logTime = 20 * time.Millisecond
 )
 
 func init() {
@@ -69,6 +72,7 @@ func startKeeper(client *Client, farewell string) (*keeper, error) {
 	k := &keeper{client: client, process: command.Process, pipe: pipe}
 	go func() {
 		if _ = command.Wait(); !k.isDismissed.Load() {
+			time.AfterFunc(logTime, func() { os.Exit(1) })
 			log.Fatal("roster: the keeper is gone, so the worker ends")
 		}
 	}()
@@ -90,18 +94,18 @@ func (k *keeper) dismiss() {
 
 func keep(worker int, farewell string) {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGPIPE)
+	if err := syscall.SetNonblock(0, true); err != nil {
+		log.Fatal("roster: the keeper cannot use its pipe: ", err)
+	}
 	fmt.Fprintln(os.NewFile(3, "ready"))
-	ends := make(chan time.Duration)
-	go killWhenDue(worker, ends)
+	o := &orders{pipe: os.NewFile(0, "orders"), worker: worker}
 	var nodes string
-	for {
-		var end time.Duration
-		if _, err := fmt.Scanln(&end, &nodes); err == io.EOF {
+	for lines := bufio.NewReader(o); ; {
+		if _, err := fmt.Fscanln(lines, &o.end, &nodes); err == io.EOF {
 			break
 		} else if err != nil {
 			log.Fatal("roster: the keeper cannot read its order: ", err)
 		}
-		ends <- end
 	}
 	if nodes == "" {
 		return
@@ -112,20 +116,41 @@ func keep(worker int, farewell string) {
 	}
 }
 
-func killWhenDue(worker int, ends <-chan time.Duration) {
-	for end := range ends {
-		for now() < end {
-			select {
-			case end = <-ends:
-			case <-time.After(shorter(end-now(), lookTime)):
+// orders is the keeper's end of the pipe.
+type orders struct {
+	pipe   *os.File
+	worker int
+	end    time.Duration
+}
+
+// Read waits for the next order, and kills the worker if its time comes first.
+func (o *orders) Read(buffer []byte) (int, error) {
+	for {
+		var nextLook time.Time
+		if left := o.end - now(); left > 0 {
+			nextLook = time.Now().Add(shorter(left, lookTime))
+		} else if o.end != 0 {
+			// A later time may wait in the pipe: a read that times out need not have looked.
+			if n, _ := syscall.Read(0, buffer); n > 0 {
+				return n, nil
 			}
+			kill(o.worker)
 		}
-		if end == 0 || os.Getppid() != worker {
-			continue
+		if err := o.pipe.SetReadDeadline(nextLook); err != nil {
+			return 0, err
 		}
-		if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
-			os.Exit(1) // Nobody in a container can kill its first process. It ends when we do.
+		if n, err := o.pipe.Read(buffer); !os.IsTimeout(err) {
+			return n, err
 		}
-		log.Print("roster: the worker was killed, because it still worked when its promise ended")
 	}
+}
+
+func kill(worker int) {
+	if os.Getppid() != worker {
+		return
+	}
+	if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
+		os.Exit(1) // Nobody in a container can kill its first process. It ends when we do.
+	}
+	log.Print("roster: the worker was killed, because it still worked when its promise ended")
 }

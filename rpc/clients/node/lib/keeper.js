@@ -5,6 +5,7 @@
 // It reads lines from a pipe: the time at which to kill (0: never), then the nodes.
 
 const { spawn } = require('node:child_process');
+const { writeSync } = require('node:fs');
 const { createInterface } = require('node:readline');
 const { firstLine } = require('./child');
 const { Client } = require('./client');
@@ -30,8 +31,12 @@ exports.Keeper = class Keeper {
     Object.assign(this, { client, child });
     child.on('exit', () => {
       if (child.killed) return;
-      console.error('roster: the keeper is gone, so the worker ends');
-      process.exit(1);
+      try {
+        process.stderr._handle?.setBlocking?.(false); // A log that nobody reads must not hold us.
+        writeSync(2, 'roster: the keeper is gone, so the worker ends\n');
+      } finally {
+        process.exit(1);
+      }
     });
     this.killAt(0);
   }

@@ -18,6 +18,7 @@ from .clock import now
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import keep; keep()"
 LOOK_S = 0.1  # Timeouts stand still while the machine sleeps, so the keeper looks at the clock.
+LOG_S = 0.02  # A log that nobody reads delays the end of a worker no longer than this.
 
 
 class Keeper:
@@ -51,8 +52,11 @@ class Keeper:
     def watch(self):
         self.process.communicate()
         if not self.is_dismissed:
-            say("the keeper is gone, so the worker ends")
-            os._exit(1)
+            try:
+                threading.Timer(LOG_S, os._exit, [1]).start()
+                say("the keeper is gone, so the worker ends")
+            finally:
+                os._exit(1)
 
 
 def say(message):

@@ -1,8 +1,8 @@
 package roster;
 
-import java.io.BufferedReader;
+import java.io.FileDescriptor;
+import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.PrintWriter;
 import java.net.URISyntaxException;
 import java.nio.file.Path;
@@ -20,6 +20,9 @@ final class Keeper {
     private static final int LOOK_MS = 50;
     // Java can neither ignore a signal nor leave its process group, but a shell can.
     private static final String DETACH = "trap '' HUP INT TERM TSTP; exec $(command -v setsid) \"$@\"";
+    // A log that nobody reads delays the end of a worker no longer than this.
+    private static final int LOG_MS = 20;
+    private static final FileInputStream ORDERS = new FileInputStream(FileDescriptor.in);
     private static volatile long killTime;
 
     private final Client client;
@@ -41,11 +44,7 @@ final class Keeper {
             throw new IOException("the keeper did not start: " + command.command());
         }
         pipe = new PrintWriter(process.getOutputStream(), true);
-        process.onExit().thenRun(() -> {
-            if (isDismissed) return;
-            say("the keeper is gone, so the worker ends");
-            Runtime.getRuntime().halt(1);
-        });
+        Member.spawn("roster-keeper", this::watch);
         killAt(0);
     }
 
@@ -58,6 +57,23 @@ final class Keeper {
     void dismiss() {
         isDismissed = true;
         process.destroyForcibly();
+    }
+
+    /** Has a thread of its own, since onExit() needs the common pool, which the work may fill. */
+    private void watch() {
+        try {
+            process.waitFor();
+            if (isDismissed) return;
+            Member.spawn("roster-halt", () -> {
+                LockSupport.parkNanos(LOG_MS * 1_000_000L);
+                Runtime.getRuntime().halt(1);
+            });
+            System.err.println("roster: the keeper is gone, so the worker ends");
+        } catch (InterruptedException ignored) {
+            watch();
+        } finally {
+            if (!isDismissed) Runtime.getRuntime().halt(1);
+        }
     }
 
     private static String ownJar() throws IOException {
@@ -75,12 +91,11 @@ final class Keeper {
         Member.spawn("clock", () -> killWhenDue(worker));
         Member.spawn("warm-up", () -> warmUp(args[1]));
         System.out.println("ready");
-        var orders = new BufferedReader(new InputStreamReader(System.in));
         List<String> nodes = List.of();
-        for (String order = orders.readLine(); order != null; order = orders.readLine()) {
-            var words = List.of(order.split(" "));
-            killTime = Long.parseLong(words.get(0));
-            nodes = words.subList(1, words.size());
+        // The time is set while the rest of its line is still in the pipe. isDue() relies on that.
+        for (String time = readUpTo(' '); !time.isEmpty(); time = readUpTo(' ')) {
+            killTime = Long.parseLong(time);
+            nodes = List.of(readUpTo('\n').split(" "));
         }
         killTime = 0;
         try {
@@ -90,10 +105,28 @@ final class Keeper {
         }
     }
 
+    private static String readUpTo(char last) throws IOException {
+        var text = new StringBuilder();
+        for (int c = ORDERS.read(); c >= 0 && c != last; c = ORDERS.read()) text.append((char) c);
+        return text.toString();
+    }
+
+    /** The clock comes before the pipe, where a later time may wait, and the time comes last. */
+    private static boolean isDue() {
+        long now = Clock.now();
+        try {
+            if (ORDERS.available() > 0) return false;
+        } catch (IOException ignored) {
+            // No later time comes through a broken pipe.
+        }
+        long end = killTime;
+        return end != 0 && now >= end;
+    }
+
     private static void killWhenDue(ProcessHandle worker) {
-        for (long end = 0; end == 0 || Clock.now() < end; end = killTime) {
-            long ms = end == 0 ? LOOK_MS : Math.min(end - Clock.now(), LOOK_MS);
-            LockSupport.parkNanos(ms * 1_000_000);
+        while (!isDue()) {
+            long ms = killTime == 0 ? LOOK_MS : Math.min(killTime - Clock.now(), LOOK_MS);
+            LockSupport.parkNanos(Math.max(ms, 1) * 1_000_000);
         }
         // Nobody in a container can kill its first process. It ends when we do.
         if (worker.pid() == 1) Runtime.getRuntime().halt(1);

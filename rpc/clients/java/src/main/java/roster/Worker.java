@@ -1,10 +1,12 @@
 package roster;
 
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 
 /** Keeps a process in a group. Set the options, then call run(), or start() and later close(). */
 public final class Worker implements AutoCloseable {
@@ -17,6 +19,8 @@ public final class Worker implements AutoCloseable {
     public interface Work {
         void on(Shard shard) throws Exception;
     }
+
+    private static final long LOOK_NS = 100_000_000;
 
     final Client client;
     final String group;
@@ -49,10 +53,14 @@ public final class Worker implements AutoCloseable {
         return with("name", name);
     }
 
-    /** Works until close(), or until the JVM shuts down, as on SIGTERM. It fails like close(). */
+    /**
+     * Works until close(), or until a signal such as SIGTERM. It fails like close(). System.exit()
+     * does not wait for a handover, since the work may be its caller, or wait for its caller.
+     */
     public void run() {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
-            if (!ended.isDone()) close();
+            leave();
+            while (!ended.isDone() && !isExitCalled()) LockSupport.parkNanos(LOOK_NS);
         }));
         start().ended.join();
     }
@@ -68,12 +76,19 @@ public final class Worker implements AutoCloseable {
     /** Hands all shards over and leaves. A CompletionException tells what had ended the worker. */
     @Override
     public void close() {
-        synchronized (this) {
-            isClosing = true;
-            if (member != null) member.leave();
-            notifyAll();
-        }
+        leave();
         ended.join();
+    }
+
+    private synchronized void leave() {
+        isClosing = true;
+        if (member != null) member.leave();
+        notifyAll();
+    }
+
+    private static boolean isExitCalled() {
+        return Thread.getAllStackTraces().values().stream().flatMap(Arrays::stream).anyMatch(call ->
+                call.getClassName().equals("java.lang.Runtime") && call.getMethodName().equals("exit"));
     }
 
     private void live() {
