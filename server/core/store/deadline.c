@@ -4,6 +4,13 @@
 
 #include "rpc/ensure.h"
 
+/* The heap has the keys, so that a comparison need not fetch two scattered structs. */
+struct deadline_entry {
+    int64_t ms; /* never later than the deadline's at_ms */
+    uint64_t order;
+    struct deadline *deadline;
+};
+
 void deadlines_init(struct deadlines *deadlines)
 {
     *deadlines = (struct deadlines){0};
@@ -20,20 +27,20 @@ void deadline_init(struct deadline *deadline, deadline_fn *fire)
     *deadline = (struct deadline){.at_ms = INT64_MAX, .fire = fire};
 }
 
-static bool is_before(const struct deadline *a, const struct deadline *b)
+static bool is_before(struct deadline_entry a, struct deadline_entry b)
 {
-    return a->heap_ms != b->heap_ms ? a->heap_ms < b->heap_ms : a->order < b->order;
+    return a.ms != b.ms ? a.ms < b.ms : a.order < b.order;
 }
 
-static void put(struct deadlines *deadlines, size_t at, struct deadline *deadline)
+static void put(struct deadlines *deadlines, size_t at, struct deadline_entry entry)
 {
-    deadlines->heap[at] = deadline;
-    deadline->place = at + 1;
+    deadlines->heap[at] = entry;
+    entry.deadline->place = at + 1;
 }
 
 static void sift_up(struct deadlines *deadlines, size_t at)
 {
-    struct deadline *moving = deadlines->heap[at];
+    struct deadline_entry moving = deadlines->heap[at];
     while (at > 0) {
         size_t parent = (at - 1) / 2;
         if (!is_before(moving, deadlines->heap[parent])) {
@@ -47,7 +54,7 @@ static void sift_up(struct deadlines *deadlines, size_t at)
 
 static void sift_down(struct deadlines *deadlines, size_t at)
 {
-    struct deadline *moving = deadlines->heap[at];
+    struct deadline_entry moving = deadlines->heap[at];
     for (;;) {
         size_t child = 2 * at + 1;
         if (child >= deadlines->count) {
@@ -68,8 +75,8 @@ static void sift_down(struct deadlines *deadlines, size_t at)
 
 static void grow(struct deadlines *deadlines)
 {
-    size_t cap = deadlines->cap == 0 ? 64 : deadlines->cap * 2;
-    struct deadline **heap = realloc(deadlines->heap, cap * sizeof *heap);
+    size_t cap = deadlines->cap == 0 ? 64 : deadlines->cap + deadlines->cap / 2;
+    struct deadline_entry *heap = realloc(deadlines->heap, cap * sizeof *heap);
     ensure(heap != NULL);
     deadlines->heap = heap;
     deadlines->cap = cap;
@@ -82,22 +89,28 @@ static void settle(struct deadlines *deadlines, struct deadline *deadline)
     sift_down(deadlines, deadline->place - 1);
 }
 
-void deadline_set(struct deadlines *deadlines, struct deadline *deadline, int64_t at_ms)
+/* Sorts the deadline in by its at_ms, behind others of the same time. */
+static void enter(struct deadlines *deadlines, struct deadline *deadline)
 {
-    ensure(deadline->fire != NULL);
-    deadline->at_ms = at_ms;
-    if (deadline->place != 0 && at_ms >= deadline->heap_ms) {
-        return;
-    }
-    deadline->heap_ms = at_ms;
-    deadline->order = deadlines->next_order++;
     if (deadline->place == 0) {
         if (deadlines->count == deadlines->cap) {
             grow(deadlines);
         }
-        put(deadlines, deadlines->count++, deadline);
+        deadline->place = ++deadlines->count;
     }
+    deadlines->heap[deadline->place - 1] =
+        (struct deadline_entry){deadline->at_ms, deadlines->next_order++, deadline};
     settle(deadlines, deadline);
+}
+
+void deadline_set(struct deadlines *deadlines, struct deadline *deadline, int64_t at_ms)
+{
+    ensure(deadline->fire != NULL);
+    bool is_sooner = at_ms < deadline->at_ms;
+    deadline->at_ms = at_ms;
+    if (deadline->place == 0 || (is_sooner && at_ms < deadlines->heap[deadline->place - 1].ms)) {
+        enter(deadlines, deadline);
+    }
 }
 
 void deadline_clear(struct deadlines *deadlines, struct deadline *deadline)
@@ -107,26 +120,24 @@ void deadline_clear(struct deadlines *deadlines, struct deadline *deadline)
         return;
     }
     size_t at = deadline->place - 1;
-    ensure(at < deadlines->count && deadlines->heap[at] == deadline);
+    ensure(at < deadlines->count && deadlines->heap[at].deadline == deadline);
     deadline->place = 0;
-    struct deadline *last = deadlines->heap[--deadlines->count];
-    if (last != deadline) {
+    struct deadline_entry last = deadlines->heap[--deadlines->count];
+    if (last.deadline != deadline) {
         put(deadlines, at, last);
-        settle(deadlines, last);
+        settle(deadlines, last.deadline);
     }
 }
 
 bool deadlines_run(struct deadlines *deadlines, void *ctx, int64_t now_ms, size_t most)
 {
     for (size_t i = 0; i < most; i++) {
-        if (deadlines->count == 0 || deadlines->heap[0]->heap_ms > now_ms) {
+        if (deadlines->count == 0 || deadlines->heap[0].ms > now_ms) {
             return false;
         }
-        struct deadline *first = deadlines->heap[0];
-        if (first->at_ms > first->heap_ms) { /* was moved later meanwhile */
-            first->heap_ms = first->at_ms;
-            first->order = deadlines->next_order++;
-            sift_down(deadlines, 0);
+        struct deadline *first = deadlines->heap[0].deadline;
+        if (first->at_ms > deadlines->heap[0].ms) { /* was moved later meanwhile */
+            enter(deadlines, first);
             continue;
         }
         deadline_clear(deadlines, first);
@@ -139,22 +150,22 @@ void deadlines_shift(struct deadlines *deadlines, int64_t by_ms)
 {
     ensure(by_ms >= 0);
     for (size_t i = 0; i < deadlines->count; i++) {
-        deadlines->heap[i]->heap_ms += by_ms;
-        deadlines->heap[i]->at_ms += by_ms;
+        deadlines->heap[i].ms += by_ms;
+        deadlines->heap[i].deadline->at_ms += by_ms;
     }
 }
 
 void deadlines_check(const struct deadlines *deadlines)
 {
     for (size_t i = 0; i < deadlines->count; i++) {
-        const struct deadline *deadline = deadlines->heap[i];
-        ensure(deadline->place == i + 1);
-        ensure(deadline->heap_ms <= deadline->at_ms);
-        ensure(i == 0 || !is_before(deadline, deadlines->heap[(i - 1) / 2]));
+        struct deadline_entry entry = deadlines->heap[i];
+        ensure(entry.deadline->place == i + 1);
+        ensure(entry.ms <= entry.deadline->at_ms);
+        ensure(i == 0 || !is_before(entry, deadlines->heap[(i - 1) / 2]));
     }
 }
 
 int64_t deadlines_next(const struct deadlines *deadlines)
 {
-    return deadlines->count == 0 ? INT64_MAX : deadlines->heap[0]->heap_ms;
+    return deadlines->count == 0 ? INT64_MAX : deadlines->heap[0].ms;
 }

@@ -19,10 +19,8 @@ typedef void deadline_fn(void *ctx, struct deadline *deadline);
 
 /* Part of the struct that it belongs to; container_of() leads back. */
 struct deadline {
-    int64_t at_ms;   /* when it is really due; INT64_MAX: off */
-    int64_t heap_ms; /* the time by which the heap sorts it: never later than at_ms */
-    uint64_t order;
-    size_t place; /* index + 1 in the heap; 0: not in it */
+    int64_t at_ms; /* when it is really due; INT64_MAX: off */
+    size_t place;  /* index + 1 in the heap; 0: not in it */
     deadline_fn *fire;
 };
 
@@ -31,7 +29,7 @@ struct deadline {
     ((type *)(void *)((char *)(pointer)-offsetof(type, field)))
 
 struct deadlines {
-    struct deadline **heap;
+    struct deadline_entry *heap;
     size_t count;
     size_t cap;
     uint64_t next_order;
