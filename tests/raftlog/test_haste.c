@@ -14,6 +14,12 @@ static void on_received(struct raft_io *io, struct raft_message *message)
     (void)message;
 }
 
+static raft_time on_time(struct raft_io *io)
+{
+    (void)io;
+    return 0;
+}
+
 /* Node 2 answers the leader. Returns whether the library may send to it at once. */
 static bool may_send_after(raft_index rejected, unsigned short state, raft_term serving_term)
 {
@@ -26,7 +32,9 @@ static bool may_send_after(raft_index rejected, unsigned short state, raft_term 
                         .configuration = {servers, 2}};
     raft.leader_state.progress = progress;
     node.io.data = &raft;
+    node.io.time = on_time;
     node.guard = (struct guard){.raft = &raft,
+                                .io = &node.io,
                                 .recv = on_received,
                                 .rules = GUARD_ALL,
                                 .leader_id = 1,

@@ -19,11 +19,19 @@ static void on_received(struct raft_io *from, struct raft_message *message)
     last = *message;
 }
 
+static raft_time now_ms;
+
+static raft_time on_time(struct raft_io *of)
+{
+    (void)of;
+    return now_ms;
+}
+
 static void set_up(void)
 {
     static const struct guard_events events = {.rejoined = NULL};
     raft = (struct raft){.data = &guard, .state = RAFT_FOLLOWER, .current_term = TERM};
-    io = (struct raft_io){.data = &raft};
+    io = (struct raft_io){.data = &raft, .time = on_time};
     guard = (struct guard){.raft = &raft,
                            .io = &io,
                            .recv = on_received,
@@ -107,6 +115,24 @@ Test(messages, a_snapshot_confirms_only_a_log_with_the_same_entry)
     cr_assert_eq(clamp(10), 0);
     raft.log.snapshot.last_term = 4;
     cr_assert_eq(clamp(10), 10);
+}
+
+/* ---- How old the state may be ---- */
+
+Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
+{
+    struct raft_message message = {.type = RAFT_IO_APPEND_ENTRIES,
+                                   .append_entries = {.term = TERM, .leader_commit = 9}};
+    now_ms = 100;
+    guard_behind_note(&guard, &message);
+    now_ms = 130;
+    raft.last_applied = 8;
+    cr_assert_eq(guard_behind_ms(&guard), 130);
+    raft.last_applied = 9;
+    cr_assert_eq(guard_behind_ms(&guard), 30);
+    message.append_entries.term = TERM - 1;
+    guard_behind_note(&guard, &message);
+    cr_assert_eq(guard_behind_ms(&guard), 30, "a deposed leader tells nothing");
 }
 
 /* ---- Votes ---- */
