@@ -6,11 +6,22 @@ import json
 import re
 import select
 import socket
+import struct
 import time
 import uuid
 
 LENGTH = re.compile(rb"Content-Length: (\d+)")
 RETRY_S = 0.05
+SO_TIMESTAMP, TIMEVAL = 29, struct.Struct("ll")
+
+
+def arrival(stamps):
+    """When the kernel received what was just read, by time.monotonic(). So an answer's time does
+    not include its wait for this thread."""
+    if not stamps:
+        return time.monotonic()
+    seconds, microseconds = TIMEVAL.unpack(stamps[0][2])
+    return time.monotonic() - (time.time() - seconds - microseconds / 1e6)
 
 
 class Fleet:
@@ -58,6 +69,7 @@ class Client:
         try:
             if self.socket is None:
                 self.socket = socket.socket()
+                self.socket.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
                 self.fleet.clients[self.socket.fileno()] = self
                 self.socket.connect(("127.0.0.1", self.port))
                 self.fleet.poll.register(self.socket, select.EPOLLIN)
@@ -84,7 +96,7 @@ class Client:
 
     def read(self):
         try:
-            part = self.socket.recv(65536)
+            part, stamps, *_ = self.socket.recvmsg(65536, socket.CMSG_SPACE(TIMEVAL.size))
         except OSError:
             part = b""
         if not part:
@@ -101,7 +113,7 @@ class Client:
             return self.rest()
         if status > 201:
             raise RuntimeError(f"{self.request()[1]}: {status} {body}")
-        self.answered_at, self.answer_bytes = time.monotonic(), len(body)
+        self.answered_at, self.answer_bytes = arrival(stamps), len(body)
         return self.send() if self.take(json.loads(body)) else self.close()
 
 
