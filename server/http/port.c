@@ -18,6 +18,10 @@ enum {
     EVENTS_AT_ONCE = 64,
     ACCEPTS_AT_ONCE = 32,
     CLOSES_AT_ONCE = 64,
+    /* A turn of the loop for each single request is costly. So while the port holds a crowd of
+     * requests, it looks for new ones only at intervals. */
+    CROWD_REQUESTS = 2000,
+    GATHER_MS = 4,
 };
 
 static int64_t now_of(const struct port *port)
@@ -145,18 +149,45 @@ void port_wake(struct port *port)
     ensure(uv_idle_start(&port->idle, run_desks) == 0);
 }
 
-/* No desk works here, so no connection ends while its event is in the list. */
-static void on_readable(uv_poll_t *poll, int status, int flags)
+/* Returns whether more may be waiting. No desk works here, so no connection ends while its event is
+ * in the list. */
+static bool take_events(struct port *port)
 {
-    struct port *port = poll->data;
     struct epoll_event events[EVENTS_AT_ONCE];
-    (void)status;
-    (void)flags;
-    for (int i = 0, count = epoll_wait(port->poll_set, events, EVENTS_AT_ONCE, 0); i < count; i++) {
+    size_t before = port->conns_count;
+    int count = epoll_wait(port->poll_set, events, EVENTS_AT_ONCE, 0);
+    for (int i = 0; i < count; i++) {
         struct port_source *source = events[i].data.ptr;
         source->ready(source);
     }
     set_alarm(port);
+    return count == EVENTS_AT_ONCE || port->conns_count > before;
+}
+
+static void on_readable(uv_poll_t *poll, int status, int flags);
+
+/* When the poll starts again, the kernel visits every connection. So that must be rare. */
+static void on_gathered(uv_timer_t *timer)
+{
+    struct port *port = timer->data;
+    if (port->conns_count < CROWD_REQUESTS / 2) {
+        ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
+    } else {
+        ensure(uv_timer_start(timer, on_gathered, take_events(port) ? 1 : GATHER_MS, 0) == 0);
+    }
+}
+
+static void on_readable(uv_poll_t *poll, int status, int flags)
+{
+    struct port *port = poll->data;
+    (void)status;
+    (void)flags;
+    if (port->held_count < CROWD_REQUESTS) {
+        take_events(port);
+    } else {
+        uv_poll_stop(poll);
+        on_gathered(&port->gathering);
+    }
 }
 
 void port_open(struct port *port, struct server *server, const struct port_options *options, int fd)
@@ -167,7 +198,8 @@ void port_open(struct port *port, struct server *server, const struct port_optio
     port->poll_set = epoll_create1(EPOLL_CLOEXEC);
     ensure(uv_poll_init(&server->loop, &port->poll, port->poll_set) == 0);
     ensure(uv_idle_init(&server->loop, &port->idle) == 0);
-    port->poll.data = port->idle.data = port;
+    ensure(uv_timer_init(&server->loop, &port->gathering) == 0);
+    port->poll.data = port->idle.data = port->gathering.data = port;
     ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
     alarm_init(&port->alarm, &server->loop, on_alarm, port);
     start_accepting(port);
@@ -184,6 +216,7 @@ void port_close(struct port *port)
     table_close(&port->quotas);
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);
+    uv_close((uv_handle_t *)&port->gathering, NULL);
     alarm_close(&port->alarm);
     close(port->poll_set);
 }

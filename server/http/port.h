@@ -79,7 +79,8 @@ struct port {
     int poll_set;
     bool is_accepting;
     uv_poll_t poll;
-    uv_idle_t idle; /* keeps the loop from waiting while desks have work */
+    uv_timer_t gathering; /* takes the place of [poll] in a crowd */
+    uv_idle_t idle;       /* keeps the loop from waiting while desks have work */
     struct alarm alarm;
     SLIST_HEAD(, desk) desks;
     TAILQ_HEAD(, desk) busy_desks;

@@ -69,6 +69,20 @@ class Port(door.Case):
         held.pop().close()
         self.assertEqual(late.answer().status, 200)
 
+    def test_it_serves_in_a_crowd_and_afterwards(self):
+        _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+        self.begin(settings={"max.connections": 100, "workers.max.connections.per.ip": 3000})
+        # Ten watches in a row, so that each connection is held for longer than any stall.
+        watch = b"GET /v1/groups/g/owners?version=9999&wait_ms=25000 HTTP/1.1\r\nHost: x\r\n\r\n"
+        crowd = [self.connect(10 * watch) for _ in range(2001)]
+        self.wait_held(2001)
+        self.assertEqual(ask.send(self.port, "GET", "/leaderz").status, 200)
+        for client in crowd:
+            client.close()
+        self.wait_held(0)
+        self.assertEqual(ask.send(self.port, "GET", "/leaderz").status, 200)
+
     def test_a_held_request_outlasts_the_timeout(self):
         self.begin(settings={"workers.request.timeout.ms": 1000})
         self.cluster.kill(1, signal.SIGSTOP)
