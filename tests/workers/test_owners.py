@@ -1,6 +1,7 @@
 """Lookup and watch of owners: a version means the same on every node, and never falls."""
 
 import random
+import re
 import signal
 import time
 
@@ -165,12 +166,18 @@ class Three(door.Case):
         last = door.Member(cluster)
         self.settle([last], [12])
 
+        def log_begins(node):
+            """About the first entry that the node still has. It keeps some behind a snapshot."""
+            taken = re.findall(r"snapshot_taken index=(\d+) .* trailing=(\d+)\n",
+                               base.log_text(cluster, node))
+            return max((int(index) - int(trailing) for index, trailing in taken), default=0)
+
         def fill_log():
             last.beat(progress={name: {**at, "offset": time.monotonic_ns(),
                                        "text": chance.randbytes(1500).hex()}
                                 for name, at in last.shards.items()})
-            return all(base.log_text(cluster, i).count("snapshot_taken") > 2
-                       for i in cluster.alive())
+            # The margin is for entries that were already on their way to the dead node.
+            return all(log_begins(i) > last.version + 50 for i in cluster.alive())
         self.wait(fill_log, 10, "the nodes take no snapshots")
         others = cluster.alive()
         for i in others:
