@@ -93,6 +93,7 @@ static void set_up_call(struct request *request, const struct request_header *he
         .api_version = header->api_version,
         .client_id = header->client_id,
         .client_host = span_of(request->client_host, conn->client_host_len),
+        .principal = principal_hold(conn->principal),
         .arena = &request->arena,
         .is_sliced = true,
         .is_large = request->frame.len >= DISPATCH_LARGE_BYTES,

@@ -33,6 +33,7 @@ add_library(core STATIC
     call/call.c
     call/confirm.c
     call/effect.c
+    call/principal.c
     call/promise.c
     call/proposal.c
     call/reply.c

@@ -23,6 +23,8 @@ struct exchange *exchange_new(struct caller *caller, const char *target)
     exchange->caller = caller;
     exchange->connection = caller->connection;
     address_format(&caller->quota->address, exchange->client_host);
+    exchange->principal =
+        principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), caller->quota->address.bytes);
     arena_init(&exchange->arena, SIZE_MAX);
     arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));
@@ -51,6 +53,7 @@ void exchange_free(struct exchange *exchange)
     exchange_drop_body(exchange);
     set_charge(exchange, 0);
     buf_close(&exchange->scratch);
+    principal_release(exchange->principal);
     disposal_arena(&exchange->server->loop, &exchange->arena);
     disposal_buf(&exchange->server->loop, &exchange->text);
     free(exchange);
@@ -183,6 +186,7 @@ struct call exchange_new_call(struct exchange *exchange, int16_t key, const void
         .client_id = exchange->agent[0] != '\0' ? span_from_cstr(exchange->agent)
                                                 : span_from_cstr(exchange->port->options.name),
         .client_host = span_from_cstr(exchange->client_host),
+        .principal = exchange->principal,
         .arena = &exchange->arena,
         .is_operator = true,
         .is_sliced = true,

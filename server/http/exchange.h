@@ -52,6 +52,7 @@ struct exchange {
     bool has_backup; /* it has set server_backups.is_in_transit; backup.c answers it */
     struct call call;
     char client_host[ADDRESS_TEXT_BYTES];
+    struct principal *principal; /* who sends the request */
 
     size_t charged_bytes; /* its part of port.queued_bytes */
 

@@ -64,6 +64,7 @@ struct conn *conn_accept(struct conns *conns, uv_stream_t *server, struct span l
         return NULL;
     }
     conn->address = address_of((struct sockaddr *)&from);
+    conn->principal = principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), conn->address.bytes);
     address_format(&conn->address, conn->client_host);
     conn->client_host_len = (uint8_t)strlen(conn->client_host);
     enlist(conns, conn);
@@ -91,6 +92,8 @@ void conn_close(struct conn *conn)
     outbox_close(&conn->outbox, &conns->outbufs);
     budget_give(&conns->budget, conn->charged);
     conn->charged = 0;
+    principal_release(conn->principal);
+    conn->principal = NULL;
     uv_close((uv_handle_t *)&conn->socket.tcp, on_closed);
 }
 

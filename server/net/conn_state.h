@@ -163,6 +163,7 @@ struct conn {
     struct span listener;
     struct client_memo memo;
     struct address address;
+    struct principal *principal; /* who the client is */
     char client_host[ADDRESS_TEXT_BYTES];
     uint8_t client_host_len;
 

@@ -71,6 +71,8 @@ void request_give(struct request_pool *pool, struct request *request)
 {
     ensure(request->reply == NULL && request->charged == 0 && pool->in_use > 0);
     pool->in_use--;
+    principal_release(request->call.principal);
+    request->call.principal = NULL;
     if (request_bytes(request) >= DISPOSAL_BYTES || request->encoded.cap > 0) {
         request_empty(pool, request);
     }

@@ -117,7 +117,7 @@ class Conformance(Described, ask.AdminTest):
         if path.endswith("/start"):
             return {"at": "latest"}
         if path.endswith("/feature-level"):
-            return {"level": 2 if topic == "new" else 3}
+            return {"level": 3 if topic == "new" else 4}
         if path.endswith("/partitions"):
             return {"partitions": 9}
         if path.endswith("{name}") and method == "PUT":

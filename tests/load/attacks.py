@@ -325,7 +325,7 @@ ROUTES = (
     ("GET", "/metrics", "", "", None),
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
     ("PUT", "/node/backup", "", "", None),
-    ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 2}),
+    ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 3}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),

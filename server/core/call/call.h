@@ -12,6 +12,7 @@
 
 #include "rpc/arena.h"
 #include "rpc/span.h"
+#include "server/core/call/principal.h"
 #include "server/core/call/promise.h"
 
 struct call_kind;
@@ -33,6 +34,8 @@ struct call {
     uint8_t entropy[16];     /* random bytes, for a member id or a topic's uuid */
     struct arena *arena;     /* for the reply, and for what a decision remembers */
     bool gone;               /* the connection has closed; coordinator_gone() sets it */
+    /* Who makes the call. NULL: the node itself. The server holds it as long as the call. */
+    struct principal *principal;
     /* For the server: takes the reply. NULL: the reply goes to the connection. */
     void (*answered)(struct call *call, const void *response);
 

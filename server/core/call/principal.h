@@ -1,0 +1,30 @@
+/* Who makes a call: a user, and the address from which the user has connected.
+ *
+ * A connection and its calls share one principal, because a call may outlive its connection. Name
+ * and address never change. A connection whose client logs in gets a new principal. */
+#ifndef SERVER_CORE_PRINCIPAL_H
+#define SERVER_CORE_PRINCIPAL_H
+
+#include <stdint.h>
+
+#include "rpc/span.h"
+
+/* The name of whoever has neither logged in nor shown a certificate, as in Kafka. */
+#define PRINCIPAL_ANONYMOUS "ANONYMOUS"
+
+enum { PRINCIPAL_ADDRESS_BYTES = 16 };
+
+struct principal {
+    struct span name;                         /* without Kafka's prefix "User:" */
+    uint8_t address[PRINCIPAL_ADDRESS_BYTES]; /* an IPv4 address has its mapped IPv6 form */
+    int32_t holders;
+};
+
+/* Copies both arguments. The caller is the first holder. */
+struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES]);
+/* Adds a holder, and returns [principal]. */
+struct principal *principal_hold(struct principal *principal);
+/* Frees the principal when its last holder lets go. [principal] may be NULL. */
+void principal_release(struct principal *principal);
+
+#endif
