@@ -46,6 +46,18 @@ bool lineage_is_consumed(const struct group *group, const struct topic *topic, i
     return row->offset >= shard->end;
 }
 
+bool lineage_continues(const struct group *group, const struct topic *topic, int32_t partition)
+{
+    const struct shard *child = lineage_shard(topic, partition);
+    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+        if (lineage_shard(topic, child->parents[i])->end <= 0 ||
+            offsets_find(&group->offsets, topic->id, child->parents[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* If all parents are retired, so are their parents, since a shard is retired after its parents. */
 static bool all_retired(const struct topic *topic, const struct shard *child)
 {

@@ -56,6 +56,10 @@ int64_t lineage_latest(const struct topic *topic, int32_t partition);
  * it. An active shard always has something left. */
 bool lineage_is_consumed(const struct group *group, const struct topic *topic, int32_t partition);
 
+/* Whether the shard may continue work that the group has done: the group has an offset on one of
+ * its parents, or a parent was empty, so that no offset could tell. */
+bool lineage_continues(const struct group *group, const struct topic *topic, int32_t partition);
+
 /* Whether a sealed shard must wait for the group: a member holds it, or the group has not read it
  * to its end, and has an offset there or subscribes to the topic now. */
 enum lineage_hold { LINEAGE_PAST, LINEAGE_HELD, LINEAGE_HELD_IF_SUBSCRIBED };

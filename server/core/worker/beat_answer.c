@@ -78,7 +78,8 @@ static size_t tell_owned(const struct beat *beat, struct shard_id id, int64_t ow
     const struct offset_row *row = offsets_find(&beat->group->offsets, id.topic->id, id.partition);
     struct worker_position told = position_of_row(row);
     int64_t end = lineage_shard(id.topic, id.partition)->end;
-    if (row == NULL && beat->member->consumer->worker.starts_latest && end > 0) {
+    if (row == NULL && beat->member->consumer->worker.starts_latest && end > 0 &&
+        !lineage_continues(beat->group, id.topic, id.partition)) {
         told.offset = end;
     }
     told.shard = shard_id_write(beat->call->arena, id);
