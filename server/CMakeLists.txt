@@ -24,6 +24,7 @@ add_library(shell STATIC
     config/cluster_id.c
     config/config.c
     config/config_check.c
+    config/config_doors.c
     config/config_groups.c
     config/config_help.c
     config/config_listeners.c
@@ -65,7 +66,14 @@ add_library(shell STATIC
     system/log.c
     system/signals.c
     system/slicer.c)
-target_link_libraries(shell PUBLIC local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
+target_link_libraries(shell PUBLIC tls local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
+
+# The part of the daemon that needs OpenSSL's TLS and threads. Simulated nodes use neither.
+find_package(Threads REQUIRED)
+pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
+add_library(tls STATIC
+    system/threads.c)
+target_link_libraries(tls PUBLIC shell PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
 
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC

@@ -124,7 +124,7 @@ static void answer_locally(struct errand *errand, struct pace *pace)
         .node_id = dispatch->node_id,
         .leader_id = driver_leader_id(dispatch->driver),
         .has_caught_up = driver_has_caught_up(dispatch->driver),
-        .listener = request->conn->listener,
+        .listener = span_from_cstr(request->conn->door->name),
         .memo = &request->conn->memo,
         .self = dispatch->self,
         .hears = hears,

@@ -264,6 +264,7 @@ bool server_open(struct server *server,
     }
     ensure(uv_loop_init(&server->loop) == 0);
     start_pool(server);
+    threads_init(&server->threads, &server->loop, 0);
     struct coordinator_limits core_limits = config_limits(config);
     struct conns_limits conns_limits = limits_of(config);
     driver_init(&server->driver, &server->loop, &core_limits, (uint64_t)config->node_id,

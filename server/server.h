@@ -22,6 +22,7 @@
 #include "server/net/listener.h"
 #include "server/system/datadir.h"
 #include "server/system/signals.h"
+#include "server/system/threads.h"
 
 /* How a node ends; stop.c describes the phases. */
 enum stop_phase {
@@ -74,6 +75,7 @@ struct server {
     struct datadir datadir;
     struct server_backups backups;
     struct raftlog_peer peers[CONFIG_PEERS_MAX]; /* the log reads these as long as it is open */
+    struct threads threads; /* for handshakes and logins */
     struct driver driver;
     struct conns conns;
     struct dispatch dispatch;

@@ -5,24 +5,23 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "rpc/ensure.h"
 
 const struct config_row config_rows[] = {
 #define SECTION(title) {.section = (title)},
-#define INT(field_, key_, initial_, min_, max_, help_) \
-    {.key = (key_),                                    \
-     .help = (help_),                                  \
-     .initial = (initial_),                            \
-     .min = (min_),                                    \
-     .max = (max_),                                    \
-     .offset = offsetof(struct config, field_)},
-#define TEXT(field_, key_, initial_, help_) \
-    {.key = (key_), .help = (help_), .text = (initial_), .offset = offsetof(struct config, field_)},
+#define ROW(field_, key_, help_) \
+    .key = (key_), .help = (help_), .offset = offsetof(struct config, field_)
+#define RANGE(initial_, min_, max_) .initial = (initial_), .min = (min_), .max = (max_)
+#define DOOR(field_) .door_offset = offsetof(struct config_door, field_)
+#define INT(field, key, initial, min, max, help) {ROW(field, key, help), RANGE(initial, min, max)},
+#define TEXT(field, key, initial, help) {ROW(field, key, help), .text = (initial)},
+#define DOOR_INT(field, key, initial, min, max, help) \
+    {ROW(field, key, help), RANGE(initial, min, max), DOOR(field)},
+#define DOOR_TEXT(field, key, initial, help) \
+    {ROW(field, key, help), .text = (initial), DOOR(field)},
 #include "server/config/config.def"
-#undef SECTION
-#undef INT
-#undef TEXT
 };
 const size_t config_rows_count = sizeof config_rows / sizeof config_rows[0];
 
@@ -34,6 +33,17 @@ int64_t *config_number(struct config *config, const struct config_row *row)
 char **config_text(struct config *config, const struct config_row *row)
 {
     return (char **)(void *)((char *)config + row->offset);
+}
+
+struct config_override *config_override(const struct config *config,
+                                        const char *door,
+                                        const struct config_row *row)
+{
+    struct config_override *at = config->overrides;
+    while (at != NULL && (at->row != row || strcasecmp(at->door, door) != 0)) {
+        at = at->next;
+    }
+    return at;
 }
 
 static char *copy_text(struct span text)
@@ -68,6 +78,12 @@ void config_close(struct config *config)
             free(*config_text(config, &config_rows[i]));
             *config_text(config, &config_rows[i]) = NULL;
         }
+    }
+    while (config->overrides != NULL) {
+        struct config_override *override = config->overrides;
+        config->overrides = override->next;
+        free(override->text);
+        free(override);
     }
     memset(config->secret, 0, sizeof config->secret);
 }
@@ -156,13 +172,75 @@ static bool parse_number(const char *text, int64_t *out)
     return errno == 0 && end != text && *end == '\0' && !isspace((unsigned char)text[0]);
 }
 
+/* Cuts "listener.name.<door>." off [key], and writes the door's name in small letters. Leaves
+ * another key as it is. */
+static void cut_door(struct span *key, char door[ENDPOINT_NAME_BYTES])
+{
+    size_t from = strlen(CONFIG_DOOR_PREFIX);
+    if (key->len <= from || memcmp(key->data, CONFIG_DOOR_PREFIX, from) != 0) {
+        return;
+    }
+    const uint8_t *dot = memchr(key->data + from, '.', key->len - from);
+    size_t len = dot == NULL ? 0 : (size_t)(dot - key->data) - from;
+    if (len == 0 || len >= ENDPOINT_NAME_BYTES || key->data[from] == '\0') {
+        return;
+    }
+    for (size_t i = 0; i < len; i++) {
+        door[i] = (char)tolower(key->data[from + i]);
+    }
+    *key = span_of(dot + 1, key->len - from - len - 1);
+}
+
+static bool check_number(const struct config_row *row,
+                         const char *text,
+                         int64_t *number,
+                         const char *where,
+                         struct buf *errors)
+{
+    if (!parse_number(text, number)) {
+        config_error(errors, "%s: %s=%.60s: must be a whole number", where, row->key, text);
+        return false;
+    }
+    if (*number < row->min || *number > row->max) {
+        config_error(errors, "%s: %s=%.60s: must be from %lld to %lld", where, row->key, text,
+                     (long long)row->min, (long long)row->max);
+        return false;
+    }
+    return true;
+}
+
+/* Takes [value.text]. */
+static void store(struct config *config, struct config_override value)
+{
+    if (value.door[0] != '\0') {
+        struct config_override *override = config_override(config, value.door, value.row);
+        if (override == NULL) {
+            override = calloc(1, sizeof *override);
+            ensure(override != NULL);
+            override->next = config->overrides;
+            config->overrides = override;
+        }
+        free(override->text);
+        value.next = override->next;
+        *override = value;
+    } else if (value.row->text != NULL) {
+        free(*config_text(config, value.row));
+        *config_text(config, value.row) = value.text;
+    } else {
+        *config_number(config, value.row) = value.number;
+        free(value.text);
+    }
+}
+
 bool config_set(struct config *config,
                 struct span key,
                 struct span value,
                 const char *where,
                 struct buf *errors)
 {
-    const struct config_row *row = find_row(key);
+    struct config_override set = {0};
+    cut_door(&key, set.door);
+    const struct config_row *row = set.row = find_row(key);
     if (row == NULL) {
         const char *nearest = config_nearest(key);
         config_error(errors, "%s: unknown key \"%.*s\"%s%s%s", where, (int)least(key.len, 100),
@@ -170,30 +248,24 @@ bool config_set(struct config *config,
                      nearest == NULL ? "" : nearest, nearest == NULL ? "" : "?");
         return false;
     }
-    if (value.len > CONFIG_VALUE_BYTES || memchr(value.data, '\0', value.len) != NULL) {
-        config_error(errors, "%s: the value of %s is longer than %d bytes or holds a zero byte",
-                     where, row->key, CONFIG_VALUE_BYTES);
+    if (set.door[0] != '\0' && row->door_offset == 0) {
+        config_error(errors, "%s: %s is the same for all listeners; write it without a prefix",
+                     where, row->key);
         return false;
     }
-    char *text = copy_text(value);
-    if (row->text != NULL) {
-        free(*config_text(config, row));
-        *config_text(config, row) = text;
-        return true;
+    size_t most = strncmp(row->key, "ssl.", 4) == 0 ? CONFIG_SSL_VALUE_BYTES : CONFIG_VALUE_BYTES;
+    if (value.len > most || memchr(value.data, '\0', value.len) != NULL) {
+        config_error(errors, "%s: the value of %s is longer than %zu bytes or holds a zero byte",
+                     where, row->key, most);
+        return false;
     }
-    int64_t number;
-    bool is_number = parse_number(text, &number);
-    if (!is_number) {
-        config_error(errors, "%s: %s=%.60s: must be a whole number", where, row->key, text);
-    } else if (number < row->min || number > row->max) {
-        config_error(errors, "%s: %s=%.60s: must be from %lld to %lld", where, row->key, text,
-                     (long long)row->min, (long long)row->max);
-        is_number = false;
-    } else {
-        *config_number(config, row) = number;
+    set.text = copy_text(value);
+    if (row->text == NULL && !check_number(row, set.text, &set.number, where, errors)) {
+        free(set.text);
+        return false;
     }
-    free(text);
-    return is_number;
+    store(config, set);
+    return true;
 }
 
 /* The offsets of an old backup would expire at once. So their time begins anew when the day of the

@@ -15,6 +15,7 @@
 #include "rpc/buf.h"
 #include "rpc/span.h"
 #include "server/config/cluster_id.h"
+#include "server/config/config_door.h"
 #include "server/config/endpoint.h"
 #include "server/core/limits.h"
 #include "server/system/log.h"
@@ -22,7 +23,11 @@
 enum {
     CONFIG_PEERS_MAX = 9,
     CONFIG_LISTENERS_MAX = 16,
+    CONFIG_DOOR_ADMIN = CONFIG_LISTENERS_MAX, /* places in config->door, behind the listeners */
+    CONFIG_DOOR_WORKERS,
+    CONFIG_DOORS_MAX,
     CONFIG_VALUE_BYTES = 4096,
+    CONFIG_SSL_VALUE_BYTES = 65536, /* the values of ssl.* may be certificates */
     CONFIG_SECRET_BYTES_MIN = 16,
     CONFIG_SECRET_BYTES_MAX = 4096
 };
@@ -33,10 +38,15 @@ struct config {
 #define SECTION(title)
 #define INT(field, key, initial, min, max, help) int64_t field;
 #define TEXT(field, key, initial, help) char *field;
+#define DOOR_INT INT
+#define DOOR_TEXT TEXT
 #include "server/config/config.def"
 #undef SECTION
 #undef INT
 #undef TEXT
+#undef DOOR_INT
+#undef DOOR_TEXT
+    struct config_override *overrides;
 
     /* What config_load() has read. A reload reads it again. */
     int argc;
@@ -60,7 +70,8 @@ struct config {
     struct endpoint workers;
     struct endpoint workers_redirect;
     bool is_workers_auto; /* nobody has asked for that port, so the node also starts without it */
-    const char *assignors[LIMIT_ASSIGNORS]; /* string constants, in the order of the key */
+    struct config_door door[CONFIG_DOORS_MAX]; /* door[i] belongs to listener[i] */
+    const char *assignors[LIMIT_ASSIGNORS];    /* string constants, in the order of the key */
     int32_t assignors_count;
     int32_t migration; /* enum limits_migration */
     bool refuses_rewinds;
@@ -140,7 +151,8 @@ struct config_row {
     const char *help;
     const char *text; /* the default of a text; NULL: the value is a number */
     int64_t initial, min, max;
-    size_t offset; /* where the field stands in struct config */
+    size_t offset;      /* where the field stands in struct config, */
+    size_t door_offset; /* and in struct config_door; 0: it is the same for all doors */
 };
 extern const struct config_row config_rows[];
 extern const size_t config_rows_count;
@@ -148,5 +160,9 @@ extern const size_t config_rows_count;
 /* The field of a row whose value is a number, or a text. */
 int64_t *config_number(struct config *config, const struct config_row *row);
 char **config_text(struct config *config, const struct config_row *row);
+/* The value that the door of this name has of its own, or NULL. */
+struct config_override *config_override(const struct config *config,
+                                        const char *door,
+                                        const struct config_row *row);
 
 #endif

@@ -24,12 +24,24 @@ static void print_wrapped(FILE *out, const char *text)
     fputc('\n', out);
 }
 
-static void print_reloadable(FILE *out, const char *heading, const char *before, const char *after)
+static bool is_of_doors(const struct config_row *row)
 {
-    fprintf(out, "\n%sKeys that a reload changes\n\n", heading);
-    for (size_t i = 0; i < config_rows_count; i++) {
-        if (config_rows[i].section == NULL && config_reload_allows(&config_rows[i])) {
-            fprintf(out, "%s%s%s\n", before, config_rows[i].key, after);
+    return row->door_offset != 0;
+}
+
+static void print_lists(FILE *out, const char *heading, const char *before, const char *after)
+{
+    static const struct {
+        const char *title;
+        bool (*has)(const struct config_row *row);
+    } lists[] = {{"Keys that a listener may have of its own", is_of_doors},
+                 {"Keys that a reload changes", config_reload_allows}};
+    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
+        fprintf(out, "\n%s%s\n\n", heading, lists[k].title);
+        for (size_t i = 0; i < config_rows_count; i++) {
+            if (config_rows[i].section == NULL && lists[k].has(&config_rows[i])) {
+                fprintf(out, "%s%s%s\n", before, config_rows[i].key, after);
+            }
         }
     }
 }
@@ -53,7 +65,8 @@ void config_help_print(FILE *out)
         "\n"
         "A key can be set by a flag (--node.id=1), by an environment variable\n"
         "(ROSTER_NODE_ID=1) or by a line of the file (node.id=1). A flag wins over a variable,\n"
-        "and a variable over the file.\n"
+        "and a variable over the file. listener.name.NAME.KEY sets some keys for one listener, or\n"
+        "for the port admin or workers.\n"
         "\n"
         "Signals: on TERM or INT the node hands leadership over and ends; a second such signal\n"
         "ends it at once. On USR1 it writes a line of figures to the log. On HUP it reads the\n"
@@ -75,7 +88,7 @@ void config_help_print(FILE *out)
             print_wrapped(out, row->help);
         }
     }
-    print_reloadable(out, "", "    ", "");
+    print_lists(out, "", "    ", "");
 }
 
 void config_help_print_docs(FILE *out)
@@ -93,5 +106,5 @@ void config_help_print_docs(FILE *out)
                     (long long)row->min, (long long)row->max, row->help);
         }
     }
-    print_reloadable(out, "### ", "- `", "`");
+    print_lists(out, "### ", "- `", "`");
 }

@@ -22,32 +22,27 @@ static bool split(struct span text, struct span *key, struct span *value)
     return true;
 }
 
-/* The rows that a file has set already. They show which key stands in the file twice. */
-struct seen {
-    bool row[128];
-};
-
-static bool is_repeated(struct seen *seen, struct span key)
+/* [seen] has the keys that the file has set already, each between two newlines. */
+static bool is_repeated(struct buf *seen, struct span key)
 {
-    for (size_t i = 0; i < config_rows_count && i < sizeof seen->row; i++) {
-        if (config_rows[i].key != NULL && span_equal(key, span_from_cstr(config_rows[i].key))) {
-            bool before = seen->row[i];
-            seen->row[i] = true;
-            return before;
-        }
+    size_t before = seen->len;
+    buf_append(seen, "\n", 1);
+    for (size_t i = 0; i < key.len; i++) {
+        uint8_t letter = (uint8_t)tolower(key.data[i]);
+        buf_append(seen, &letter, 1);
     }
-    return false;
+    buf_append(seen, "\n", 1);
+    return memmem(seen->data, before, seen->data + before, seen->len - before) != NULL;
 }
 
 static void load_line(struct config *config,
                       struct span line,
                       const char *where,
-                      struct seen *seen,
+                      struct buf *seen,
                       struct buf *errors)
 {
     struct span key;
     struct span value;
-    line = endpoint_trim(line);
     if (line.len == 0 || line.data[0] == '#') {
         return;
     }
@@ -61,18 +56,38 @@ static void load_line(struct config *config,
     }
 }
 
+/* Cuts the next line off [text], and returns it without the blanks around it. */
+static struct span next_line(struct span *text)
+{
+    const uint8_t *end = memchr(text->data, '\n', text->len);
+    struct span line = span_of(text->data, end == NULL ? text->len : (size_t)(end - text->data));
+    size_t len = line.len + (end == NULL ? 0 : 1);
+    *text = span_of(text->data + len, text->len - len);
+    return endpoint_trim(line);
+}
+
 void config_load_text(struct config *config, struct span text, const char *name, struct buf *errors)
 {
-    struct seen seen = {{false}};
+    struct buf seen = BUF_EMPTY;
+    struct buf line = BUF_EMPTY;
     for (unsigned number = 1; text.len > 0; number++) {
-        const uint8_t *end = memchr(text.data, '\n', text.len);
-        size_t len = end == NULL ? text.len : (size_t)(end - text.data);
         char where[300];
         snprintf(where, sizeof where, "%.256s:%u", name, number);
-        load_line(config, span_of(text.data, len), where, &seen, errors);
-        len += end == NULL ? 0 : 1;
-        text = span_of(text.data + len, text.len - len);
+        struct span part = next_line(&text);
+        line.len = 0;
+        buf_append(&line, part.data, part.len);
+        /* As in Kafka's files, a backslash at the end joins the next line to this one. */
+        while (part.len > 0 && part.data[part.len - 1] == '\\' && line.data[0] != '#' &&
+               text.len > 0) {
+            line.len--;
+            part = next_line(&text);
+            buf_append(&line, part.data, part.len);
+            number++;
+        }
+        load_line(config, buf_span(&line), where, &seen, errors);
     }
+    buf_close(&line);
+    buf_close(&seen);
 }
 
 static void load_file(struct config *config, const char *path, bool is_required, struct buf *errors)
@@ -131,6 +146,13 @@ static const struct config_row *find_variable(const char *name, size_t len)
  * sets ROSTER_SERVICE_HOST and similar names where a service called "roster" runs. */
 static void report_misspelt(const char *name, size_t len, struct buf *errors)
 {
+    if (strncmp(name, "ROSTER_LISTENER_NAME_", strlen("ROSTER_LISTENER_NAME_")) == 0) {
+        config_error(errors,
+                     "environment: %.*s: a listener's own keys cannot be variables; "
+                     "write " CONFIG_DOOR_PREFIX "NAME.KEY in the file or as a flag",
+                     (int)len, name);
+        return;
+    }
     char key[KEY_BYTES_MAX];
     size_t at = 0;
     for (size_t i = strlen("ROSTER_"); i < len && at < sizeof key; i++) {

@@ -10,6 +10,10 @@ void config_peers_check(struct config *config, struct buf *errors);
 /* listeners and advertised.listeners, then the keys of the admin port: its host may be that of a
  * listener. */
 void config_listeners_check(struct config *config, struct buf *errors);
+/* The protocol and the settings of each door. The listeners must have been checked. */
+void config_doors_check(struct config *config, struct buf *errors);
+/* Gives the doors their values again, after a reload has changed some. */
+void config_doors_fill(struct config *config);
 /* Whether two of the addresses on which the node listens are the same. The others must have been
  * checked. */
 void config_places_check(const struct config *config, struct buf *errors);

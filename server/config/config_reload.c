@@ -1,6 +1,10 @@
 #include "server/config/config_reload.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "server/config/config_parts.h"
 
 /* A key belongs here if the node looks at it anew for each decision, and if config_check() does not
  * compare it with a key that is missing here. */
@@ -34,7 +38,16 @@ bool config_reload_allows(const struct config_row *row)
             return true;
         }
     }
-    return false;
+    /* The texts of ssl.* are read whenever a door's certificates are. */
+    return strncmp(row->key, "ssl.", 4) == 0 && row->door_offset != 0;
+}
+
+/* Passwords and keys must not reach the log, and certificates would not fit. */
+static const char *shown(const struct config_row *row, const char *value)
+{
+    bool is_hidden = strstr(row->key, "password") != NULL ||
+                     strcmp(row->key, "ssl.keystore.key") == 0 || strstr(value, "-----") != NULL;
+    return is_hidden ? "(hidden)" : value;
 }
 
 static bool differs(struct config *a, struct config *b, const struct config_row *row)
@@ -60,8 +73,48 @@ static void take(struct config *config, struct config *fresh, const struct confi
     char *before = *config_text(config, row);
     *config_text(config, row) = *config_text(fresh, row);
     *config_text(fresh, row) = before;
-    log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", row->key, before,
-              *config_text(config, row));
+    log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", row->key, shown(row, before),
+              shown(row, *config_text(config, row)));
+}
+
+/* Logs that a door's own value differs, and returns whether it changes now. NULL: there is none. */
+static bool note_override(const struct config_override *from, const struct config_override *to)
+{
+    const struct config_override *any = from != NULL ? from : to;
+    char key[200];
+    snprintf(key, sizeof key, CONFIG_DOOR_PREFIX "%s.%s", any->door, any->row->key);
+    if (!config_reload_allows(any->row)) {
+        log_event(LOG_LEVEL_WARN, "setting_needs_restart key=%s", key);
+        return false;
+    }
+    log_event(LOG_LEVEL_INFO, "setting_changed key=%s from=%s to=%s", key,
+              from == NULL ? "(unset)" : shown(any->row, from->text),
+              to == NULL ? "(unset)" : shown(any->row, to->text));
+    return true;
+}
+
+static void take_overrides(struct config *config, struct config *fresh)
+{
+    struct buf errors = BUF_EMPTY; /* stays empty: [fresh] has accepted the same values */
+    for (struct config_override *to = fresh->overrides; to != NULL; to = to->next) {
+        struct config_override *from = config_override(config, to->door, to->row);
+        if ((from == NULL || strcmp(from->text, to->text) != 0) && note_override(from, to)) {
+            char key[200];
+            snprintf(key, sizeof key, CONFIG_DOOR_PREFIX "%s.%s", to->door, to->row->key);
+            config_set(config, span_from_cstr(key), span_from_cstr(to->text), "reload", &errors);
+        }
+    }
+    buf_close(&errors);
+    for (struct config_override **link = &config->overrides; *link != NULL;) {
+        struct config_override *from = *link;
+        if (config_override(fresh, from->door, from->row) == NULL && note_override(from, NULL)) {
+            *link = from->next;
+            free(from->text);
+            free(from);
+        } else {
+            link = &from->next;
+        }
+    }
 }
 
 void config_reload_take(struct config *config, struct config *fresh)
@@ -77,6 +130,8 @@ void config_reload_take(struct config *config, struct config *fresh)
             log_event(LOG_LEVEL_WARN, "setting_needs_restart key=%s", row->key);
         }
     }
+    take_overrides(config, fresh);
+    config_doors_fill(config);
     config->level = fresh->level;
     config->refuses_rewinds = fresh->refuses_rewinds;
 }

@@ -83,13 +83,6 @@ const char *endpoint_parse(struct span text, struct endpoint *out)
     return NULL;
 }
 
-/* In Kafka these names switch on encryption or passwords. */
-static bool is_name_of_security(const char *name)
-{
-    return strcasestr(name, "SSL") != NULL || strcasestr(name, "TLS") != NULL ||
-           strcasestr(name, "SASL") != NULL;
-}
-
 const char *endpoint_parse_listener(struct span text, struct endpoint_listener *out)
 {
     struct span name = head(text, find(text, ':'));
@@ -102,11 +95,6 @@ const char *endpoint_parse_listener(struct span text, struct endpoint_listener *
     }
     memcpy(out->name, name.data, name.len);
     out->name[name.len] = '\0';
-    if (is_name_of_security(out->name)) {
-        return "rosterd speaks neither TLS nor SASL, so this listener would serve plaintext; call "
-               "it "
-               "PLAINTEXT, or leave encryption to a proxy in front of it";
-    }
     return endpoint_parse(tail(rest, 3), &out->at);
 }
 

@@ -44,14 +44,14 @@ static void delist(struct conns *conns, struct conn *conn)
     addresses_remove(&conns->addresses, &conn->address);
 }
 
-struct conn *conn_accept(struct conns *conns, uv_stream_t *server, struct span listener)
+struct conn *conn_accept(struct conns *conns, uv_stream_t *server, const struct config_door *door)
 {
     struct conn *conn = calloc(1, sizeof *conn);
     ensure(conn != NULL);
     ensure(uv_tcp_init(conns->loop, &conn->socket.tcp) == 0);
     conn->socket.tcp.data = conn;
     conn->conns = conns;
-    conn->listener = listener;
+    conn->door = door;
     conn->last = &conn->first;
     conn->active_ms = (int64_t)uv_now(conns->loop);
     inbox_init(&conn->inbox);

@@ -24,6 +24,7 @@
 #include "rpc/durations.h"
 #include "rpc/errors.h"
 #include "rpc/span.h"
+#include "server/config/config_door.h"
 #include "server/core/store/deadline.h"
 #include "server/net/addresses.h"
 #include "server/net/budget.h"
@@ -101,7 +102,7 @@ enum { CONNS_READ_BYTES = 65536, CONNS_LISTENERS_MAX = 64 };
  * accepts it. Until then libuv accepts no other connection on this socket. */
 struct conns_unaccepted {
     uv_stream_t *server;
-    struct span listener;
+    const struct config_door *door;
 };
 
 TAILQ_HEAD(conn_queue, conn);
@@ -159,8 +160,8 @@ struct conn {
     size_t sent_kept; /* bytes that it has taken, of a buffer that is not freed yet */
     size_t charged;   /* bytes that the connection holds of the budget */
 
-    int64_t active_ms; /* when the last byte passed in either direction */
-    struct span listener;
+    int64_t active_ms;              /* when the last byte passed in either direction */
+    const struct config_door *door; /* the settings of its listener */
     struct client_memo memo;
     struct address address;
     struct principal *principal; /* who the client is */

@@ -136,15 +136,15 @@ static const char *find_limit(struct conns *conns, const struct conn *conn, stru
     return NULL;
 }
 
-void conns_accept(struct conns *conns, uv_stream_t *server, struct span listener)
+void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_door *door)
 {
     if (!turn_has_time(&conns->turn, TURN_ACCEPT)) {
         ensure(conns->unaccepted_count < CONNS_LISTENERS_MAX);
-        conns->unaccepted[conns->unaccepted_count++] = (struct conns_unaccepted){server, listener};
+        conns->unaccepted[conns->unaccepted_count++] = (struct conns_unaccepted){server, door};
         return;
     }
     turn_count(&conns->turn, TURN_ACCEPT);
-    struct conn *conn = conn_accept(conns, server, listener);
+    struct conn *conn = conn_accept(conns, server, door);
     if (conn == NULL) {
         conns->counters.accept_failed++;
         return;
@@ -202,7 +202,7 @@ static void accept_late(struct conns *conns)
     conns->unaccepted_count = 0;
     for (size_t i = 0; i < count; i++) {
         if (!uv_is_closing((uv_handle_t *)conns->unaccepted[i].server)) {
-            conns_accept(conns, conns->unaccepted[i].server, conns->unaccepted[i].listener);
+            conns_accept(conns, conns->unaccepted[i].server, conns->unaccepted[i].door);
         }
     }
 }

@@ -22,9 +22,9 @@ void conns_init(struct conns *conns,
 void conns_close(struct conns *conns);
 
 /* Accepts the connection that is waiting at [server], now or in a later turn that has time for it.
- * [listener] is the listener's name and must outlive the connection. [server] may be closed
+ * [door] has the listener's settings and must outlive the connection. [server] may be closed
  * earlier. */
-void conns_accept(struct conns *conns, uv_stream_t *server, struct span listener);
+void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_door *door);
 
 /* Continues with the connections that are ready, then sends replies. Call this after all events of
  * a turn of the loop have been handled, and after the timers. */

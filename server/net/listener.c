@@ -14,11 +14,11 @@ static void on_connection(uv_stream_t *stream, int status)
     if (status < 0) {
         conns->counters.accept_failed++;
         log_limited(&conns->rates.accept_failed, LOG_LEVEL_ERROR,
-                    "accept_failed listener=%.*s error=\"%s\"", (int)socket->name.len,
-                    (const char *)socket->name.data, uv_strerror(status));
+                    "accept_failed listener=%s error=\"%s\"", socket->door->name,
+                    uv_strerror(status));
         return;
     }
-    conns_accept(conns, stream, socket->name);
+    conns_accept(conns, stream, socket->door);
 }
 
 /* Returns 0 or a libuv error. After an error the socket is being closed, and its place may not be
@@ -73,7 +73,7 @@ static int open_address(struct opening *opening,
     }
     struct listener_socket *socket = &listeners->sockets[listeners->count++];
     socket->conns = opening->conns;
-    socket->name = span_from_cstr(spec->name);
+    socket->door = &opening->config->door[spec - opening->config->listener];
     return open_socket(socket, opening->loop, address, (int)opening->config->listen_backlog);
 }
 

@@ -18,7 +18,7 @@ enum { LISTENER_SOCKETS_MAX = CONNS_LISTENERS_MAX };
 struct listener_socket {
     uv_tcp_t tcp;
     struct conns *conns;
-    struct span name;
+    const struct config_door *door;
 };
 
 struct listeners {

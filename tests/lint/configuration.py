@@ -16,6 +16,11 @@ over the environment, the environment over the file, and the file over the defau
 unknown, the error names the most similar key. `rosterd --check-config` checks all settings, whether
 this machine has the addresses, and whose the data directory is. It starts nothing.
 
+`listener.name.<name>.<key>` sets [some keys](#keys-that-a-listener-may-have-of-its-own) for one
+listener, or for the port `admin` or `workers`, and wins over the plain key. It cannot be an
+environment variable. In the file, a backslash at the end of a line joins the next line to it; other
+backslashes stand for themselves.
+
 On SIGHUP (`systemctl reload roster`) a node reads the file again and takes
 [some keys](#keys-that-a-reload-changes) at once. It logs `setting_changed` for each of them,
 `setting_needs_restart` for each other key that differs, and then `reloaded`. If the file has a

@@ -59,6 +59,7 @@ FOLDERS = {
         ("backup/", "http/"),
         ("*",),
         ("driver/", "net/", "local/", "ctl/"),
+        ("tls/",),
         ("config/",),
         ("system/",),
         ("core/",),

@@ -88,7 +88,8 @@ static void on_gone(void *ctx, struct request *request)
 static void on_connection(uv_stream_t *stream, int status)
 {
     cr_assert_eq(status, 0);
-    conns_accept(&stage.conns, stream, SPAN_LITERAL("TEST"));
+    static const struct config_door door = {.name = "TEST"};
+    conns_accept(&stage.conns, stream, &door);
 }
 
 void stage_set_up(void)

@@ -206,12 +206,62 @@ Test(config_check, the_admin_port)
 
 Test(config_check, names_that_promise_security)
 {
-    static const char *const names[] = {"SSL", "SASL_SSL", "sasl_plaintext", "PUBLIC-TLS"};
+    static const char *const names[] = {"MY_SSL", "sasl", "PUBLIC-TLS"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char text[64];
         snprintf(text, sizeof text, "listeners=%s://:9092\n", names[i]);
-        assert_refused(text, "rosterd speaks neither TLS nor SASL");
+        assert_refused(text, "is missing; add");
     }
+}
+
+Test(config_check, protocols_of_doors)
+{
+    config_stage_load(
+        "listeners=In://:1,sasl_plaintext://:2,OUT://:3\nworkers.listen=:4\n"
+        "workers.security.protocol=sasl_ssl\n"
+        "listener.security.protocol.map=IN:SSL, OUT : PLAINTEXT,CONTROLLER:SSL\n");
+    config_check(&config, &errors);
+    assert_silent();
+    const struct config_door *door = config.door;
+    cr_assert(door[0].has_tls && !door[0].has_sasl);
+    cr_assert(!door[1].has_tls && door[1].has_sasl);
+    cr_assert(!door[2].has_tls && !door[2].has_sasl);
+    cr_assert_null(door[3].name);
+    cr_assert_str_eq(door[CONFIG_DOOR_ADMIN].protocol, "SSL");
+    cr_assert_str_eq(door[CONFIG_DOOR_WORKERS].protocol, "SASL_SSL");
+    assert_refused("listeners=A://:1,B://:2\nlistener.security.protocol.map=A:SSL\n",
+                   "the listener B is missing");
+    assert_refused("listener.security.protocol.map=A:TLS\n", "\"A:TLS\": write NAME:PROTOCOL");
+    assert_refused("listener.security.protocol.map=SSL\n", "\"SSL\": write NAME:PROTOCOL");
+    assert_refused("listeners=A://:1\nlistener.security.protocol.map=A:SSL,a:PLAINTEXT\n",
+                   "the listener A is named twice");
+    assert_refused("admin.security.protocol=https\n", "\"https\": must be PLAINTEXT, SSL");
+}
+
+Test(config_check, keys_of_one_door)
+{
+    config_stage_load(
+        "listeners=SSL://:1,SASL_SSL://:2\nlistener.name.ssl.ssl.keystore.location=own\n"
+        "ssl.keystore.location=a \\\n   b\\\n\nssl.client.auth=required\n# c\\\n"
+        "listener.name.admin.ssl.client.auth=requested\n");
+    config_check(&config, &errors);
+    assert_silent();
+    const struct config_door *door = config.door;
+    cr_assert_str_eq(door[0].ssl_keystore_location, "own");
+    cr_assert_str_eq(door[1].ssl_keystore_location, "a b");
+    cr_assert_str_eq(door[0].ssl_client_auth, "required");
+    cr_assert_str_eq(door[1].ssl_client_auth, "none");
+    cr_assert(door[1].ignores_client_auth && !door[0].ignores_client_auth);
+    cr_assert_str_eq(door[CONFIG_DOOR_ADMIN].ssl_client_auth, "requested");
+    assert_refused("listener.name.x.ssl.client.auth=none\n", "no listener has this name");
+    assert_refused("listeners=ADMIN://:1\nlistener.name.admin.ssl.client.auth=none\n",
+                   "rename the listener");
+    config_stage_load(
+        "listener.name.admin.node.id=1\nlistener.name.admin.ssl.clientauth=none\n"
+        "listener.name.admin.ssl.client.auth=none\nlistener.name.ADMIN.ssl.client.auth=none\n");
+    assert_says("file:1: node.id is the same for all listeners");
+    assert_says("did you mean ssl.client.auth?");
+    assert_says("file:4: this file has set");
 }
 
 #define THREE "cluster.nodes=1@a:9093,2@b:9093,3@c:9093\n"

@@ -28,12 +28,12 @@ add_executable(sim
     trial_disk.c
     trial_network.c
     world.c)
-add_dependencies(sim shell local core raftlog rpc)
+add_dependencies(sim shell tls local core raftlog rpc)
 find_library(RAFT_ARCHIVE libraft.a REQUIRED)
 target_include_directories(sim PRIVATE ${UV_INCLUDE_DIRS})
 target_link_libraries(sim PRIVATE roster_options
-    -Wl,--start-group $<TARGET_FILE:shell> $<TARGET_FILE:local> $<TARGET_FILE:core>
-    $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group ${RAFT_ARCHIVE} PkgConfig::LZ4 PkgConfig::CRYPTO PkgConfig::PCRE2)
+    -Wl,--start-group $<TARGET_FILE:shell> $<TARGET_FILE:tls> $<TARGET_FILE:local> $<TARGET_FILE:core>
+    $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group ${RAFT_ARCHIVE} PkgConfig::LZ4 PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 # Functions that a node must not get from the real machine (heap.c, system.c, files.c, aio.c,
 # stream.c, pool.c), and functions whose calls an oracle sees (inputs.c).

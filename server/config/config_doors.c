@@ -1,0 +1,167 @@
+/* The security protocol and the settings of each door. */
+#include <string.h>
+#include <strings.h>
+
+#include "server/config/config_parts.h"
+
+#define PROTOCOLS "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
+#define MAP "listener.security.protocol.map"
+
+static bool is_named(struct span text, const char *name)
+{
+    return text.len == strlen(name) && strncasecmp((const char *)text.data, name, text.len) == 0;
+}
+
+/* Returns false if [name] is no protocol. */
+static bool set_protocol(struct config_door *door, struct span name)
+{
+    static const char *const protocols[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++) {
+        if (is_named(name, protocols[i])) {
+            door->protocol = protocols[i];
+            door->has_tls = strstr(protocols[i], "SSL") != NULL;
+            door->has_sasl = strstr(protocols[i], "SASL") != NULL;
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct config_door *find_listener(struct config *config, struct span name, size_t from)
+{
+    for (size_t i = from; i < config->listeners_count; i++) {
+        if (is_named(name, config->door[i].name)) {
+            return &config->door[i];
+        }
+    }
+    return NULL;
+}
+
+/* Kafka's map often names listeners that a node does not have, so that is no mistake. */
+static void read_map(struct config *config, struct buf *errors)
+{
+    struct span list = span_from_cstr(config->protocol_map);
+    struct span item;
+    while (endpoint_next_item(&list, &item)) {
+        const uint8_t *colon = item.len == 0 ? NULL : memchr(item.data, ':', item.len);
+        size_t len = colon == NULL ? 0 : (size_t)(colon - item.data);
+        struct span name = endpoint_trim(span_of(item.data, len));
+        struct span protocol =
+            colon == NULL ? SPAN_EMPTY : endpoint_trim(span_of(colon + 1, item.len - len - 1));
+        struct config_door unused;
+        if (name.len == 0 || !set_protocol(&unused, protocol)) {
+            config_item_error(errors, MAP, item, "write NAME:PROTOCOL, with " PROTOCOLS);
+            continue;
+        }
+        for (struct config_door *door = find_listener(config, name, 0); door != NULL;
+             door = find_listener(config, name, door->index + 1)) {
+            if (door->protocol != NULL) {
+                config_error(errors, MAP ": the listener %s is named twice", door->name);
+            }
+            set_protocol(door, protocol);
+        }
+    }
+}
+
+/* Without a map, a listener with any other name is plain. A name that promises more must not end
+ * up so, and neither must a listener that a map has forgotten. */
+static void protocol_from_name(const struct config *config,
+                               struct config_door *door,
+                               struct buf *errors)
+{
+    if (set_protocol(door, span_from_cstr(door->name))) {
+        return;
+    }
+    set_protocol(door, SPAN_LITERAL("PLAINTEXT"));
+    if (config->protocol_map[0] != '\0' || strcasestr(door->name, "SSL") != NULL ||
+        strcasestr(door->name, "TLS") != NULL || strcasestr(door->name, "SASL") != NULL) {
+        config_error(errors, MAP ": the listener %s is missing; add %s:PROTOCOL, with " PROTOCOLS,
+                     door->name, door->name);
+    }
+}
+
+static void add_port(struct config *config,
+                     struct config_door port,
+                     const char *protocol,
+                     struct buf *errors)
+{
+    if (protocol[0] == '\0') {
+        protocol = config->listeners_count == 0 ? "PLAINTEXT" : config->door[0].protocol;
+    }
+    if (!set_protocol(&port, span_from_cstr(protocol))) {
+        config_error(errors, "%s.security.protocol: \"%.60s\": must be " PROTOCOLS, port.name,
+                     protocol);
+        set_protocol(&port, SPAN_LITERAL("PLAINTEXT"));
+    }
+    config->door[port.index] = port;
+}
+
+static void check_override(struct config *config,
+                           const struct config_override *override,
+                           struct buf *errors)
+{
+    struct span name = span_from_cstr(override->door);
+    bool is_listener = find_listener(config, name, 0) != NULL;
+    bool is_port = is_named(name, "admin") || is_named(name, "workers");
+    if (is_listener == is_port) {
+        config_error(errors, CONFIG_DOOR_PREFIX "%s.%s: %s", override->door, override->row->key,
+                     is_port ? "a listener and an HTTP port have this name; rename the listener"
+                             : "no listener has this name; write one of the key listeners, or "
+                               "admin or workers");
+    }
+}
+
+static void fill_key(struct config *config, struct config_door *door, const struct config_row *row)
+{
+    const struct config_override *own = config_override(config, door->name, row);
+    void *field = (char *)door + row->door_offset;
+    if (row->text == NULL) {
+        *(int64_t *)field = own != NULL ? own->number : *config_number(config, row);
+        return;
+    }
+    *(const char **)field = own != NULL ? own->text : *config_text(config, row);
+    if (field == &door->ssl_client_auth && door->has_sasl) {
+        door->ignores_client_auth = own == NULL && strcasecmp(door->ssl_client_auth, "none") != 0;
+        door->ssl_client_auth = own == NULL ? "none" : own->text;
+    }
+}
+
+void config_doors_fill(struct config *config)
+{
+    for (size_t i = 0; i < CONFIG_DOORS_MAX; i++) {
+        for (size_t k = 0; config->door[i].name != NULL && k < config_rows_count; k++) {
+            if (config_rows[k].door_offset != 0) {
+                fill_key(config, &config->door[i], &config_rows[k]);
+            }
+        }
+    }
+}
+
+void config_doors_check(struct config *config, struct buf *errors)
+{
+    memset(config->door, 0, sizeof config->door);
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        config->door[i] = (struct config_door){
+            .name = config->listener[i].name, .index = i, .host = config->advertised[i].at.host};
+    }
+    read_map(config, errors);
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        if (config->door[i].protocol == NULL) {
+            protocol_from_name(config, &config->door[i], errors);
+        }
+    }
+    if (config->has_admin) {
+        struct config_door port = {
+            .name = "admin", .index = CONFIG_DOOR_ADMIN, .host = config->admin_redirect.host};
+        add_port(config, port, config->admin_protocol, errors);
+    }
+    if (config->has_workers) {
+        struct config_door port = {
+            .name = "workers", .index = CONFIG_DOOR_WORKERS, .host = config->workers_redirect.host};
+        add_port(config, port, config->workers_protocol, errors);
+    }
+    for (const struct config_override *at = config->overrides; at != NULL; at = at->next) {
+        check_override(config, at, errors);
+    }
+    config_doors_fill(config);
+}

@@ -1,0 +1,178 @@
+#include "server/system/threads.h"
+
+#include <sched.h>
+#include <signal.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "rpc/ensure.h"
+#include "server/system/clock.h"
+
+enum {
+    /* The loop gets three times as much of a processor as such a thread. With much less, other
+     * processes on a busy machine would keep all clients out. */
+    NICER = 5,
+    FRESH_EVERY = 4,
+    DONE_PER_TURN = 32
+};
+
+static struct threads_job *take(struct threads *threads)
+{
+    struct threads_job *job = TAILQ_FIRST(&threads->fresh);
+    struct threads_job *sequel = TAILQ_FIRST(&threads->sequels);
+    if (job == NULL && sequel == NULL) {
+        return NULL;
+    }
+    if (job == NULL || (sequel != NULL && ++threads->taken % FRESH_EVERY != 0)) {
+        job = sequel;
+    } else if (clock_monotonic_ms() - job->submitted_ms >= THREADS_OLD_MS) {
+        job = TAILQ_LAST(&threads->fresh, threads_queue);
+    }
+    TAILQ_REMOVE(job->waits_in, job, link);
+    job->waits_in = NULL;
+    return job;
+}
+
+/* Runs jobs until the pool closes and none is left. */
+static void work(struct threads *threads)
+{
+    pthread_mutex_lock(&threads->lock);
+    for (struct threads_job *job; (job = take(threads)) != NULL || !threads->is_closing;) {
+        if (job == NULL) {
+            pthread_cond_wait(&threads->has_work, &threads->lock);
+            continue;
+        }
+        pthread_mutex_unlock(&threads->lock);
+        job->run(job);
+        pthread_mutex_lock(&threads->lock);
+        bool is_first = TAILQ_EMPTY(&threads->finished);
+        TAILQ_INSERT_TAIL(&threads->finished, job, link);
+        if (is_first) { /* The loop wakes at once, and must not find the lock taken. */
+            pthread_mutex_unlock(&threads->lock);
+            ensure(eventfd_write(threads->bell, 1) == 0);
+            pthread_mutex_lock(&threads->lock);
+        }
+    }
+    pthread_mutex_unlock(&threads->lock);
+}
+
+static void *live(void *threads)
+{
+    id_t self = (id_t)gettid();
+    setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICER);
+    work(threads);
+    return NULL;
+}
+
+/* Ends one finished job. Returns false if there is none. */
+static bool deliver(struct threads *threads)
+{
+    pthread_mutex_lock(&threads->lock);
+    struct threads_job *job = TAILQ_FIRST(&threads->finished);
+    if (job != NULL) {
+        TAILQ_REMOVE(&threads->finished, job, link);
+    }
+    pthread_mutex_unlock(&threads->lock);
+    if (job != NULL) {
+        job->done(job);
+    }
+    return job != NULL;
+}
+
+static void on_bell(uv_poll_t *poll, int status, int events)
+{
+    struct threads *threads = poll->data;
+    eventfd_t rings;
+    (void)events;
+    ensure(status == 0);
+    eventfd_read(threads->bell, &rings);
+    for (int i = 0; i < DONE_PER_TURN; i++) {
+        if (!deliver(threads)) {
+            return;
+        }
+    }
+    ensure(eventfd_write(threads->bell, 1) == 0);
+}
+
+static int spare_processors(void)
+{
+    cpu_set_t set;
+    int count = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) - 1 : THREADS_MAX;
+    return count < 1 ? 1 : count > THREADS_MAX ? THREADS_MAX : count;
+}
+
+static void start(struct threads *threads)
+{
+    threads->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    ensure(threads->bell >= 0);
+    ensure(uv_poll_init(threads->loop, &threads->poll, threads->bell) == 0);
+    threads->poll.data = threads;
+    ensure(uv_poll_start(&threads->poll, UV_READABLE, on_bell) == 0);
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all); /* The threads inherit this, so signals reach only the loop. */
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int count = threads->wanted > 0 ? threads->wanted : spare_processors();
+    while (threads->started < count) {
+        ensure(pthread_create(&threads->ids[threads->started], NULL, live, threads) == 0);
+        pthread_setname_np(threads->ids[threads->started++], "handshakes");
+    }
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+void threads_init(struct threads *threads, uv_loop_t *loop, int count)
+{
+    ensure(count <= THREADS_MAX);
+    *threads = (struct threads){.loop = loop,
+                                .wanted = count,
+                                .lock = PTHREAD_MUTEX_INITIALIZER,
+                                .has_work = PTHREAD_COND_INITIALIZER};
+    TAILQ_INIT(&threads->fresh);
+    TAILQ_INIT(&threads->sequels);
+    TAILQ_INIT(&threads->finished);
+}
+
+void threads_close(struct threads *threads)
+{
+    if (threads->started == 0) {
+        return;
+    }
+    pthread_mutex_lock(&threads->lock);
+    threads->is_closing = true;
+    pthread_mutex_unlock(&threads->lock);
+    pthread_cond_broadcast(&threads->has_work);
+    for (int i = 0; i < threads->started; i++) {
+        ensure(pthread_join(threads->ids[i], NULL) == 0);
+    }
+    while (deliver(threads)) {
+        work(threads); /* done() may have submitted a further job */
+    }
+    uv_close((uv_handle_t *)&threads->poll, NULL);
+    close(threads->bell);
+}
+
+void threads_submit(struct threads *threads, struct threads_job *job)
+{
+    if (threads->started == 0) {
+        start(threads);
+    }
+    job->submitted_ms = clock_monotonic_ms();
+    job->waits_in = job->is_sequel ? &threads->sequels : &threads->fresh;
+    pthread_mutex_lock(&threads->lock);
+    TAILQ_INSERT_TAIL(job->waits_in, job, link);
+    pthread_mutex_unlock(&threads->lock);
+    pthread_cond_signal(&threads->has_work);
+}
+
+bool threads_cancel(struct threads *threads, struct threads_job *job)
+{
+    pthread_mutex_lock(&threads->lock);
+    bool waits = job->waits_in != NULL;
+    if (waits) {
+        TAILQ_REMOVE(job->waits_in, job, link);
+        job->waits_in = NULL;
+    }
+    pthread_mutex_unlock(&threads->lock);
+    return waits;
+}
