@@ -157,10 +157,26 @@ static bool has_usual_ports(const struct config *config)
     return has;
 }
 
+static void check_allowed_hosts(const struct config *config, struct buf *errors)
+{
+    struct span list = span_from_cstr(config->http_allowed_hosts);
+    for (struct span item; endpoint_next_item(&list, &item);) {
+        bool has_star = item.len > 1 && item.data[0] == '*' && item.data[1] == '.';
+        struct span name = has_star ? span_of(item.data + 2, item.len - 2) : item;
+        struct endpoint at;
+        if (!span_equal(item, SPAN_LITERAL("*")) &&
+            (name.len == 0 || endpoint_parse_host(name, &at) != NULL)) {
+            config_item_error(errors, "http.allowed.hosts", item,
+                              "write a name without scheme and port, *.name, or *");
+        }
+    }
+}
+
 void config_listeners_check(struct config *config, struct buf *errors)
 {
     check_listeners(config, errors);
     check_advertised(config, errors);
+    check_allowed_hosts(config, errors);
     config->has_admin = check_http(config, "admin", config->admin_listen, config->admin_advertised,
                                    &config->admin, &config->admin_redirect, errors);
     const char *listen = config->workers_listen;

@@ -28,6 +28,7 @@ static const char *const reloadable[] = {
     "coordinator.max.topics",
     "coordinator.max.partitions",
     "coordinator.max.state.bytes",
+    "http.allowed.hosts",
     "log.level",
 };
 

@@ -7,6 +7,7 @@ add_library(http STATIC
     desk.c
     document.c
     exchange.c
+    host.c
     incoming.c
     listen.c
     outgoing.c

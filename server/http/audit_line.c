@@ -1,5 +1,6 @@
 #include "server/http/audit_line.h"
 
+#include <microhttpd.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -25,6 +26,13 @@ static const char *printable(struct exchange *exchange, struct span text)
     return out;
 }
 
+/* Anybody can send such requests, and they change nothing. */
+static bool is_stray(const struct exchange *exchange)
+{
+    return exchange->route == NULL || exchange->status == MHD_HTTP_MISDIRECTED_REQUEST ||
+           exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN;
+}
+
 void audit_line_write(struct exchange *exchange)
 {
     bool is_write = exchange->route == NULL || exchange->route->kind == ROUTE_UPLOAD
@@ -36,12 +44,13 @@ void audit_line_write(struct exchange *exchange)
     }
     struct span body =
         exchange->body.len == 0 || exchange->has_backup ? SPAN_EMPTY : buf_span(&exchange->body);
-    log_event(level,
-              "%s_request method=%s target=%s body=\"%s\" status=%u error=%s client=%s "
-              "agent=\"%s\" ms=%lld",
-              exchange->port->options.name, printable(exchange, span_from_cstr(exchange->method)),
-              printable(exchange, exchange->target), printable(exchange, body), exchange->status,
-              kafka_error_name(exchange->error), exchange->client_host,
-              printable(exchange, span_from_cstr(exchange->agent)),
-              (long long)(driver_now_ms(&exchange->server->driver) - exchange->began_ms));
+    struct log_rate unused = {0}; /* a new rate lets its first line pass */
+    log_limited(is_write && is_stray(exchange) ? &exchange->port->strays : &unused, level,
+                "%s_request method=%s target=%s body=\"%s\" status=%u error=%s client=%s "
+                "agent=\"%s\" ms=%lld",
+                exchange->port->options.name, printable(exchange, span_from_cstr(exchange->method)),
+                printable(exchange, exchange->target), printable(exchange, body), exchange->status,
+                kafka_error_name(exchange->error), exchange->client_host,
+                printable(exchange, span_from_cstr(exchange->agent)),
+                (long long)(driver_now_ms(&exchange->server->driver) - exchange->began_ms));
 }

@@ -109,6 +109,10 @@ void incoming_head(struct exchange *exchange, const char *method)
     if (!exchange->is_answered && exchange->caller->is_excess) {
         refusal_by_address(exchange);
     }
+    if (!exchange->is_answered && exchange->route->kind != ROUTE_PROBE &&
+        sender_names_other_host(exchange)) {
+        return;
+    }
     if (!exchange->is_answered && strcmp(exchange->route->method, "GET") != 0 &&
         sender_is_refused(exchange)) {
         return;
@@ -165,7 +169,8 @@ void incoming_run(struct exchange *exchange)
                      "A request with the method %s must not have a body here.", route->method);
     } else if (exchange->server->driver.log == NULL) {
         refusal_by_stop(exchange);
-    } else if (route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD) {
+    } else if (route->kind == ROUTE_PROBE || route->kind == ROUTE_LOCAL ||
+               route->kind == ROUTE_UPLOAD) {
         route->show(exchange, NULL);
     } else if (exchange->query.is_stale) {
         exchange_show_in_slices(exchange, route->show);

@@ -92,6 +92,8 @@ struct port {
     struct port_counters counters;
     struct log_rate complaints; /* limits the lines that pass on the library's complaints */
     struct log_rate limits;
+    struct log_rate hosts;
+    struct log_rate strays; /* requests that have not reached their route */
 };
 
 /* Takes over [fd], which listen_open() has given. [port] must live until the loop has ended. */

@@ -12,6 +12,7 @@ struct exchange;
 enum { ROUTE_PARTS = 3 };
 
 enum route_kind {
+    ROUTE_PROBE,  /* like ROUTE_LOCAL, but it tells nothing secret, so anybody may ask in any way */
     ROUTE_LOCAL,  /* any node answers from its own data, in show() */
     ROUTE_READ,   /* the leader answers in show(), after a majority has confirmed that it leads */
     ROUTE_UPLOAD, /* any node takes a file: begin() may refuse it unread, show() gets it */

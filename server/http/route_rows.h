@@ -1,6 +1,7 @@
 /* Makes a struct route of each row of a routes.def. Only the file with a port's table includes
  * this.
  *
+ *   PROBE(path, show)                     GET; any node answers anybody
  *   LOCAL(path, show)                     GET; any node answers
  *   READ(path, parameters, show)          GET; the leader answers, other nodes redirect to it
  *   ASK(path, parameters, begin, show)    the same, with a call to the coordinator in begin()
@@ -13,6 +14,7 @@
 #include "server/http/route.h"
 
 #define ROUTE(...) {__VA_ARGS__},
+#define PROBE(path, show) ROUTE("GET", path, ROUTE_PROBE, "", NULL, show)
 #define LOCAL(path, show) ROUTE("GET", path, ROUTE_LOCAL, "", NULL, show)
 #define READ(path, query, show) ROUTE("GET", path, ROUTE_READ, query, NULL, show)
 #define ASK(path, query, begin, show) ROUTE("GET", path, ROUTE_READ, query, begin, show)

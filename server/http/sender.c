@@ -1,35 +1,39 @@
 #include "server/http/sender.h"
 
-#include <arpa/inet.h>
 #include <microhttpd.h>
 #include <string.h>
 #include <strings.h>
 
 #include "rpc/errors.h"
-#include "server/config/endpoint.h"
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
+#include "server/http/host.h"
 #include "server/http/port.h"
 #include "server/http/route.h"
+#include "server/server.h"
 
 static const char *header(const struct exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
-/* Whoever owns a name can let it lead to this node, and serve a page under the same name. To the
- * browser that page and this port are then one site. Nobody can do so with an address. */
-static bool is_own_host(const struct exchange *exchange, const char *host)
+bool sender_names_other_host(struct exchange *exchange)
 {
-    struct endpoint at;
-    unsigned char address[sizeof(struct in6_addr)];
-    struct span text = span_from_cstr(host);
-    if (endpoint_parse(text, &at) != NULL && endpoint_parse_host(text, &at) != NULL) {
+    const char *host = header(exchange, MHD_HTTP_HEADER_HOST); /* every browser sends it */
+    if (host == NULL || host_is_allowed(exchange->server->config, host)) {
         return false;
     }
-    return inet_pton(AF_INET, at.host, address) == 1 ||
-           inet_pton(AF_INET6, at.host, address) == 1 || strcasecmp(at.host, "localhost") == 0 ||
-           strcasecmp(at.host, exchange->port->options.advertised->host) == 0;
+    struct log_text shown;
+    log_limited(&exchange->port->hosts, LOG_LEVEL_WARN,
+                "unknown_host listener=%s host=%s client=%s remedy=\"if the name is yours, add it "
+                "to http.allowed.hosts\"",
+                exchange->port->options.name, log_text(&shown, span_from_cstr(host)),
+                exchange->client_host);
+    answer_error(exchange, MHD_HTTP_MISDIRECTED_REQUEST, KAFKA_INVALID_REQUEST,
+                 "This node does not know the name \"%.*s\", under which a web page of a stranger "
+                 "could reach it. If the name is yours, add it to http.allowed.hosts.",
+                 (int)strcspn(host, ":"), host);
+    return true;
 }
 
 /* An origin is "scheme://host:port", or "null" for a page that has none. */
@@ -37,8 +41,7 @@ static bool is_own_origin(const struct exchange *exchange, const char *origin)
 {
     const char *host = header(exchange, MHD_HTTP_HEADER_HOST);
     const char *mark = strstr(origin, "://");
-    return mark != NULL && host != NULL && strcasecmp(mark + 3, host) == 0 &&
-           is_own_host(exchange, host);
+    return mark != NULL && host != NULL && strcasecmp(mark + 3, host) == 0;
 }
 
 static bool is_from_other_site(const struct exchange *exchange)

@@ -23,7 +23,8 @@ class Bad(ask.AdminTest):
         super().setUp()
         self.cluster = self.start(1, {"admin.request.timeout.ms": TIMEOUT_MS,
                                       "admin.max.connections": CONNECTIONS,
-                                      "admin.request.max.bytes": BODY_BYTES})
+                                      "admin.request.max.bytes": BODY_BYTES,
+                                      "http.allowed.hosts": "lb.example.org, *.roster.example"})
         self.port = self.cluster.admin_ports[1]
 
     def tearDown(self):
@@ -103,8 +104,8 @@ class Bad(ask.AdminTest):
         self.assertEqual(self.figure("requests"), 6)
 
     def test_other_sites(self):
-        """A browser cannot change anything for a page of another site. Reads go on, and so do
-        programs that name their own host."""
+        """A browser cannot change anything for a page of another site. Reads go on, but the browser
+        is not told to show them to the page."""
         own = f"127.0.0.1:{self.port}"
         topic = {"topic": "jobs"}
         for headers in ({"Origin": "http://other.example"}, {"Origin": "null"}, {"Origin": ""},
@@ -114,15 +115,17 @@ class Bad(ask.AdminTest):
             self.refused("POST", "/v1/topics", 403, "rosterctl", topic, headers=headers)
             self.refused("DELETE", "/v1/topics/jobs", 403, "rosterctl", headers=headers)
             self.refused("PUT", "/node/backup", 403, "rosterctl", b"x", headers=headers)
-            self.assertEqual(ask.send(self.port, "GET", "/v1/topics", headers=headers).status, 200)
-        for host, status in (("evil.example:9094", 403), ("evil.example", 403), ("", 403),
-                             ("127.0.0.1.evil.example:9094", 403), ("[::1]:9094", 404),
+            read = ask.send(self.port, "GET", "/v1/topics", headers=headers)
+            self.assertEqual(read.status, 200)
+            self.assertNotRegex(str(read.headers), "(?i)access-control|cookie")
+            preflight = ask.send(self.port, "OPTIONS", "/v1/topics", None, headers)
+            self.assertEqual(preflight.status, 405)
+        for host, status in (("evil.example:9094", 421), ("evil.example", 421),
+                             ("127.0.0.1.evil.example:9094", 421), ("[::1]:9094", 404),
                              ("10.0.0.1", 404), ("LocalHost:9094", 404)):
             same = {"Host": host, "Origin": f"http://{host}"}
             self.assertEqual(ask.send(self.port, "DELETE", "/v1/topics/jobs",
                                       headers=same).status, status, host)
-        named = ask.send(self.port, "DELETE", "/v1/topics/jobs", headers={"Host": "roster.example"})
-        self.assertEqual(named.status, 404, "a program may use any name")
         for kind in ("text/plain", "application/x-www-form-urlencoded", "", "application/jsonp",
                      "text/plain; application/json"):
             self.refused("POST", "/v1/topics", 415, "Content-Type: application/json", topic,
@@ -132,6 +135,30 @@ class Bad(ask.AdminTest):
                 "Content-Type": "Application/JSON; charset=utf-8"}
         made = ask.send(self.port, "POST", "/v1/topics", topic, headers=good)
         self.assertEqual(made.status, 201, made)
+
+    def test_names(self):
+        """A page that has made its own name lead to the node reads nothing."""
+        for status, hosts in (
+                (200, ("roster", "roster-0.roster.jobs.svc:9094", "roster.jobs.svc.cluster.local.",
+                       "LB.example.org:443", "a.b.roster.example", "10.1.2.3", "[::1]:1")),
+                (421, ("example.org", "xlb.example.org", "lb.example.org.evil.example", "evil.svcs",
+                       "evilroster.example", "roster.example", "1.2.3.4.example", "a." * 200))):
+            for host in hosts:
+                for path in "/v1/backup", "/metrics", "/":
+                    found = ask.send(self.port, "GET", path, headers={"Host": host})
+                    self.assertEqual(found.status, status, (host, path))
+                probe = ask.send(self.port, "GET", "/readyz", headers={"Host": host})
+                self.assertEqual(probe.status, 200)
+        self.refused("GET", "/node", 421, "http.allowed.hosts", headers={"Host": "evil.example"})
+
+    def test_strays_do_not_fill_the_log(self):
+        began = time.monotonic()
+        for _ in range(50):
+            ask.send(self.port, "POST", "/nothing", {})
+            ask.send(self.port, "POST", "/v1/topics", {}, {"Host": "evil.example"})
+        most = 5 * (2 + (time.monotonic() - began) // 10)
+        for event in "admin_request", "unknown_host":
+            self.assertTrue(0 < self.cluster.log(1).read_text().count(event) <= most, event)
 
     def test_heads(self):
         """A request line and headers may have ADMIN_HEAD_BYTES. Longer ones get 414 or 431."""
