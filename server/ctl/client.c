@@ -9,6 +9,7 @@
 #include "rpc/buf.h"
 #include "rpc/build.h"
 #include "rpc/ensure.h"
+#include "server/ctl/credentials.h"
 #include "server/ctl/kafka_port.h"
 #include "server/system/backup_file.h"
 #include "server/system/clock.h"
@@ -27,16 +28,20 @@ enum {
 struct client {
     CURL *curl;
     struct nodes nodes;
-    size_t at; /* the node that answered last */
+    size_t at;                   /* the node that answered last */
+    char asked[NODES_URL_BYTES]; /* where the last attempt has ended, behind redirections */
     int64_t timeout_ms;
     int64_t glanced_ms; /* what client_glance() has used of the next request's time */
     struct buf answer;
     size_t answer_bytes_max;
     bool is_too_long;
     bool is_late;                    /* a node of this round has not answered in time */
+    size_t distrusted;               /* attempts of this round that have failed in TLS */
     bool has_changed;                /* a change was made */
     bool has_answer;                 /* the complaint is a node's answer */
     char complaint[COMPLAINT_BYTES]; /* why the request has not succeeded yet */
+    char told[COMPLAINT_BYTES];      /* the last one that client_glance_at() has printed */
+    char error[CURL_ERROR_SIZE];
 };
 
 /* ---- Nodes ---- */
@@ -108,10 +113,8 @@ static void set_up(struct client *client,
     curl_easy_reset(curl);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "rosterctl/" ROSTER_VERSION);
-    curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, request->is_change ? 0L : 1L);
-    curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http");
-    curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, "http");
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, client->error);
+    credentials_apply(curl);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)most_ms);
@@ -139,8 +142,10 @@ static void set_up(struct client *client,
     client->is_too_long = false;
 }
 
+enum outcome { DONE, REFUSED, TRY_NEXT, LOST, WRONG_PORT, REDIRECTED, DISTRUSTED };
+
 /* Takes over the message of an error in JSON. Without one, names the HTTP status. */
-static void explain(struct client *client, const char *node, long status)
+static enum outcome explain(struct client *client, long status)
 {
     json_t *json = json_loadb(client->answer.len == 0 ? "" : (const char *)client->answer.data,
                               client->answer.len, 0, NULL);
@@ -148,15 +153,23 @@ static void explain(struct client *client, const char *node, long status)
     char text[64];
     snprintf(text, sizeof text, "HTTP status %ld; is this a node's admin port?", status);
     if (message != NULL) {
-        snprintf(client->complaint, sizeof client->complaint, "%s", message);
+        snprintf(client->complaint, sizeof client->complaint, "%s%s", message,
+                 credentials_advice(CURLE_OK, status));
     } else {
-        complain_of(client, node, text);
+        complain_of(client, client->asked, text);
+    }
+    bool is_redirected = nodes_follow(client->asked, client->curl, json);
+    if (status == 307 && !is_redirected) {
+        complain_of(client, client->asked,
+                    "its redirection leads from https to http, or is not that of a node");
     }
     client->has_answer = true;
     json_decref(json);
+    return is_redirected                    ? REDIRECTED
+           : status == 503 || status == 307 ? TRY_NEXT
+           : status == 504                  ? LOST
+                                            : REFUSED;
 }
-
-enum outcome { DONE, REFUSED, TRY_NEXT, LOST, WRONG_PORT };
 
 /* There is no answer. If any byte of a change was sent, it may have happened. */
 static enum outcome miss(struct client *client,
@@ -172,18 +185,21 @@ static enum outcome miss(struct client *client,
         return WRONG_PORT;
     }
     /* A node's own answer says more than the silence of another node. */
-    if (is_lost || !client->has_answer) {
+    const char *advice = credentials_advice(code, 0);
+    if (advice[0] != '\0') {
+        snprintf(client->complaint, sizeof client->complaint, "%s: %s.%s", node, client->error,
+                 advice);
+        client->distrusted++;
+    } else if (is_lost || !client->has_answer) {
         complain_of(client, node, curl_easy_strerror(code));
     }
     client->is_late |= code == CURLE_OPERATION_TIMEDOUT;
     return is_lost ? LOST : TRY_NEXT;
 }
 
-static enum outcome attempt(struct client *client,
-                            const struct request *request,
-                            const char *node,
-                            int64_t most_ms)
+static enum outcome ask_once(struct client *client, const struct request *request, int64_t most_ms)
 {
+    const char *node = client->asked;
     struct curl_slist *headers = NULL;
     char *url;
     long status = 0;
@@ -205,11 +221,26 @@ static enum outcome attempt(struct client *client,
     if (code != CURLE_OK) {
         return miss(client, request, node, code);
     }
-    if (status >= 200 && status < 300) {
-        return DONE;
+    return status >= 200 && status < 300 ? DONE : explain(client, status);
+}
+
+/* A change follows no redirection. */
+static enum outcome attempt(struct client *client,
+                            const struct request *request,
+                            const char *node,
+                            int64_t most_ms)
+{
+    int64_t until_ms = clock_monotonic_ms() + most_ms;
+    bool had_answer = client->has_answer;
+    snprintf(client->asked, sizeof client->asked, "%s", node);
+    for (int left = request->is_change ? 0 : REDIRECTS_MAX;; left--) {
+        enum outcome outcome = ask_once(client, request, most_ms);
+        most_ms = until_ms - clock_monotonic_ms();
+        if (outcome != REDIRECTED || left == 0 || most_ms <= 0) {
+            return outcome == REDIRECTED ? TRY_NEXT : outcome;
+        }
+        client->has_answer = had_answer; /* what the leader says, or its silence, tells more */
     }
-    explain(client, node, status);
-    return status == 503 || status == 307 ? TRY_NEXT : status == 504 ? LOST : REFUSED;
 }
 
 /* Finds the leader, then sends the change there. The leader may use all the time that is left. A
@@ -220,18 +251,15 @@ static enum outcome attempt_change(struct client *client,
                                    int64_t until_ms)
 {
     const struct request question = {.method = "GET", .path = "/v1/cluster"};
-    const char *url = NULL;
+    char leader[NODES_URL_BYTES];
     enum outcome outcome = attempt(client, &question, client->nodes.urls[client->at], most_ms);
     int64_t left_ms = until_ms - clock_monotonic_ms();
     if (outcome != DONE || left_ms <= 0) {
         return outcome == DONE ? TRY_NEXT : outcome;
     }
-    curl_easy_getinfo(client->curl, CURLINFO_EFFECTIVE_URL, &url);
-    char *leader = strndup(url, strlen("http://") + strcspn(url + strlen("http://"), "/"));
-    ensure(leader != NULL);
+    memcpy(leader, client->asked, sizeof leader);
     outcome = attempt(client, request, leader, left_ms > ATTEMPT_MS ? left_ms : ATTEMPT_MS);
     client->has_changed |= outcome == DONE;
-    free(leader);
     return outcome;
 }
 
@@ -250,6 +278,7 @@ static enum outcome insist(struct client *client, const struct request *request,
     int64_t most_ms = ATTEMPT_MS;
     client->has_answer = false;
     client->is_late = false;
+    client->distrusted = 0;
     for (size_t tried = 1;; tried++) {
         int64_t left_ms = until_ms - clock_monotonic_ms();
         if (left_ms <= 0) {
@@ -262,6 +291,9 @@ static enum outcome insist(struct client *client, const struct request *request,
         if (outcome != TRY_NEXT) {
             return outcome;
         }
+        if (client->distrusted == client->nodes.count) {
+            return DISTRUSTED;
+        }
         client->at = (client->at + !request->is_pinned) % client->nodes.count;
         if (tried / client->nodes.count == rounds) {
             return TRY_NEXT;
@@ -269,6 +301,7 @@ static enum outcome insist(struct client *client, const struct request *request,
         if (tried % client->nodes.count == 0) {
             most_ms *= client->is_late ? 2 : 1; /* the node may just be slow or far away */
             client->is_late = false;
+            client->distrusted = 0;
             pause_ms(ROUND_PAUSE_MS);
         }
     }
@@ -302,6 +335,9 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
         case REFUSED:
             ctl_complain("%s", client->complaint);
             return CTL_REFUSED;
+        case DISTRUSTED:
+            ctl_complain("%s", client->complaint);
+            return CTL_UNREACHABLE;
         case WRONG_PORT:
             ctl_complain(
                 "%s is a port for Kafka clients. This command needs the admin "
@@ -412,7 +448,8 @@ enum ctl_status client_pursue(struct client *client,
 json_t *client_visit(struct client *client, const char *host, int port, const char *path)
 {
     char *node;
-    ensure(asprintf(&node, strchr(host, ':') != NULL ? "http://[%s]:%d" : "http://%s:%d", host,
+    ensure(asprintf(&node, strchr(host, ':') != NULL ? "%s://[%s]:%d" : "%s://%s:%d",
+                    nodes_has_tls(client->nodes.urls[client->at]) ? "https" : "http", host,
                     port) > 0);
     enum outcome outcome =
         attempt(client, &(struct request){.method = "GET", .path = path}, node, ATTEMPT_MS);
@@ -425,7 +462,15 @@ json_t *client_glance_at(struct client *client, size_t node, const char *path)
     const struct request request = {.method = "GET", .path = path};
     int64_t most_ms = 1000 * CLIENT_TIMEOUT_S; /* a hung node must not use up a long --timeout */
     int64_t timeout_ms = client->timeout_ms < most_ms ? client->timeout_ms : most_ms;
-    return peek(client, attempt(client, &request, client->nodes.urls[node], timeout_ms));
+    long status = 0;
+    client->distrusted = 0;
+    enum outcome outcome = attempt(client, &request, client->nodes.urls[node], timeout_ms);
+    curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+    if ((client->distrusted > 0 || status >= 400) && strcmp(client->told, client->complaint) != 0) {
+        memcpy(client->told, client->complaint, sizeof client->told);
+        ctl_complain("%s", client->told);
+    }
+    return peek(client, outcome);
 }
 
 json_t *client_glance(struct client *client, const char *path)

@@ -17,7 +17,7 @@
 
 enum { CLIENT_PORT = 9094, CLIENT_TIMEOUT_S = 15 };
 
-/* [nodes]: host[:port],… Returns NULL if that is wrong; [*wrong] then says why. */
+/* [nodes]: as for nodes_parse(). Returns NULL if that is wrong; [*wrong] then says why. */
 struct client *client_new(const char *nodes, int64_t timeout_s, const char **wrong);
 void client_free(struct client *client);
 
@@ -46,7 +46,8 @@ json_t *client_glance(struct client *client, const char *path);
 
 /* The host:port of a node of --bootstrap, counted from 0; NULL: there are no more. */
 const char *client_node(const struct client *client, size_t node);
-/* Asks that node once, and prints nothing. Returns its answer, or NULL. */
+/* Asks that node once. Returns its answer, or NULL. It prints only why a node that runs refuses or
+ * is not trusted, unless it has just said the same. */
 json_t *client_glance_at(struct client *client, size_t node, const char *path);
 
 #define CLIENT_ANY_NODE SIZE_MAX

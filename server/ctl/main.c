@@ -7,6 +7,7 @@
 
 #include "rpc/build.h"
 #include "server/ctl/client.h"
+#include "server/ctl/credentials.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/suggestion.h"
 #include "server/ctl/work/guard.h"
@@ -60,6 +61,7 @@ static const struct option options[] = {
     {"without", required_argument, NULL, OPTION_WITHOUT},
     {"execute", no_argument, NULL, OPTION_EXECUTE},
     {"force", no_argument, NULL, OPTION_FORCE},
+    CREDENTIALS_OPTIONS,
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -97,6 +99,7 @@ static void print_help(void)
         "                                 allows a risky change of nodes, and a doubtful\n"
         "                                 restore or recovery\n"
         "      --help, --version\n"
+        "\n" CREDENTIALS_HELP
         "\n"
         "Exit status: 0 success; 1 the cluster refused the command; 2 wrong command line; 3 no\n"
         "node answered, and nothing was changed; 4 the answer to a change was lost, so it may\n"
@@ -182,6 +185,9 @@ static bool take_option(struct line *line, int option, int index)
                 return false;
             }
             return true;
+        case CREDENTIALS_OPTION:
+            credentials_take(options[index].name, optarg);
+            return true;
         case 'h':
             print_help();
             line->is_over = true;
@@ -257,6 +263,10 @@ static enum ctl_status run(struct line *line, int argc, char **argv)
     const char *wrong;
     const struct command *command = find_command(line, &argc, &argv);
     if (command == NULL) {
+        return CTL_USAGE;
+    }
+    if ((wrong = credentials_check()) != NULL) {
+        ctl_complain("%s", wrong);
         return CTL_USAGE;
     }
     line->ctl.client = client_new(line->bootstrap, line->timeout_s, &wrong);

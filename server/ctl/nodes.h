@@ -1,23 +1,39 @@
-/* The nodes that --bootstrap names. */
+/* The nodes that --bootstrap names, and those to which they redirect. */
 #ifndef SERVER_CTL_NODES_H
 #define SERVER_CTL_NODES_H
 
+#include <curl/curl.h>
+#include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
-enum { NODES_MAX = 64, NODES_URL_BYTES = 272 };
+enum { NODES_MAX = 64, NODES_URL_BYTES = 280 };
 
 struct nodes {
-    char urls[NODES_MAX][NODES_URL_BYTES]; /* "http://host:port" */
+    char urls[NODES_MAX][NODES_URL_BYTES]; /* "http://host:port" or "https://host:port" */
     size_t count;
 };
 
-/* [list] is host[:port],…, and [port] is for hosts without one. Returns what is wrong, or NULL. */
+/* [list] is [scheme://]host[:port],…, and [port] is for hosts without one. A host without a scheme
+ * gets https if there are credentials (credentials.h), so that they are never sent in the clear by
+ * mistake. Returns what is wrong, or NULL. */
 const char *nodes_parse(struct nodes *nodes, const char *list, int port);
+
+/* [curl] has asked [node], and the JSON [answer] has come. If that is a node's redirection, [node]
+ * becomes the node that it names. Credentials go wherever a request goes. So this returns false for
+ * the redirection of anybody else, such as a gateway, and for one from https to http. */
+bool nodes_follow(char node[NODES_URL_BYTES], CURL *curl, const json_t *answer);
+
+static inline bool nodes_has_tls(const char *url)
+{
+    return strncmp(url, "https://", strlen("https://")) == 0;
+}
 
 /* The host and port of such a URL. */
 static inline const char *nodes_address(const char *url)
 {
-    return url + sizeof "http://" - 1;
+    return url + strlen(nodes_has_tls(url) ? "https://" : "http://");
 }
 
 #endif

@@ -50,7 +50,7 @@ static void need(struct import *im, bool is_true, size_t partition, const char *
 }
 
 /* Takes over [path] and [body]. */
-static void send(struct import *im, const char *method, char *path, json_t *body)
+static void submit(struct import *im, const char *method, char *path, json_t *body)
 {
     json_t *answer = NULL;
     if (im->sends && im->status == CTL_OK) {
@@ -155,12 +155,12 @@ static void change(struct import *im, const char *route, const json_t *partition
     }
     if (json_array_size(kept) > 0) {
         im->has_keeper = true;
-        send(im, "POST", client_path("/v1/groups/", im->keeper, "/offsets"),
-             json_pack("{sO}", "offsets", kept));
+        submit(im, "POST", client_path("/v1/groups/", im->keeper, "/offsets"),
+               json_pack("{sO}", "offsets", kept));
     }
     json_decref(kept);
-    send(im, "POST", client_path("/v1/topics/", im->topic, route),
-         json_pack("{so so*}", "shards", ends, "children", children));
+    submit(im, "POST", client_path("/v1/topics/", im->topic, route),
+           json_pack("{so so*}", "shards", ends, "children", children));
 }
 
 /* These two add the partitions that begin at [first], and return where the next ones begin. */
@@ -174,11 +174,11 @@ static size_t add_roots(struct import *im, size_t first)
     if (im->is_named) {
         send_names(im, "create", names_of(im, first, count), -1);
     } else if (first == 0) {
-        send(im, "POST", client_path("/v1/topics", "", ""),
-             json_pack("{ss si}", "topic", im->topic, "partitions", (int)count));
+        submit(im, "POST", client_path("/v1/topics", "", ""),
+               json_pack("{ss si}", "topic", im->topic, "partitions", (int)count));
     } else {
-        send(im, "PUT", client_path("/v1/topics/", im->topic, "/partitions"),
-             json_pack("{si}", "partitions", (int)count));
+        submit(im, "PUT", client_path("/v1/topics/", im->topic, "/partitions"),
+               json_pack("{si}", "partitions", (int)count));
     }
     return count;
 }

@@ -27,6 +27,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_response(status)
             if status == 307:
                 self.send_header("Location", f"http://{self.server.leader}{self.path}")
+                answer = {"error": "NOT_CONTROLLER", "code": 41}
             self.end_headers()
             self.wfile.write(json.dumps(answer).encode() if answer else b"")
 

@@ -3,6 +3,7 @@
 add_library(ctlwork STATIC
     ../../system/entropy.c
     ../../system/log.c
+    ../credentials.c
     ../kafka_port.c
     ../nodes.c
     backoff.c

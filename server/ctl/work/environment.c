@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "rpc/ensure.h"
+#include "server/ctl/credentials.h"
 #include "server/ctl/work/options.h"
 #include "server/ctl/work/runs.h"
 #include "server/ctl/work/task.h"
@@ -66,7 +67,7 @@ void environment_init(struct environment *environment,
     environment->entries = calloc(count + ENVIRONMENT_OWN + 1, sizeof(char *));
     ensure(environment->entries != NULL);
     for (size_t i = 0; i < count; i++) {
-        if (!is_own(environ[i])) {
+        if (!is_own(environ[i]) && !credentials_has_entry(environ[i])) {
             environment->entries[at++] = environ[i];
         }
     }

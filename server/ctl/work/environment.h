@@ -1,4 +1,4 @@
-/* The environment of a command: our own one, and the ROSTER_… variables. */
+/* The environment of a command: our own one without the credentials, and the ROSTER_… variables. */
 #ifndef CTL_WORK_ENVIRONMENT_H
 #define CTL_WORK_ENVIRONMENT_H
 

@@ -8,6 +8,7 @@
 #include "rpc/buf.h"
 #include "rpc/build.h"
 #include "rpc/ensure.h"
+#include "server/ctl/credentials.h"
 #include "server/ctl/work/backoff.h"
 #include "server/system/log.h"
 
@@ -47,11 +48,9 @@ static void end_transfer(struct link *link, struct transfer *transfer)
     }
 }
 
-static void choose_node(struct link *link, const char *location)
+static void choose_node(struct link *link, CURL *curl, const json_t *answer)
 {
-    if (location != NULL && strncmp(location, "http://", strlen("http://")) == 0) {
-        const char *end = strchrnul(nodes_address(location), '/');
-        snprintf(link->node, sizeof link->node, "%.*s", (int)(end - location), location);
+    if (nodes_follow(link->node, curl, answer)) {
         return;
     }
     link->at = (link->at + 1) % link->nodes->count;
@@ -82,7 +81,11 @@ static void give_answer(struct link *link, const struct transfer *transfer, CURL
     const char *message = code == CURLE_OK
                               ? json_string_value(json_object_get(answer.body, "message"))
                               : curl_easy_strerror(code);
-    answer.message = log_sentence(&sentence, span_from_cstr(message == NULL ? "" : message));
+    const char *advice = credentials_advice(code, answer.status);
+    char text[1024];
+    snprintf(text, sizeof text, "%s%s%s", message == NULL ? "" : message,
+             code != CURLE_OK && advice[0] != '\0' ? "." : "", advice);
+    answer.message = log_sentence(&sentence, span_from_cstr(text));
     answer.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_patience(link, code == CURLE_OPERATION_TIMEDOUT);
     if (code != CURLE_OK || answer.status >= 500) {
@@ -95,7 +98,7 @@ static void give_answer(struct link *link, const struct transfer *transfer, CURL
     }
     link->request.done(link->request.ctx, &answer);
     if (answer.status == 0) {
-        choose_node(link, location);
+        choose_node(link, transfer->curl, answer.body);
     } else {
         backoff_reset(&link->pause);
     }
@@ -233,6 +236,7 @@ void link_send(struct link *link, const struct link_request *request)
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(request->wait_ms + link->patience_ms));
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->answer);
+    credentials_apply(curl);
     if (request->body != NULL) {
         char *text = json_dumps(request->body, JSON_COMPACT);
         ensure(text != NULL);

@@ -13,6 +13,7 @@
 
 enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum {
+    STATUS_NOT_LOGGED_IN = 401,
     STATUS_NOT_FOUND = 404,
     STATUS_TOO_SLOW = 408,
     STATUS_NOT_NOW = 409,
@@ -63,8 +64,9 @@ static void take_refusal(struct worker *worker, const struct link_answer *answer
     struct member *member = &worker->member;
     const char *group = worker->options.group;
     long status = answer->status;
+    /* Credentials that have worked may be about to be renewed in their file. */
     if (status == STATUS_NOT_FOUND || status == STATUS_TOO_SLOW || status == STATUS_NOT_NOW ||
-        status == STATUS_LIMIT) {
+        status == STATUS_LIMIT || (status == STATUS_NOT_LOGGED_IN && worker->has_right_port)) {
         log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"%s", group,
                     status, answer->message, status == STATUS_NOT_FOUND ? topic_hint : "");
         member->retry_at_ms += REFUSED_PAUSE_MS;

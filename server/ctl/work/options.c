@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/ctl/credentials.h"
+
 enum {
     STOP_TIMEOUT_MS = 10000,
     RESTART_PAUSE_MAX_MS = 60000,
@@ -44,6 +46,8 @@ void options_print_help(void)
         "  --max-restart-pause MS    longest pause before a failing command runs again (60000)\n"
         "  --commit-interval MS      how long progress may wait before it is saved (200)\n"
         "  --quiet                   logs only warnings and errors\n"
+        "\n" CREDENTIALS_HELP
+        "The command inherits none of these variables.\n"
         "\n"
         "The command gets these environment variables: ROSTER_GROUP, ROSTER_TOPIC,\n"
         "ROSTER_SHARD, ROSTER_OFFSET (where to begin), ROSTER_METADATA (the text that was saved\n"
@@ -108,6 +112,7 @@ static const struct option table[] = {
     {"commit-interval", required_argument, NULL, 'c'},
     {"session-timeout-ms", required_argument, NULL, 'S'},
     {"quiet", no_argument, NULL, 'q'},
+    CREDENTIALS_OPTIONS,
     {"help", no_argument, NULL, 'h'},
     {NULL, 0, NULL, 0},
 };
@@ -188,7 +193,7 @@ static const char *complete(struct options *options)
         (options->missed != CRON_MISSED_LATEST || options->repeats_interrupted)) {
         return "--missed and --interrupted need --cron";
     }
-    return options->argv[0] == NULL ? "a command is missing" : NULL;
+    return options->argv[0] == NULL ? "a command is missing" : credentials_check();
 }
 
 static enum options_result refuse(const char *option, const char *value, const char *wrong)
@@ -214,7 +219,9 @@ enum options_result options_parse(struct options *options, int argc, char **argv
         if (option == 'h' || option == '?') {
             return option == 'h' ? OPTIONS_HELP : OPTIONS_WRONG; /* getopt_long() has said why */
         }
-        if ((wrong = take(options, option)) != NULL) {
+        if (option == CREDENTIALS_OPTION) {
+            credentials_take(table[row].name, optarg);
+        } else if ((wrong = take(options, option)) != NULL) {
             return refuse(table[row].name, optarg, wrong);
         }
     }
