@@ -34,6 +34,7 @@ add_library(shell STATIC
     config/config_reload.c
     config/endpoint.c
     driver/admission.c
+    driver/audit_reply.c
     driver/compute.c
     driver/driver.c
     driver/driver_log.c
@@ -58,12 +59,15 @@ add_library(shell STATIC
     net/request.c
     net/turn.c
     system/alarm.c
+    system/audit_folds.c
+    system/audit_log.c
     system/coroutine.c
     system/datadir.c
     system/disposal.c
     system/entropy.c
     system/hint.c
     system/log.c
+    system/ocsf.c
     system/signals.c
     system/slicer.c)
 target_link_libraries(shell PUBLIC tls local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
@@ -72,6 +76,7 @@ target_link_libraries(shell PUBLIC tls local core raftlog rpc roster_options Pkg
 find_package(Threads REQUIRED)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
 add_library(tls STATIC
+    system/spool.c
     system/threads.c)
 target_link_libraries(tls PUBLIC shell PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
 

@@ -6,6 +6,7 @@
 #include "rpc/errors.h"
 #include "rpc/frame.h"
 #include "server/core/coordinator.h"
+#include "server/driver/audit_reply.h"
 #include "server/driver/portions.h"
 #include "server/local/api_versions.h"
 #include "server/local/local.h"
@@ -93,6 +94,7 @@ static void set_up_call(struct request *request, const struct request_header *he
         .api_version = header->api_version,
         .client_id = header->client_id,
         .client_host = span_of(request->client_host, conn->client_host_len),
+        .door = span_from_cstr(conn->door->name),
         .principal = principal_hold(conn->principal),
         .arena = &request->arena,
         .is_sliced = true,
@@ -346,6 +348,7 @@ void dispatch_reply(void *ctx, struct call *call, const void *response)
         return;
     }
     struct request *request = request_of_call(call);
+    audit_reply_write(request->api, call, response);
     if (request->portions != NULL && request->conn != NULL) {
         struct errand errand = {.dispatch = ctx, .call = call, .request = request};
         errand.reply.response = response;

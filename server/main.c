@@ -1,4 +1,5 @@
 /* rosterd: reads the configuration, then runs a node until it is told to end. */
+#include <errno.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include "server/server.h"
 #include "server/service/service.h"
 #include "server/service/throwaway.h"
+#include "server/system/audit_log.h"
 #include "server/system/entropy.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
@@ -100,6 +102,29 @@ static void check_machine(const struct config *config, struct buf *errors)
     }
 }
 
+static bool open_audit_log(const struct config *config, char *message, size_t message_len)
+{
+    if (!audit_log_open(config->audit_log_file, config->cluster_id, config->node_id)) {
+        snprintf(message, message_len,
+                 "audit.log.file=%s cannot be opened: %s; create its directory, and let the node "
+                 "write there",
+                 config->audit_log_file, strerror(errno));
+        return false;
+    }
+    audit_log_write(&(struct audit_event){.kind = AUDIT_START});
+    return true;
+}
+
+/* [why]: NULL after an orderly end. */
+static void close_audit_log(const char *why)
+{
+    audit_log_flush();
+    audit_log_write(&(struct audit_event){.kind = AUDIT_STOP,
+                                          .outcome = why == NULL ? AUDIT_DONE : AUDIT_FAILED,
+                                          .why = span_from_cstr(why)});
+    audit_log_close();
+}
+
 /* [throwaway]: NULL for an ordinary node. */
 static int run(struct config *config, struct throwaway *throwaway)
 {
@@ -113,11 +138,13 @@ static int run(struct config *config, struct throwaway *throwaway)
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
-    if (!restore_make_way(config, message, sizeof message) ||
+    if (!open_audit_log(config, message, sizeof message) ||
+        !restore_make_way(config, message, sizeof message) ||
         !workers_listen(&workers, config, message, sizeof message) ||
         !server_open(&server, config, message, sizeof message) ||
         !admin_open(&admin, &server, &workers.port, message, sizeof message)) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
+        close_audit_log(message);
         /* Parts of the node may run already. Nothing needs to be closed in order. */
         _exit(EXIT_FAILURE);
     }
@@ -131,6 +158,7 @@ static int run(struct config *config, struct throwaway *throwaway)
     schedule_open(&schedule, &server);
     signals_release();
     server_run(&server);
+    close_audit_log(NULL);
     log_event(LOG_LEVEL_INFO, "stopped");
     return EXIT_SUCCESS;
 }

@@ -12,6 +12,7 @@
 #include "server/core/facts/node.h"
 #include "server/core/facts/state.h"
 #include "server/driver/driver_log.h"
+#include "server/system/audit_log.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 
@@ -151,6 +152,7 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct server *server = prepare->data;
     note_feature_level(server);
+    audit_log_turn((int64_t)uv_now(&server->loop));
     slicer_turn(&server->dispatch.slicer);
     end_turn(server);
     int64_t turn_ms = clock_monotonic_ms() - server->turn_began_ms;
@@ -179,6 +181,7 @@ static void on_signal(uv_signal_t *handle, int number)
             }
             break;
         case SIGHUP:
+            audit_log_reopen();
             if (server->service.reload != NULL && server->stop_phase == STOP_RUNNING) {
                 server->service.reload(server->service.ctx);
             }

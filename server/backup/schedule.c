@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "server/backup/backup_dir.h"
 #include "server/backup/copy.h"
+#include "server/system/audit_log.h"
 #include "server/system/clock.h"
 
 enum { NOT_READY_MS = 1000, RETRY_MS = 60000 };
@@ -41,6 +42,8 @@ static void on_written(uv_work_t *work, int status)
     struct schedule *schedule = work->data;
     struct server *server = schedule->server;
     ensure(status == 0);
+    audit_log_node("backup_written", "file", schedule->path,
+                   schedule->write_error == 0 ? NULL : strerror(schedule->write_error));
     if (schedule->write_error != 0) {
         server->backups.failures++;
         log_event(LOG_LEVEL_ERROR,

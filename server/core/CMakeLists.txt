@@ -30,6 +30,7 @@ add_library(core STATIC
     apply/state_fence.c
     apply/worker_step.c
     call/audit.c
+    call/audit_event.c
     call/call.c
     call/confirm.c
     call/effect.c

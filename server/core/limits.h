@@ -131,6 +131,10 @@ enum {
     LIMIT_DEPARTED = 4096,     /* none: the ids of so many workers that have left are kept, ... */
     LIMIT_DEPARTED_MS = 60000, /* ... for this time, to refuse late copies of their first beats */
 
+    /* Quotas of clients. */
+    LIMIT_QUOTAS = 10000,         /* entities that have quotas: POLICY_VIOLATION */
+    LIMIT_QUOTA_NAME_BYTES = 256, /* of a user or client id in an entity: INVALID_REQUEST */
+
     /* The brake on storms of rebalances (live/brake.h). */
     LIMIT_BRAKE_FIRST_MS = 1000,    /* a client's first hold */
     LIMIT_BRAKE_LONGEST_MS = 30000, /* its longest */
@@ -150,12 +154,15 @@ enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION
 
 /* Each comment has the key of the configuration, and the error that refuses more. */
 struct coordinator_limits {
-    int32_t groups_max;         /* coordinator.max.groups: POLICY_VIOLATION */
-    int32_t topics_max;         /* coordinator.max.topics: POLICY_VIOLATION */
-    int64_t partitions_max;     /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
-    int64_t offsets_max;        /* coordinator.max.offsets: POLICY_VIOLATION */
-    int64_t state_bytes_max;    /* coordinator.max.state.bytes: call/room.h */
-    int32_t percent_per_ip_max; /* coordinator.max.percent.per.ip: call/room.h */
+    int32_t groups_max;           /* coordinator.max.groups: POLICY_VIOLATION */
+    int32_t topics_max;           /* coordinator.max.topics: POLICY_VIOLATION */
+    int64_t partitions_max;       /* coordinator.max.partitions, of all topics: POLICY_VIOLATION */
+    int64_t offsets_max;          /* coordinator.max.offsets: POLICY_VIOLATION */
+    int64_t state_bytes_max;      /* coordinator.max.state.bytes: call/room.h */
+    int32_t percent_per_ip_max;   /* coordinator.max.percent.per.ip: call/room.h */
+    int32_t percent_per_user_max; /* coordinator.max.percent.per.user: the same */
+    int32_t groups_per_user_max;  /* coordinator.max.groups.per.user: the same */
+    int32_t first_joins_per_user_max;  /* coordinator.max.first.joins.per.user */
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */
     int64_t offsets_check_interval_ms; /* offsets.retention.check.interval.ms */

@@ -4,6 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/coordinator.h"
+#include "server/system/audit_log.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 
@@ -56,6 +57,9 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
                 break;
             case EFFECT_COMPUTE:
                 compute_start(&driver->compute, effect->job);
+                break;
+            case EFFECT_AUDIT:
+                audit_log_write(effect->event);
                 break;
             case EFFECT_LOG:
                 effect_log_write(&driver->effect_log, now_ms, effect);

@@ -52,5 +52,6 @@ void answer_error(struct exchange *exchange, unsigned status, int16_t code, cons
     json_object_set_new(json, "code", json_integer(code));
     json_object_set_new(json, "message", shape_text(span_of(message, used)));
     exchange->error = code;
+    exchange->why = arena_copy(&exchange->arena, span_of(message, used));
     answer_json(exchange, status, json);
 }

@@ -9,6 +9,7 @@
 #include "server/http/limits.h"
 #include "server/http/port.h"
 #include "server/server.h"
+#include "server/system/audit_log.h"
 
 /* Keeps printable ASCII characters, and writes all others, quotes and blanks as \xNN. */
 static const char *printable(struct exchange *exchange, struct span text)
@@ -33,17 +34,78 @@ static bool is_stray(const struct exchange *exchange)
            exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN;
 }
 
+/* A body is shown only where it is known to have no secret. */
+static struct span body_to_show(const struct exchange *exchange)
+{
+    bool is_hidden = exchange->body.len == 0 || exchange->has_backup || exchange->route == NULL ||
+                     strncmp(exchange->route->path, "/v1/users", strlen("/v1/users")) == 0;
+    return is_hidden ? SPAN_EMPTY : buf_span(&exchange->body);
+}
+
+static enum audit_kind kind_of(const char *method)
+{
+    if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) {
+        return AUDIT_READ;
+    }
+    return strcmp(method, "DELETE") == 0 ? AUDIT_DELETE : AUDIT_UPDATE;
+}
+
+static enum audit_outcome outcome_of(const struct exchange *exchange)
+{
+    if (exchange->status < MHD_HTTP_BAD_REQUEST) {
+        return AUDIT_DONE;
+    }
+    bool may_be_done =
+        exchange->was_suspended && exchange->status >= MHD_HTTP_INTERNAL_SERVER_ERROR;
+    return may_be_done ? AUDIT_UNKNOWN : AUDIT_FAILED;
+}
+
+/* Whoever has refused a login or a right has written that event. A redirected request is told by
+ * the leader. */
+static bool needs_event(const struct exchange *exchange, bool is_write)
+{
+    bool is_told = exchange->call.is_audited && outcome_of(exchange) != AUDIT_FAILED;
+    if (exchange->route == NULL || is_told || exchange->status == MHD_HTTP_TEMPORARY_REDIRECT ||
+        exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN) {
+        return false;
+    }
+    return is_write || strstr(exchange->route->path, "/backup") != NULL;
+}
+
+static void write_event(struct exchange *exchange)
+{
+    char action[AUDIT_NAME_BYTES];
+    enum audit_outcome outcome = outcome_of(exchange);
+    snprintf(action, sizeof action, "%s %s", exchange->route->method, exchange->route->path);
+    audit_log_write(&(struct audit_event){
+        .kind = kind_of(exchange->method),
+        .outcome = outcome,
+        .who = exchange->principal,
+        .door = span_from_cstr(exchange->port->options.name),
+        .client = span_from_cstr(exchange->agent),
+        .action = span_from_cstr(action),
+        .resource_type = SPAN_LITERAL("path"),
+        .resource = exchange->target,
+        .detail = body_to_show(exchange),
+        .why = outcome == AUDIT_DONE ? SPAN_NULL : exchange->why,
+        .error = exchange->error,
+        .is_frequent = outcome != AUDIT_DONE,
+    });
+}
+
 void audit_line_write(struct exchange *exchange)
 {
     bool is_write = exchange->route == NULL || exchange->route->kind == ROUTE_UPLOAD
                         ? strcmp(exchange->method, "GET") != 0
                         : exchange->route->kind == ROUTE_WRITE;
+    if (audit_log_is_open() && needs_event(exchange, is_write)) {
+        write_event(exchange);
+    }
     enum log_level level = is_write ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG;
     if (!log_has_level(level)) {
         return;
     }
-    struct span body =
-        exchange->body.len == 0 || exchange->has_backup ? SPAN_EMPTY : buf_span(&exchange->body);
+    struct span body = body_to_show(exchange);
     struct log_rate unused = {0}; /* a new rate lets its first line pass */
     log_limited(is_write && is_stray(exchange) ? &exchange->port->strays : &unused, level,
                 "%s_request method=%s target=%s body=\"%s\" status=%u error=%s client=%s "

@@ -70,7 +70,8 @@ struct exchange {
 
     /* The answer. */
     unsigned status;
-    int16_t error; /* Kafka's number, for the log */
+    int16_t error;   /* Kafka's number, for the log */
+    struct span why; /* the message of an error, for the audit log */
     const char *type;
     struct buf text;
     struct span tail;     /* follows the text; many exchanges may share it */

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "server/config/config_reload.h"
+#include "server/system/audit_log.h"
 #include "server/system/log.h"
 
 static void read_again(const struct config *config, struct config *fresh, struct buf *errors)
@@ -51,6 +52,8 @@ static void reload(void *ctx)
         log_event(LOG_LEVEL_INFO, "reloaded");
         log_set_level(service->config->level);
     }
+    audit_log_node("settings_reloaded", "file", service->config->file,
+                   errors.len == 0 ? NULL : "They have a mistake, so nothing was changed.");
     log_errors(buf_span(&errors));
     buf_close(&errors);
     config_close(&fresh);

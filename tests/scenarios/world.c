@@ -192,6 +192,8 @@ static void drain(struct world *w, int node)
             case EFFECT_COMPUTE:
                 push_job(w, node, effect->job);
                 break;
+            case EFFECT_AUDIT:
+                break;
             case EFFECT_LOG:
                 handle_log(w, node, effect);
                 break;

@@ -3,6 +3,7 @@ add_executable(test_shell
     stage.c
     test_admission.c
     test_api_versions.c
+    test_audit.c
     test_compute.c
     test_config.c
     test_config_check.c

@@ -8,6 +8,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
 #include "server/server.h"
+#include "server/system/audit_log.h"
 #include "server/system/log.h"
 
 #define STATUS(type, name, status, value, help) add(&line, "", status, (uint64_t)(value));

@@ -29,6 +29,9 @@ struct audit *audit_new(struct coordinator *c, const struct call *call, void *re
     ensure(audit != NULL);
     audit->effects = &c->effects;
     audit->call = call;
+    audit->who = call->principal == NULL ? NULL : principal_hold(call->principal);
+    audit->door = call->door;
+    buf_append(&audit->client_id, call->client_id.data, call->client_id.len);
     audit->response = response;
     return audit;
 }
@@ -39,6 +42,8 @@ void audit_free(struct audit *audit)
         free(audit->changes[i].line);
     }
     free(audit->changes);
+    principal_release(audit->who);
+    buf_close(&audit->client_id);
     buf_close(&audit->records);
     free(audit);
 }
@@ -72,11 +77,61 @@ void audit_add(struct audit *audit,
     record_append(&audit->records, type, record);
 }
 
+static enum audit_kind kind_of(struct span action)
+{
+    enum { LEN = sizeof "_created" - 1 };
+    struct span end = action.len < LEN ? action : span_of(action.data + action.len - LEN, LEN);
+    if (span_equal(end, SPAN_LITERAL("_created"))) {
+        return AUDIT_CREATE;
+    }
+    return span_equal(end, SPAN_LITERAL("_deleted")) ? AUDIT_DELETE : AUDIT_UPDATE;
+}
+
+static int digit_of(char hexadecimal)
+{
+    return hexadecimal <= '9' ? hexadecimal - '0' : hexadecimal - 'a' + 10;
+}
+
+/* Undoes effect_text() for the value at the beginning of [text]. */
+static struct span value_of(const char *text, uint8_t value[LINE_BYTES])
+{
+    char end = *text == '"' ? *text++ : ' ';
+    size_t len = 0;
+    while (*text != end && *text != '\0') {
+        bool is_escape = text[0] == '\\' && text[1] != '\0' && text[2] != '\0' && text[3] != '\0';
+        value[len++] = (uint8_t)(is_escape ? digit_of(text[2]) << 4 | digit_of(text[3]) : *text);
+        text += is_escape ? 4 : 1;
+    }
+    return span_of(value, len);
+}
+
+static void tell(const struct audit *audit, int32_t i, enum audit_outcome outcome)
+{
+    const char *line = audit->changes[i].line;
+    const char *key = strchr(line, ' ') + 1;
+    const char *equals = strchr(key, '=');
+    struct span action = span_of(line, (size_t)(key - 1 - line));
+    uint8_t value[LINE_BYTES];
+    struct audit_event event = {.kind = kind_of(action),
+                                .outcome = outcome,
+                                .who = audit->who,
+                                .door = audit->door,
+                                .client = buf_span(&audit->client_id),
+                                .action = action,
+                                .resource_type = span_of(key, (size_t)(equals - key)),
+                                .resource = value_of(equals + 1, value),
+                                .detail = span_from_cstr(line)};
+    effects_audit(audit->effects, &event);
+}
+
 static void give_up(struct coordinator *c, struct proposal *proposal, int16_t error, bool is_void)
 {
     struct audit *audit = proposal->data;
     (void)c;
     (void)error;
+    if (is_void && proposal->call != NULL) {
+        proposal->call->is_audited = false;
+    }
     audit->is_void = audit->is_void || is_void;
 }
 
@@ -85,6 +140,7 @@ static void drop(void *data)
     struct audit *audit = data;
     for (int32_t i = 0; i < audit->count && !audit->is_void; i++) {
         effects_log(audit->effects, EFFECT_INFO, "%s outcome=unknown", audit->changes[i].line);
+        tell(audit, i, AUDIT_UNKNOWN);
     }
     audit_free(audit);
 }
@@ -96,6 +152,9 @@ void audit_propose(struct coordinator *c, struct audit *audit, struct call *call
         audit_free(audit);
         refuse(c, call, KAFKA_INVALID_REQUEST);
         return;
+    }
+    if (call != NULL && audit->count > 0) {
+        call->is_audited = true;
     }
     struct proposal *proposal = proposal_make(c, call, &audit->records, done);
     proposal->data = audit;
@@ -142,6 +201,7 @@ void audit_log(const struct audit *audit, const struct verdict *verdicts, int co
     for (int32_t i = 0; i < count; i++) {
         if (verdicts[i].error == KAFKA_NONE) {
             effects_log(audit->effects, EFFECT_INFO, "%s", audit->changes[i].line);
+            tell(audit, i, AUDIT_DONE);
         }
     }
 }

@@ -4,6 +4,9 @@
  * once the record has taken effect, so nothing disappears without one. A leader that is replaced
  * earlier does not learn the outcome; it logs the lines with outcome=unknown.
  *
+ * Each line is an event of the audit log, too. Its first word is the action, and its first pair
+ * names the resource. So a line never has a secret.
+ *
  * A handler calls audit_refuses(), audit_new(), and audit_add() for each change. If its reply has a
  * result for each item of the request, it ends with audit_propose_items(). Otherwise it ends with
  * audit_propose(), and gives it a function that answers the call and calls audit_free().
@@ -32,8 +35,11 @@ typedef void audit_refuse_item(struct call *call, void *response, int32_t item, 
 struct audit {
     struct effects *effects;
     const struct call *call; /* the lines name its client; only for the handler */
-    void *response;          /* in the call's arena: valid as long as the call waits */
-    struct buf records;      /* a handler may add records without a line */
+    struct principal *who;   /* these three are the call's, and outlive it */
+    struct span door;
+    struct buf client_id;
+    void *response;     /* in the call's arena: valid as long as the call waits */
+    struct buf records; /* a handler may add records without a line */
     struct audit_change *changes;
     int32_t count;
     int32_t cap;

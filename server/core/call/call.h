@@ -31,6 +31,7 @@ struct call {
     const void *request;     /* the decoded struct <api>_request */
     struct span client_id;   /* from the request header; empty if that has none */
     struct span client_host; /* the address with a leading "/", as Kafka shows it */
+    struct span door;        /* the name of the listener or port; it outlives the call */
     uint8_t entropy[16];     /* random bytes, for a member id or a topic's uuid */
     struct arena *arena;     /* for the reply, and for what a decision remembers */
     bool gone;               /* the connection has closed; coordinator_gone() sets it */
@@ -57,6 +58,7 @@ struct call {
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
     bool is_hurried;         /* it waits for no news: coordinator_hurry() */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
+    bool is_audited;         /* the audit log is told of its changes (audit.h) */
     int32_t attempts;        /* how often records were proposed for it */
     int32_t epoch;           /* the group epoch that its join made */
     call_maker *make;        /* since EFFECT_MAKE */

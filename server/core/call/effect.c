@@ -71,6 +71,20 @@ void effects_log(struct effects *effects, enum effect_level level, const char *f
     effect->line = line;
 }
 
+void effects_audit(struct effects *effects, const struct audit_event *event)
+{
+    struct audit_event *copy =
+        arena_alloc(&effects->arena, sizeof *copy + audit_event_bytes(event));
+    *copy = audit_event_copy(event, (uint8_t *)(copy + 1));
+    if (event->who != NULL) {
+        struct principal *who = arena_alloc(&effects->arena, sizeof *who);
+        who->name = arena_copy(&effects->arena, event->who->name);
+        memcpy(who->address, event->who->address, sizeof who->address);
+        copy->who = who;
+    }
+    push(effects, EFFECT_AUDIT)->event = copy;
+}
+
 bool effects_cancel(struct effects *effects, uint64_t number)
 {
     for (struct effect **link = &effects->first; *link != NULL; link = &(*link)->next) {

@@ -10,6 +10,7 @@
 #include "rpc/arena.h"
 #include "rpc/buf.h"
 #include "rpc/span.h"
+#include "server/core/call/audit_event.h"
 #include "server/core/call/call.h"
 
 enum effect_kind {
@@ -17,6 +18,7 @@ enum effect_kind {
     EFFECT_MAKE,    /* Call coordinator_make() for [call], and then coordinator_made(). */
     EFFECT_PROPOSE, /* Propose [records]. If the log refuses them, call coordinator_refused(). */
     EFFECT_COMPUTE, /* Run [job], also in another thread, and then call coordinator_computed(). */
+    EFFECT_AUDIT,   /* Write [event] to the audit log. */
     EFFECT_LOG      /* Write [line] to the log. */
 };
 
@@ -33,6 +35,8 @@ struct effect {
     struct span records; /* valid until effects_reset() */
     /* EFFECT_COMPUTE */
     struct job *job; /* consumer/job.h; the driver owns it until it gives it back */
+    /* EFFECT_AUDIT */
+    const struct audit_event *event;
     /* EFFECT_LOG */
     enum effect_level level;
     const char *line; /* the name of an event, then key=value pairs */
@@ -56,6 +60,9 @@ void effects_compute(struct effects *effects, struct job *job);
 /* The caller escapes text of clients with effect_text(). */
 void effects_log(struct effects *effects, enum effect_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* Copies the event, its texts and its principal. */
+void effects_audit(struct effects *effects, const struct audit_event *event);
 
 /* Takes back a proposal. Returns false if the driver has it already. */
 bool effects_cancel(struct effects *effects, uint64_t number);

@@ -85,6 +85,8 @@ static void drain(struct life *life, struct machine *machine)
             case EFFECT_COMPUTE:
                 pool_compute(life, machine, effect->job);
                 break;
+            case EFFECT_AUDIT:
+                break;
             case EFFECT_LOG:
                 life_trace(life, "n%d log %s", machine->at + 1, effect->line);
                 oracle_logged(life, machine, effect->line);

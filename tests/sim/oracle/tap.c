@@ -461,6 +461,7 @@ static void effect(void *ctx,
             break;
         case EFFECT_MAKE:
         case EFFECT_COMPUTE:
+        case EFFECT_AUDIT:
             break;
         case EFFECT_LOG:
             if (life->crew == NULL) {

@@ -1,0 +1,123 @@
+#include "server/driver/audit_reply.h"
+
+#include "rpc/errors.h"
+#include "rpc/value.h"
+#include "server/system/audit_log.h"
+
+struct search {
+    struct audit_event event;
+    int version;
+    int failures;
+    int items;
+    bool has_success;
+};
+
+/* Denials are told where they are decided. After the other errors the client asks again. */
+static bool is_told(int16_t error)
+{
+    switch (error) {
+        case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+        case KAFKA_NOT_COORDINATOR:
+        case KAFKA_NOT_CONTROLLER:
+        case KAFKA_COORDINATOR_NOT_AVAILABLE:
+        case KAFKA_REQUEST_TIMED_OUT:
+            return false;
+        default:
+            return true;
+    }
+}
+
+/* An item's first text names its resource, unless the request has named one for all. */
+static void visit(struct search *search, const struct kafka_schema *schema, const uint8_t *item)
+{
+    struct audit_event event = search->event;
+    bool has_error = false, has_items = false;
+    for (const struct kafka_field *f = schema->fields; f < schema->fields + schema->field_count;
+         f++) {
+        const struct span *text = (const void *)(item + f->offset);
+        if (!value_is_on_wire(f, search->version)) {
+            continue;
+        }
+        if (f->kind == KIND_i16 && strcmp(f->name, "error_code") == 0) {
+            event.error = (int16_t)value_load(KIND_i16, item + f->offset);
+            has_error = true;
+        } else if (f->kind == KIND_string && strcmp(f->name, "error_message") == 0) {
+            event.why = *text;
+        } else if (f->kind == KIND_string && span_is_null(event.resource)) {
+            event.resource = *text;
+        }
+        for (int32_t i = 0; f->kind == KIND_array && i < value_get_count(f, item) &&
+                            search->items++ < AUDIT_REPLY_ITEMS;
+             i++) {
+            visit(search, f->element(), value_pointer(f, item) + (size_t)i * f->element()->size);
+            has_items = true;
+        }
+    }
+    search->has_success |= has_error && !has_items && event.error == KAFKA_NONE;
+    if (event.error != KAFKA_NONE && is_told(event.error) &&
+        search->failures++ < AUDIT_REPLY_FAILURES) {
+        audit_log_write(&event);
+    }
+}
+
+/* The group of a call that an operator makes in the way of a member; null for any other call. */
+static struct span group_of_outsider(const struct call *call)
+{
+    if (call->api_key == API_OffsetCommit) {
+        const struct offset_commit_request *commit = call->request;
+        return commit->member_id.len == 0 ? commit->group_id : SPAN_NULL;
+    }
+    const struct leave_group_request *leave = call->request;
+    bool is_removal = call->api_key == API_LeaveGroup && leave->members_count > 0 &&
+                      (leave->members_count > 1 || leave->members[0].member_id.len == 0);
+    return is_removal ? leave->group_id : SPAN_NULL;
+}
+
+/* What the API changes; NULL: it is none of an operator. */
+static const char *resource_type_of(int16_t key)
+{
+    switch (key) {
+        case API_CreateTopics:
+        case API_DeleteTopics:
+        case API_CreatePartitions:
+            return "topic";
+        case API_DeleteGroups:
+        case API_OffsetDelete:
+            return "group";
+        default:
+            return NULL;
+    }
+}
+
+void audit_reply_write(const struct api *api, const struct call *call, const void *response)
+{
+    if (!audit_log_is_open() || response == NULL || call->request == NULL) {
+        return;
+    }
+    struct span group = group_of_outsider(call);
+    const char *type = span_is_null(group) ? resource_type_of(call->api_key) : "group";
+    if (type == NULL) {
+        return;
+    }
+    struct search search = {.version = call->api_version,
+                            .event = {.kind = AUDIT_CALL,
+                                      .outcome = AUDIT_FAILED,
+                                      .who = call->principal,
+                                      .door = call->door,
+                                      .client = call->client_id,
+                                      .action = span_from_cstr(api->name),
+                                      .resource_type = span_from_cstr(type),
+                                      .resource = group,
+                                      .is_frequent = true}};
+    if (call->api_key == API_OffsetDelete) {
+        search.event.resource = ((const struct offset_delete_request *)call->request)->group_id;
+    }
+    visit(&search, api->response(), response);
+    if (!span_is_null(group) && search.has_success) {
+        search.event.kind = AUDIT_UPDATE;
+        search.event.outcome = AUDIT_DONE;
+        audit_log_write(&search.event);
+    }
+}

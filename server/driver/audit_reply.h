@@ -1,0 +1,15 @@
+/* Tells the audit log what a reply on Kafka's port says beyond the changes that the coordinator has
+ * told (core/call/audit.h): which changes of an operator have failed, and that somebody from
+ * outside a group has set its offsets or removed its members. */
+#ifndef SERVER_AUDIT_REPLY_H
+#define SERVER_AUDIT_REPLY_H
+
+#include "rpc/api.h"
+#include "server/core/call/call.h"
+
+/* So many failures of one reply are told. The search ends after so many of its items. */
+enum { AUDIT_REPLY_FAILURES = 20, AUDIT_REPLY_ITEMS = 2000 };
+
+void audit_reply_write(const struct api *api, const struct call *call, const void *response);
+
+#endif
