@@ -11,6 +11,7 @@ add_library(rpc STATIC
     frame.c
     reader.c
     schema.c
+    utf8.c
     uuid.c
     value.c)
 target_link_libraries(rpc PUBLIC roster_options)

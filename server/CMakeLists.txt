@@ -3,6 +3,7 @@ add_library(local STATIC
     local/api_versions.c
     local/describe_cluster.c
     local/describe_configs.c
+    local/describe_users.c
     local/fetch.c
     local/find_coordinator.c
     local/init_producer_id.c

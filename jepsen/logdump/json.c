@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "rpc/ensure.h"
+#include "rpc/utf8.h"
 #include "rpc/value.h"
 
 struct printer {
@@ -25,40 +26,6 @@ void json_print(struct buf *out, const char *format, ...)
     buf_append(out, text, (size_t)n);
 }
 
-/* The length of the UTF-8 sequence at [at]; 0: there is none. */
-static size_t sequence_len(const uint8_t *at, size_t left)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t len = at[0] < 0x80 ? 1 : at[0] < 0xc0 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : 4;
-    if (len <= 1) {
-        return len;
-    }
-    if (len > left || at[0] > 0xf4) {
-        return 0;
-    }
-    uint32_t code = at[0] & (0x7fU >> len);
-    for (size_t i = 1; i < len; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-        code = code << 6 | (at[i] & 0x3fU);
-    }
-    bool is_good = code >= least[len] && code <= 0x10ffff && (code < 0xd800 || code > 0xdfff);
-    return is_good ? len : 0;
-}
-
-static bool is_utf8(struct span text)
-{
-    for (size_t at = 0; at < text.len;) {
-        size_t len = sequence_len(text.data + at, text.len - at);
-        if (len == 0) {
-            return false;
-        }
-        at += len;
-    }
-    return true;
-}
-
 static void put_hex(struct buf *out, struct span bytes)
 {
     static const char digits[] = "0123456789abcdef";
@@ -76,7 +43,7 @@ void json_string(struct buf *out, struct span text)
         json_print(out, "null");
         return;
     }
-    if (!is_utf8(text)) {
+    if (!utf8_is_valid(text)) {
         json_print(out, "{\"hex\":");
         put_hex(out, text);
         json_print(out, "}");
@@ -190,6 +157,11 @@ static void put_items(struct printer *p, const struct kafka_field *f, const uint
 static void put_value(struct printer *p, const struct kafka_field *f, const uint8_t *in)
 {
     const uint8_t *part;
+    if (strcmp(f->name, "stored_key") == 0 || strcmp(f->name, "server_key") == 0) {
+        json_print(p->out,
+                   "\"secret\""); /* a dump goes to places where a data directory does not */
+        return;
+    }
     switch (f->kind) {
         case KIND_array:
         case KIND_list:

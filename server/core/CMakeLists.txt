@@ -6,6 +6,7 @@ add_library(core STATIC
     nodes.c
     raise_level.c
     takeover.c
+    access/change_users.c
     apply/apply.c
     apply/apply_consumer.c
     apply/apply_consumer_begun.c
@@ -22,6 +23,7 @@ add_library(core STATIC
     apply/apply_shards_group.c
     apply/apply_staged.c
     apply/apply_topic.c
+    apply/apply_user.c
     apply/apply_worker.c
     apply/chronicle.c
     apply/draft.c
@@ -120,6 +122,7 @@ add_library(core STATIC
     facts/timeline.c
     facts/topic.c
     facts/usage.c
+    facts/user.c
     facts/weight.c
     groups/consumer_describe.c
     groups/delete_groups.c

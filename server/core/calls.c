@@ -2,6 +2,7 @@
 
 #include "rpc/api.h"
 #include "rpc/errors.h"
+#include "server/core/access/change_users.h"
 #include "server/core/consumer/group_plan.h"
 #include "server/core/groups/read.h"
 #include "server/core/raise_level.h"

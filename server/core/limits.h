@@ -25,6 +25,15 @@ enum {
                                      * deletes: INVALID_REQUEST for the whole request */
     LIMIT_CLIENT_ID_BYTES = 255,    /* none: the member id begins with this many bytes of it */
 
+    /* Users (facts/user.h). Apply uses all but the last, so these must never change. */
+    LIMIT_USERS = 10000,         /* POLICY_VIOLATION */
+    LIMIT_USER_NAME_BYTES = 255, /* UNACCEPTABLE_CREDENTIAL, as for the next four */
+    LIMIT_ROUNDS_MIN = 4096,
+    LIMIT_ROUNDS_MAX = 16384,
+    LIMIT_SALT_BYTES_MIN = 8,
+    LIMIT_SALT_BYTES_MAX = 256,
+    LIMIT_USER_CHANGES = 100, /* credentials that one request changes: INVALID_REQUEST */
+
     /* Named shards (facts/shard_names.h). INVALID_REQUEST refuses more. */
     LIMIT_SHARD_NAME_BYTES = 249,
     LIMIT_SHARD_WEIGHT = 1000000,

@@ -32,7 +32,7 @@ FOLDERS = {
         ("*",),
         ("worker/",),
         ("mixed/",),
-        ("consumer/", "classic/", "offsets/", "topics/", "groups/"),
+        ("consumer/", "classic/", "offsets/", "topics/", "groups/", "access/"),
         ("live/",),
         ("calls.h",),
         ("call/",),

@@ -72,7 +72,7 @@ static bool has_fields(const struct kafka_schema *schema, int version)
 
 Test(golden, covers_every_version_of_every_message)
 {
-    enum { MESSAGES = 64, VERSIONS = 32 };
+    enum { MESSAGES = 128, VERSIONS = 32 };
     int found[MESSAGES][VERSIONS] = {0};
     struct golden_cursor *cursor = golden_open();
     struct golden entry = {0};

@@ -36,6 +36,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_SHARDS_RETIRED] = apply_shards_retired,
     [RECORD_SHARDS_HANDED_OUT] = apply_shards_handed_out,
     [RECORD_GROUP_START] = apply_group_start,
+    [RECORD_USER] = apply_user,
     [RECORD_SHARDS_PASSED] = apply_shards_passed,
     [RECORD_SHARDS_NAMED] = apply_shards_named,
     [RECORD_SHARDS_DELETED] = apply_shards_deleted,

@@ -12,6 +12,7 @@
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/timeline.h"
+#include "server/core/facts/user_edit.h"
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "server/core/store/hash.h"
@@ -50,6 +51,7 @@ static void clear_groups(struct state *state, struct editions *editions)
 void state_clear(struct state *state, struct editions *editions)
 {
     clear_groups(state, editions);
+    user_clear(state, editions);
     uint64_t at = 0;
     for (struct topic *topic; (topic = roll_next(&state->topics, &at)) != NULL;) {
         topic_drop(editions, topic);

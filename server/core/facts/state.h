@@ -57,7 +57,7 @@ struct state_totals {
     uint64_t topics_version;
     uint64_t topics_set; /* a hash of which topics there are */
     /* The size of the facts is the sum of these two (weight.h). */
-    int64_t stored_weight;    /* topics, groups and offsets */
+    int64_t stored_weight;    /* topics, groups, offsets and users */
     int64_t members_weight;   /* what groups know of their members, and staged chunks */
     uint64_t timelines_bytes; /* the last rebalances, which have no weight (timeline.h) */
     uint64_t hash;

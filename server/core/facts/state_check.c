@@ -5,6 +5,7 @@
 #include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/timeline.h"
+#include "server/core/facts/user_edit.h"
 #include "server/core/facts/weight.h"
 
 static void check_groups(const struct state *state, struct state_totals *found, uint64_t *hash)
@@ -98,6 +99,7 @@ void state_check(const struct state *state)
     check_groups(state, &found, &hash);
     check_topics(state, &found, &hash);
     check_rest(state, &found, &hash);
+    hash += user_check(state, &found.stored_weight);
     check_usage(state);
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);

@@ -43,6 +43,9 @@ struct state {
     uint64_t touched_all;
     uint64_t touched[64];
     struct roll nodes; /* struct node */
+    struct roll users; /* struct user */
+    struct table users_by_name;
+    uint64_t user_deleted_at; /* no fact: user_deletions() */
     struct staged *staged;
     struct staged **staged_last;
     struct remains *remains;    /* for state_sweep_offsets() */

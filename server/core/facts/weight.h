@@ -22,6 +22,7 @@ enum {
     WEIGHT_NAME = 16,     /* a topic that a member names, or that a regular expression matches */
     WEIGHT_RUN = 128,     /* of partitions in a server-assigned group, ... */
     WEIGHT_OWNER = 12,    /* ... and each partition of it */
+    WEIGHT_USER = 256,
 };
 
 static inline int64_t weight_of_topic(struct span name, int64_t partitions)

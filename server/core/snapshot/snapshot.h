@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "server/core/facts/state.h"
+#include "server/core/facts/user.h"
 #include "server/core/records/record.h"
 #include "server/core/store/shelf.h"
 
@@ -56,6 +57,8 @@ struct frozen {
     uint64_t next_id;
     const struct node **nodes;
     size_t nodes_count;
+    const struct user **users;
+    size_t users_count;
     const struct topic **topics;
     size_t topics_count;
     struct shelf groups;

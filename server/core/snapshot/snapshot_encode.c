@@ -60,6 +60,17 @@ static void put_header(struct encoding *e, const struct frozen *frozen)
     put(e, SNAPSHOT_HEADER, &header);
 }
 
+static void put_user(struct encoding *e, struct user user)
+{
+    struct snapshot_user row = {
+        .id = user.id,
+        .name = user.name,
+        .credentials = user.credentials,
+        .credentials_count = user.credentials_count,
+    };
+    put(e, SNAPSHOT_USER, &row);
+}
+
 static void fill_shards(struct encoding *e, const struct topic *topic, struct snapshot_topic *row)
 {
     row->shards_count = topic->partitions_count;
@@ -271,6 +282,9 @@ void state_encode(void *frozen, struct buf *out)
     for (size_t i = 0; i < facts->nodes_count; i++) {
         struct snapshot_node row = {.id = facts->nodes[i]->id, .card = facts->nodes[i]->card};
         put(&e, SNAPSHOT_NODE, &row);
+    }
+    for (size_t i = 0; i < facts->users_count; i++) {
+        put_user(&e, *facts->users[i]);
     }
     for (size_t i = 0; i < facts->topics_count; i++) {
         put_topic(&e, facts->topics[i]);

@@ -8,6 +8,7 @@
 #include "server/core/facts/owners_change.h"
 #include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/facts/user_edit.h"
 #include "server/core/limits.h"
 #include "server/core/snapshot/restore.h"
 #include "server/core/snapshot/snapshot.h"
@@ -25,6 +26,7 @@ static bool restore_header(struct restoring *r, const void *body)
     state->totals.feature_level = row->feature_level;
     state->totals.topics_version = row->topics_version;
     state->touched_all = row->topics_version;
+    state->user_deleted_at = row->index;
     state->next_id = row->next_id;
     return row->next_id >= 1 && row->feature_level >= 0;
 }
@@ -38,6 +40,26 @@ static bool restore_node(struct restoring *r, const void *body)
         return false;
     }
     state_set_node(r->state, node);
+    return true;
+}
+
+static bool restore_user(struct restoring *r, const void *body)
+{
+    const struct snapshot_user *row = body;
+    struct user facts = {.id = row->id, .name = row->name};
+    if (!restore_has_new_id(r, row->id) || !user_name_is_legal(row->name) ||
+        user_find(r->state, row->name) != NULL || row->credentials_count == 0) {
+        return false;
+    }
+    for (int32_t i = 0; i < row->credentials_count; i++) {
+        const struct record_credential *credential = &row->credentials[i];
+        if (!user_credential_is_sound(credential) ||
+            (i > 0 && credential->mechanism <= credential[-1].mechanism)) {
+            return false;
+        }
+        facts.credentials[facts.credentials_count++] = *credential;
+    }
+    user_put(r->state, &facts);
     return true;
 }
 
@@ -162,13 +184,20 @@ static bool restore_end(struct restoring *r, const void *body)
 /* The order of rows. No row may follow one with a higher rank, with two exceptions: a group's row
  * begins the next group, and each member may have two rows. */
 static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
-    [SNAPSHOT_HEADER] = 1,         [SNAPSHOT_NODE] = 2,
-    [SNAPSHOT_TOPIC] = 3,          [SNAPSHOT_GROUP] = 4,
-    [SNAPSHOT_CONSUMER_GROUP] = 5, [SNAPSHOT_CONSUMER_PATTERN] = 6,
-    [SNAPSHOT_MEMBER] = 7,         [SNAPSHOT_CONSUMER_MEMBER] = 7,
-    [SNAPSHOT_PENDING] = 8,        [SNAPSHOT_REBALANCE] = 8,
-    [SNAPSHOT_OFFSETS] = 9,        [SNAPSHOT_STAGED] = 10,
-    [SNAPSHOT_END] = 11,
+    [SNAPSHOT_HEADER] = 1,
+    [SNAPSHOT_NODE] = 2,
+    [SNAPSHOT_USER] = 3,
+    [SNAPSHOT_TOPIC] = 4,
+    [SNAPSHOT_GROUP] = 5,
+    [SNAPSHOT_CONSUMER_GROUP] = 6,
+    [SNAPSHOT_CONSUMER_PATTERN] = 7,
+    [SNAPSHOT_MEMBER] = 8,
+    [SNAPSHOT_CONSUMER_MEMBER] = 8,
+    [SNAPSHOT_PENDING] = 9,
+    [SNAPSHOT_REBALANCE] = 9,
+    [SNAPSHOT_OFFSETS] = 10,
+    [SNAPSHOT_STAGED] = 11,
+    [SNAPSHOT_END] = 12,
 };
 
 static bool is_of_group(unsigned row)
@@ -195,6 +224,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
     static restore_fn *const restorers[SNAPSHOT_ROWS_END] = {
         [SNAPSHOT_HEADER] = restore_header,
         [SNAPSHOT_NODE] = restore_node,
+        [SNAPSHOT_USER] = restore_user,
         [SNAPSHOT_TOPIC] = restore_topic,
         [SNAPSHOT_GROUP] = restore_group,
         [SNAPSHOT_MEMBER] = restore_member,

@@ -16,11 +16,16 @@ void *state_freeze(struct state *state)
     frozen->totals = state->totals;
     frozen->next_id = state->next_id;
     frozen->nodes = new_array(state->nodes.count);
+    frozen->users = new_array(state->users.count);
     frozen->topics = new_array(state->topics.count);
     frozen->groups = shelf_share(&state->group_facts);
     uint64_t at = 0;
     for (const struct node *node; (node = roll_next(&state->nodes, &at)) != NULL;) {
         frozen->nodes[frozen->nodes_count++] = node;
+    }
+    at = 0;
+    for (const struct user *user; (user = user_next(state, &at)) != NULL;) {
+        frozen->users[frozen->users_count++] = user;
     }
     for (size_t i = 0; i < state->topics.used; i++) {
         if (state->topics.entries[i].item != NULL) {
@@ -45,6 +50,7 @@ void state_release(struct state *state, void *frozen)
     ensure(held != NULL);
     editions_release(&state->editions);
     free(held->nodes);
+    free(held->users);
     free(held->topics);
     free(held->groups.pages);
     free(held->staged);

@@ -1,0 +1,179 @@
+#include "server/core/access/change_users.h"
+
+#include "rpc/errors.h"
+#include "server/core/call/audit.h"
+#include "server/core/call/confirm.h"
+#include "server/core/call/internal.h"
+#include "server/core/call/reply.h"
+#include "server/core/calls.h"
+#include "server/core/facts/user.h"
+#include "server/core/records/feature_level.h"
+
+/* What becomes of one user. */
+struct plan {
+    struct record_user record;
+    struct record_credential credentials[USER_MECHANISMS];
+    unsigned named; /* a bit for each mechanism that a change has named */
+};
+
+static struct refusal explain(struct call *call, int16_t error)
+{
+    switch (error) {
+        case KAFKA_NONE:
+            return REFUSAL_NONE;
+        case KAFKA_DUPLICATE_RESOURCE:
+            return (struct refusal){error, SPAN_LITERAL("This user exists already.")};
+        case KAFKA_RESOURCE_NOT_FOUND:
+            return (struct refusal){error, SPAN_LITERAL("There is no such user.")};
+        case KAFKA_POLICY_VIOLATION:
+            return reply_refusal(call, error, "A cluster may have %d users.", LIMIT_USERS);
+        case KAFKA_INVALID_REQUEST:
+            return reply_refusal(call, error, "A request may change %d credentials.",
+                                 LIMIT_USER_CHANGES);
+        default:
+            return (struct refusal){error, SPAN_NULL};
+    }
+}
+
+static struct refusal check(const struct coordinator *c,
+                            struct call *call,
+                            const struct user_change *change)
+{
+    const struct change_users_request *request = call->request;
+    int8_t mechanism = change->credential.mechanism;
+    if (state_totals(c->state)->feature_level < FEATURE_LEVEL_ACCESS) {
+        return reply_refusal(call, KAFKA_POLICY_VIOLATION,
+                             "Users need feature level %d. Upgrade all nodes, and run rosterctl "
+                             "upgrade finish.",
+                             FEATURE_LEVEL_ACCESS);
+    }
+    if (!user_name_is_legal(change->name)) {
+        return reply_refusal(call, KAFKA_UNACCEPTABLE_CREDENTIAL,
+                             "A user's name has 1 to %d bytes of UTF-8 without control characters, "
+                             "and is neither * nor ANONYMOUS.",
+                             LIMIT_USER_NAME_BYTES);
+    }
+    if (user_key_bytes(mechanism) == 0) {
+        return (struct refusal){
+            KAFKA_UNSUPPORTED_SASL_MECHANISM,
+            SPAN_LITERAL("The mechanisms are SCRAM-SHA-256 and SCRAM-SHA-512.")};
+    }
+    if (change->is_removal && !request->must_exist &&
+        user_credential(user_find(c->state, change->name), mechanism) == NULL) {
+        return reply_refusal(call, KAFKA_RESOURCE_NOT_FOUND, "This user has no credential for %s.",
+                             user_mechanism_name(mechanism));
+    }
+    if (!change->is_removal && !user_credential_is_sound(&change->credential)) {
+        return reply_refusal(call, KAFKA_UNACCEPTABLE_CREDENTIAL,
+                             "A credential has %d to %d iterations, a salt of %d to %d bytes, and "
+                             "a salted password as long as the hash.",
+                             LIMIT_ROUNDS_MIN, LIMIT_ROUNDS_MAX, LIMIT_SALT_BYTES_MIN,
+                             LIMIT_SALT_BYTES_MAX);
+    }
+    return REFUSAL_NONE;
+}
+
+static struct refusal add_change(struct plan *plan, const struct user_change *change)
+{
+    unsigned bit = 1U << change->credential.mechanism;
+    if ((plan->named & bit) != 0) {
+        return (struct refusal){KAFKA_DUPLICATE_RESOURCE,
+                                SPAN_LITERAL("The request names this credential twice.")};
+    }
+    plan->named |= bit;
+    if (change->is_removal) {
+        plan->record.removed |= bit;
+    } else {
+        plan->credentials[plan->record.credentials_count++] = change->credential;
+    }
+    return REFUSAL_NONE;
+}
+
+/* Collects the changes of one user. */
+static struct refusal make_plan(const struct coordinator *c, struct call *call, struct plan *plan)
+{
+    const struct change_users_request *request = call->request;
+    struct refusal refusal = REFUSAL_NONE;
+    for (int32_t i = 0; i < request->count && refusal.error == KAFKA_NONE; i++) {
+        const struct user_change *change = &request->changes[i];
+        if (span_equal(change->name, plan->record.name)) {
+            refusal = check(c, call, change);
+            refusal = refusal.error == KAFKA_NONE ? add_change(plan, change) : refusal;
+        }
+    }
+    return refusal;
+}
+
+static const char *list_mechanisms(uint64_t bits)
+{
+    static const char *const lists[] = {"-", "SCRAM-SHA-256", "SCRAM-SHA-512",
+                                        "SCRAM-SHA-256,SCRAM-SHA-512"};
+    return lists[bits >> 1];
+}
+
+static void set_error(struct alter_users_response_result *result, struct refusal refusal)
+{
+    result->error_code = refusal.error;
+    result->error_message = refusal.text;
+}
+
+static void refuse_item(struct call *call, void *response, int32_t item, int16_t error)
+{
+    set_error(&((struct alter_users_response *)response)->results[item], explain(call, error));
+}
+
+void change_users_handle(struct coordinator *c, struct call *call)
+{
+    const struct change_users_request *request = call->request;
+    if (request->count > LIMIT_USER_CHANGES) {
+        c->counters.limit_changes++;
+        refuse(c, call, KAFKA_INVALID_REQUEST);
+        return;
+    }
+    struct alter_users_response *response = change_users_error(call, KAFKA_NONE);
+    struct audit *audit = audit_new(c, call, response);
+    for (int32_t i = 0; i < response->results_count; i++) {
+        struct alter_users_response_result *result = &response->results[i];
+        struct plan plan = {.record = {.name = result->user,
+                                       .must_be_new = request->must_be_new,
+                                       .must_exist = request->must_exist,
+                                       .credentials = plan.credentials}};
+        set_error(result, make_plan(c, call, &plan));
+        if (result->error_code == KAFKA_NONE) {
+            audit_add(audit, i, RECORD_USER, &plan.record, "user_changed name=%s set=%s removed=%s",
+                      effect_text(&c->effects, result->user),
+                      list_mechanisms(plan.named & ~plan.record.removed),
+                      list_mechanisms(plan.record.removed));
+        }
+    }
+    audit_propose_items(c, audit, call, refuse_item);
+}
+
+static bool has_result(const struct alter_users_response *response, struct span name)
+{
+    for (int32_t i = 0; i < response->results_count; i++) {
+        if (span_equal(response->results[i].user, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A request with too many changes gets a result for each, because the search would take long. */
+void *change_users_error(struct call *call, int16_t error)
+{
+    const struct change_users_request *request = call->request;
+    struct alter_users_response *response = reply_new(call, alter_users_response_schema());
+    struct refusal refusal = explain(call, error);
+    response->results = reply_elements(call, alter_users_response_result_schema(), request->count);
+    response->results_count = 0;
+    for (int32_t i = 0; i < request->count; i++) {
+        struct span name = request->changes[i].name;
+        if (request->count > LIMIT_USER_CHANGES || !has_result(response, name)) {
+            response->results[response->results_count].user = name;
+            set_error(&response->results[response->results_count++], refusal);
+        }
+        pace_steps(call->pace, 1);
+    }
+    return response;
+}
