@@ -24,6 +24,7 @@ add_library(shell STATIC
     stop.c
     config/cluster_id.c
     config/config.c
+    config/config_access.c
     config/config_check.c
     config/config_doors.c
     config/config_groups.c
@@ -37,6 +38,7 @@ add_library(shell STATIC
     driver/admission.c
     driver/audit_reply.c
     driver/compute.c
+    driver/denial_log.c
     driver/driver.c
     driver/driver_log.c
     driver/effect_log.c

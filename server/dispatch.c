@@ -122,6 +122,7 @@ static void answer_locally(struct errand *errand, struct pace *pace)
     struct local_context context = {
         .state = driver_state(dispatch->driver),
         .limits = driver_limits(dispatch->driver),
+        .access = driver_access(dispatch->driver),
         .cluster_id = dispatch->cluster_id,
         .node_id = dispatch->node_id,
         .leader_id = driver_leader_id(dispatch->driver),
@@ -349,7 +350,9 @@ void dispatch_reply(void *ctx, struct call *call, const void *response)
     }
     struct request *request = request_of_call(call);
     audit_reply_write(request->api, call, response);
-    if (request->portions != NULL && request->conn != NULL) {
+    if (call->is_unanswered && request->conn != NULL) {
+        conn_reply_refuse(request);
+    } else if (request->portions != NULL && request->conn != NULL) {
         struct errand errand = {.dispatch = ctx, .call = call, .request = request};
         errand.reply.response = response;
         begin_chore(&errand, &following);

@@ -58,6 +58,7 @@ void config_check(struct config *config, struct buf *errors)
     }
     check_cluster_id(config, errors);
     check_node(config, errors);
+    config_access_check(config, errors);
     config_peers_check(config, errors);
     config_listeners_check(config, errors);
     config_doors_check(config, errors);

@@ -7,6 +7,8 @@
 
 /* cluster.nodes, node.id and peer.secret.file. */
 void config_peers_check(struct config *config, struct buf *errors);
+/* authorizer.class.name, super.users and allow.everyone.if.no.acl.found. */
+void config_access_check(const struct config *config, struct buf *errors);
 /* listeners and advertised.listeners, then the keys of the admin port: its host may be that of a
  * listener. */
 void config_listeners_check(struct config *config, struct buf *errors);

@@ -8,6 +8,7 @@ add_library(core STATIC
     takeover.c
     access/change_users.c
     apply/apply.c
+    apply/apply_acl.c
     apply/apply_consumer.c
     apply/apply_consumer_begun.c
     apply/apply_consumer_current.c
@@ -31,11 +32,13 @@ add_library(core STATIC
     apply/state_apply.c
     apply/state_fence.c
     apply/worker_step.c
+    call/access.c
     call/audit.c
     call/audit_event.c
     call/call.c
     call/confirm.c
     call/effect.c
+    call/permit.c
     call/principal.c
     call/promise.c
     call/proposal.c
@@ -87,6 +90,9 @@ add_library(core STATIC
     consumer/target.c
     consumer/topic_changes.c
     consumer/wait.c
+    facts/acl.c
+    facts/acl_host.c
+    facts/acls.c
     facts/combinations.c
     facts/consumer_assignment.c
     facts/consumer_check.c

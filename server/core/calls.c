@@ -9,19 +9,31 @@
 #include "server/core/topics/shard_calls.h"
 #include "server/core/worker/worker_calls.h"
 
+/* The column [needs]. */
+#define NOTHING .is_left = true
+#define EACH_ITEM .is_left = true
+#define CLUSTER(operation_) .operation = ACL_##operation_, .resource = ACL_CLUSTER
+#define GROUP(operation_, body)                           \
+    .operation = ACL_##operation_, .resource = ACL_GROUP, \
+    .name_at = offsetof(struct body##_request, group_id)
+#define TOPIC(operation_, body)                           \
+    .operation = ACL_##operation_, .resource = ACL_TOPIC, \
+    .name_at = offsetof(struct body##_request, topic)
+
 const struct call_kind *calls_find(int16_t api_key)
 {
     switch (api_key) {
-#define CALL(key, name, asked_, settling_, timeout_) \
-    case key: {                                      \
-        static const struct call_kind kind = {       \
-            .handle = name##_handle,                 \
-            .error = name##_error,                   \
-            .asked = ASKED_##asked_,                 \
-            .settling = KAFKA_##settling_,           \
-            .timeout = KAFKA_##timeout_,             \
-        };                                           \
-        return &kind;                                \
+#define CALL(key, name, asked_, settling_, timeout_, needs) \
+    case key: {                                             \
+        static const struct call_kind kind = {              \
+            .handle = name##_handle,                        \
+            .error = name##_error,                          \
+            .asked = ASKED_##asked_,                        \
+            .settling = KAFKA_##settling_,                  \
+            .timeout = KAFKA_##timeout_,                    \
+            .need = {needs},                                \
+        };                                                  \
+        return &kind;                                       \
     }
 #include "server/core/calls.def"
 #undef CALL

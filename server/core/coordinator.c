@@ -62,11 +62,14 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     c->frozen_ms = -1;
     c->state = state_new();
     state_set_events(c->state, &events, c);
+    c->access = (struct access){
+        .state = c->state, .policy = &c->limits.access, .denials = &c->counters.access_denials};
     effects_init(&c->effects);
     deadlines_init(&c->deadlines);
     proposals_init(&c->proposals);
     call_list_init(&c->unsettled);
     call_list_init(&c->orphans);
+    call_list_init(&c->spreading);
     c->live.dirty_last = &c->live.dirty;
     c->past = past_new();
     expiry_init(c);
@@ -220,6 +223,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     c->now_ms = now_ms;
     c->wall_ms = wall_ms;
     expire_unsettled(c);
+    reply_spread_end(c, now_ms);
     proposals_expire(c);
     leadership_tick(c);
     if (c->role == ROLE_LEADING) { /* R9 (frozen leader): otherwise time stands still for groups */
@@ -241,6 +245,9 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
     int64_t next_ms = earlier(proposals_next_deadline(c), leadership_next_deadline(c));
     if (c->unsettled.first != NULL) {
         next_ms = earlier(next_ms, c->unsettled.first->deadline_ms);
+    }
+    if (c->spreading.first != NULL) {
+        next_ms = earlier(next_ms, c->spreading.first->deadline_ms);
     }
     if (c->role != ROLE_LEADING) {
         return next_ms;
@@ -278,6 +285,11 @@ size_t coordinator_parked_calls(const struct coordinator *c)
 const struct state *coordinator_state(const struct coordinator *c)
 {
     return c->state;
+}
+
+struct access *coordinator_access(struct coordinator *c)
+{
+    return &c->access;
 }
 
 const struct past *coordinator_past(const struct coordinator *c)

@@ -43,6 +43,7 @@
 #include "server/core/call/effect.h"
 #include "server/core/limits.h"
 
+struct access;
 struct coordinator;
 struct job;
 struct state;
@@ -126,6 +127,7 @@ bool coordinator_is_leading(const struct coordinator *c);
 uint64_t coordinator_leader_id(const struct coordinator *c);
 size_t coordinator_parked_calls(const struct coordinator *c);
 const struct state *coordinator_state(const struct coordinator *c);
+struct access *coordinator_access(struct coordinator *c);         /* call/access.h */
 const struct past *coordinator_past(const struct coordinator *c); /* offsets/past.h */
 const struct coordinator_limits *coordinator_limits(const struct coordinator *c);
 const struct coordinator_counters *coordinator_counters(const struct coordinator *c);

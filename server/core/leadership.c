@@ -172,6 +172,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
         reply_deposed(c, call);
     }
+    reply_spread_end(c, INT64_MAX);
     proposals_drop(c);
     live_drop_all(c);
     catalog_forget(c);

@@ -43,6 +43,16 @@ enum {
     LIMIT_SHARD_WAIT_MS = 25000,   /* none: a longer wait is cut */
     LIMIT_SHARD_REST_MS = 3600000, /* of a number. Apply uses it, so it must never change */
 
+    /* ACLs (facts/acl.h). Apply uses the first three, so they must never change. */
+    LIMIT_ACLS = 20000,               /* POLICY_VIOLATION */
+    LIMIT_ACL_NAME_BYTES = 249,       /* INVALID_REQUEST */
+    LIMIT_ACL_PRINCIPAL_BYTES = 1024, /* INVALID_REQUEST */
+    LIMIT_ACL_LOOKS = 100000,         /* ACLs that one DeleteAcls compares with its filters:
+                                       * INVALID_REQUEST answers each further filter */
+    LIMIT_WITNESSES = 8,              /* none: principals whose rights narrow the matches of a
+                                       * regular expression (consumer/screen.h) */
+    LIMIT_SLICE_QUESTIONS = 1000,     /* none: one turn asks the authorizer so often for that */
+
     /* Balance by load (consumer/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* after a join or a takeover no shard moves for its load */
     LIMIT_PINNED_ROUNDS = 10,       /* nor does one that has done so */
@@ -161,6 +171,13 @@ enum {
 /* The values are bits. */
 enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION_DOWNGRADE = 2 };
 
+/* What the authorizer takes from the configuration (call/access.h). */
+struct access_policy {
+    bool is_on;              /* authorizer.class.name */
+    bool allows_uncovered;   /* allow.everyone.if.no.acl.found */
+    const char *super_users; /* super.users; may be NULL. The string outlives the coordinator. */
+};
+
 /* Each comment has the key of the configuration, and the error that refuses more. */
 struct coordinator_limits {
     int32_t groups_max;           /* coordinator.max.groups: POLICY_VIOLATION */
@@ -178,6 +195,7 @@ struct coordinator_limits {
     int64_t offsets_kept_until_ms; /* after a restore no offset expires before this time; or 0 */
     bool refuses_rewinds;          /* offsets.rewind.policy: POLICY_VIOLATION */
     int32_t election_timeout_ms;   /* how long a call waits for a new leader */
+    int32_t spread_ms;             /* how long followers need to learn of a change, as a rule */
     int32_t rebalances_per_minute_max; /* group.max.rebalances.per.minute; 0: there is no brake */
 
     /* Classic groups. */
@@ -203,6 +221,8 @@ struct coordinator_limits {
     int32_t consumer_assignors_count;
 
     int32_t worker_session_min_ms; /* workers.min.session.ms: INVALID_SESSION_TIMEOUT */
+
+    struct access_policy access;
 };
 
 /* A part of a limit. It is rounded up, so that it is never 0. */

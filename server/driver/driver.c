@@ -135,6 +135,12 @@ static void on_computed(void *ctx, struct job *job)
 
 /* ---- Beginning and end ---- */
 
+static void on_denied(void *ctx, const struct access_denial *denial)
+{
+    struct driver *driver = ctx;
+    denial_log_write(&driver->denial_log, driver_now_ms(driver), denial);
+}
+
 void driver_init(struct driver *driver,
                  uv_loop_t *loop,
                  const struct coordinator_limits *limits,
@@ -149,6 +155,8 @@ void driver_init(struct driver *driver,
     driver->turn_ms = clock_monotonic_ms();
     effect_log_init(&driver->effect_log);
     driver->coordinator = coordinator_new(limits, node_id);
+    coordinator_access(driver->coordinator)->denied = on_denied;
+    coordinator_access(driver->coordinator)->ctx = driver;
     alarm_init(&driver->alarm, loop, on_alarm, driver);
     compute_init(&driver->compute, loop, on_computed, driver);
 }
@@ -209,6 +217,11 @@ void driver_stopping(struct driver *driver)
 const struct state *driver_state(const struct driver *driver)
 {
     return coordinator_state(driver->coordinator);
+}
+
+const struct access *driver_access(const struct driver *driver)
+{
+    return coordinator_access(driver->coordinator);
 }
 
 const struct coordinator_limits *driver_limits(const struct driver *driver)

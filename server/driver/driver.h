@@ -19,6 +19,7 @@
 #include "server/core/call/call.h"
 #include "server/core/limits.h"
 #include "server/driver/compute.h"
+#include "server/driver/denial_log.h"
 #include "server/driver/effect_log.h"
 #include "server/system/alarm.h"
 
@@ -44,6 +45,7 @@ struct driver {
     int64_t turn_ms;  /* when the loop last ran, by the monotonic clock */
     bool is_draining; /* the effects of an input are being carried out */
     struct effect_log effect_log;
+    struct denial_log denial_log;
     struct alarm alarm;
     struct compute compute;
 
@@ -95,6 +97,8 @@ void driver_end_input(struct driver *driver, int64_t now_ms);
 /* The loop's time, which is also the coordinator's. */
 int64_t driver_now_ms(const struct driver *driver);
 const struct state *driver_state(const struct driver *driver);
+/* The authorizer (core/call/access.h). */
+const struct access *driver_access(const struct driver *driver);
 const struct coordinator_limits *driver_limits(const struct driver *driver);
 /* The leader's id, or 0 if no leader is known. It is this node's own id only while this node
  * serves. */

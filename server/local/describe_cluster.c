@@ -53,6 +53,9 @@ void describe_cluster_handle(const struct local_context *ctx,
         codec_new(call->arena, describe_cluster_response_schema(), 1);
     response->cluster_id = span_from_cstr(ctx->cluster_id);
     response->endpoint_type = request->endpoint_type;
+    if (request->include_cluster_authorized_operations) {
+        response->cluster_authorized_operations = local_cluster_operations(ctx, call);
+    }
     if (request->endpoint_type == ENDPOINT_BROKERS) {
         describe(ctx, call->arena, request->include_fenced_brokers, response);
     } else {

@@ -60,6 +60,7 @@ struct config_table {
 
 struct answer {
     const struct local_context *ctx;
+    const struct call *call;
     const struct describe_configs_request *request;
     struct arena *arena;
     struct pace *pace;
@@ -178,6 +179,20 @@ static void describe_broker(const struct answer *answer,
     }
 }
 
+static bool is_denied(struct answer *answer,
+                      const struct describe_configs_request_resource *resource,
+                      struct describe_configs_response_result *out)
+{
+    enum acl_resource type = resource->resource_type == RESOURCE_TOPIC   ? ACL_TOPIC
+                             : resource->resource_type == RESOURCE_GROUP ? ACL_GROUP
+                                                                         : ACL_CLUSTER;
+    out->error_code = local_permit(answer->ctx, answer->call, ACL_DESCRIBE_CONFIGS, type,
+                                   type == ACL_CLUSTER ? ACL_CLUSTER_NAME : resource->resource_name,
+                                   KAFKA_LEADER_NOT_AVAILABLE);
+    answer->denies = answer->denies || out->error_code != KAFKA_NONE;
+    return out->error_code != KAFKA_NONE;
+}
+
 static void describe(struct answer *answer,
                      const struct describe_configs_request_resource *resource,
                      struct describe_configs_response_result *out,
@@ -188,6 +203,9 @@ static void describe(struct answer *answer,
     out->error_message = SPAN_NULL;
     if (!has_room) {
         refuse(out, KAFKA_INVALID_REQUEST, "The request names too many resources: send several.");
+        return;
+    }
+    if (is_denied(answer, resource, out)) {
         return;
     }
     switch (resource->resource_type) {
@@ -225,7 +243,8 @@ void describe_configs_handle(const struct local_context *ctx,
     const struct describe_configs_request *request = call->request;
     struct local_cluster cluster;
     local_find_cluster(ctx, call->arena, &cluster);
-    struct answer answer = {ctx, request, call->arena, call->pace, cluster.nodes_count, false};
+    struct answer answer = {ctx,  call, request, call->arena, call->pace, cluster.nodes_count,
+                            false};
     struct describe_configs_response *response =
         codec_new(call->arena, describe_configs_response_schema(), 1);
     response->results = codec_new_paced(call->arena, describe_configs_response_result_schema(),

@@ -63,12 +63,21 @@ static int32_t answer_topic(const struct local_context *ctx,
     out->partitions = codec_new_paced(call->arena, fetch_response_partition_schema(),
                                       asked->partitions_count, call->pace);
     int32_t errors = 0;
+    int16_t denial = KAFKA_NONE;
     for (int32_t p = 0; p < asked->partitions_count; p++) {
+        bool is_unasked = topic == NULL; /* an id may come to exist during a pause */
         if (pace_steps(call->pace, 1) || p == 0) {
             topic = call->api_version >= 13 ? state_topic_by_uuid(ctx->state, &asked->topic_id)
                                             : state_topic(ctx->state, asked->topic);
         }
-        int16_t error = check(ctx, topic, call->api_version, &asked->partitions[p]);
+        if (call->api_version < 13 ? p == 0 : is_unasked && topic != NULL) {
+            denial = local_permit(ctx, call, ACL_READ, ACL_TOPIC,
+                                  topic != NULL ? topic->name : asked->topic,
+                                  KAFKA_NOT_LEADER_OR_FOLLOWER);
+        }
+        int16_t error = denial != KAFKA_NONE
+                            ? denial
+                            : check(ctx, topic, call->api_version, &asked->partitions[p]);
         answer_partition(&asked->partitions[p], error, request->isolation_level,
                          &out->partitions[p]);
         errors += error != KAFKA_NONE;

@@ -7,7 +7,8 @@
  *
  * The raft leader coordinates every group. If no leader is known, the answer is
  * COORDINATOR_NOT_AVAILABLE, which every client retries. It is never a node that would refuse the
- * client. */
+ * client. Only the leader says that a client may not describe the group: that ends the client, and
+ * a follower's ACLs may be old. A follower names the leader, which refuses the next call. */
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "server/local/local_parts.h"
@@ -41,11 +42,15 @@ static void answer_group(const struct local_cluster *cluster,
 }
 
 static void answer(const struct local_context *ctx,
+                   const struct call *call,
                    const struct local_cluster *cluster,
                    int8_t key_type,
                    struct find_coordinator_response_coordinator *out)
 {
-    if (key_type == KEY_GROUP) {
+    if (key_type == KEY_GROUP && ctx->leader_id == ctx->node_id &&
+        local_permit(ctx, call, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE) != KAFKA_NONE) {
+        refuse(out, KAFKA_GROUP_AUTHORIZATION_FAILED, "This user may not describe the group.");
+    } else if (key_type == KEY_GROUP) {
         answer_group(cluster, out);
     } else if (key_type == KEY_TRANSACTION) {
         refuse(out, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -62,12 +67,13 @@ static void answer(const struct local_context *ctx,
 
 static void answer_one(const struct local_context *ctx,
                        const struct local_cluster *cluster,
-                       const struct find_coordinator_request *request,
+                       const struct call *call,
                        struct find_coordinator_response *response)
 {
+    const struct find_coordinator_request *request = call->request;
     struct find_coordinator_response_coordinator one = {
         .key = request->key, .host = SPAN_EMPTY, .error_message = SPAN_NULL};
-    answer(ctx, cluster, request->key_type, &one);
+    answer(ctx, call, cluster, request->key_type, &one);
     response->error_code = one.error_code;
     response->error_message = one.error_message;
     response->node_id = one.node_id;
@@ -91,7 +97,7 @@ static void answer_batch(const struct local_context *ctx,
         pace_step(call->pace, out->key.len);
         out->error_message = SPAN_NULL;
         if (i < LOCAL_COORDINATOR_KEYS_MAX) {
-            answer(ctx, cluster, request->key_type, out);
+            answer(ctx, call, cluster, request->key_type, out);
         } else {
             refuse(out, KAFKA_INVALID_REQUEST, NULL);
         }
@@ -109,7 +115,7 @@ void find_coordinator_handle(const struct local_context *ctx,
     if (call->api_version >= 4) {
         answer_batch(ctx, &cluster, call, response);
     } else {
-        answer_one(ctx, &cluster, call->request, response);
+        answer_one(ctx, &cluster, call, response);
     }
     out->response = response;
 }

@@ -155,6 +155,8 @@ void list_offsets_handle(const struct local_context *ctx,
         const struct list_offsets_request_topic *asked = &request->topics[i];
         const struct topic *topic = NULL;
         struct list_offsets_response_topic *answer = &response->topics[i];
+        int16_t denial = local_permit(ctx, call, ACL_DESCRIBE, ACL_TOPIC, asked->name,
+                                      KAFKA_NOT_LEADER_OR_FOLLOWER);
         answer->name = asked->name;
         answer->partitions_count = asked->partitions_count;
         answer->partitions = codec_new_paced(call->arena, list_offsets_response_partition_schema(),
@@ -164,7 +166,9 @@ void list_offsets_handle(const struct local_context *ctx,
                 topic = state_topic(ctx->state, asked->name);
             }
             answer->partitions[p].partition_index = asked->partitions[p].partition_index;
-            if (*mark != REPEATED_NOT) {
+            if (denial != KAFKA_NONE) {
+                answer->partitions[p].error_code = denial;
+            } else if (*mark != REPEATED_NOT) {
                 answer->partitions[p].error_code = KAFKA_INVALID_REQUEST;
             } else {
                 answer_partition(ctx, call, topic, &asked->partitions[p], purpose,

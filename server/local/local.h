@@ -9,6 +9,7 @@
 
 #include "rpc/client_memo.h"
 #include "rpc/span.h"
+#include "server/core/call/access.h"
 #include "server/core/call/call.h"
 #include "server/core/facts/state.h"
 #include "server/core/limits.h"
@@ -16,6 +17,7 @@
 struct local_context {
     const struct state *state;
     const struct coordinator_limits *limits;
+    const struct access *access; /* NULL: there are no rules */
     const char *cluster_id;
     uint64_t node_id;
     uint64_t leader_id;   /* 0: no known leader. It is node_id only while this node serves. */

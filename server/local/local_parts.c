@@ -91,6 +91,52 @@ int16_t local_deny(const struct local_context *ctx, int16_t error, int16_t not_y
     return ctx->has_caught_up && ctx->leader_id != 0 ? error : not_yet;
 }
 
+/* Counts the steps of a question. Returns whether the ACLs decide it. */
+static bool is_ruled(const struct local_context *ctx, const struct call *call)
+{
+    if (access_is_super(ctx->access, call->principal)) {
+        return false;
+    }
+    if (call->pace != NULL) {
+        call->pace->steps += ACCESS_STEPS;
+    }
+    return true;
+}
+
+int16_t local_permit(const struct local_context *ctx,
+                     const struct call *call,
+                     enum acl_operation operation,
+                     enum acl_resource resource,
+                     struct span name,
+                     int16_t not_yet)
+{
+    if (!is_ruled(ctx, call)) {
+        return KAFKA_NONE;
+    }
+    if (!ctx->has_caught_up) {
+        return not_yet;
+    }
+    if (ctx->leader_id == 0) {
+        return access_allows(ctx->access, call->principal, operation, resource, name) ? KAFKA_NONE
+                                                                                      : not_yet;
+    }
+    return access_check(ctx->access, call->principal, operation, resource, name)
+               ? KAFKA_NONE
+               : access_error(resource);
+}
+
+bool local_may_see(const struct local_context *ctx, const struct call *call, struct span topic)
+{
+    return !is_ruled(ctx, call) ||
+           access_allows(ctx->access, call->principal, ACL_DESCRIBE, ACL_TOPIC, topic);
+}
+
+int32_t local_cluster_operations(const struct local_context *ctx, const struct call *call)
+{
+    int32_t set = access_operations(ctx->access, call->principal, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    return (set & 1 << ACL_DESCRIBE) != 0 ? set : 0;
+}
+
 int16_t local_check_epoch(int32_t current_leader_epoch)
 {
     if (current_leader_epoch == -1 || current_leader_epoch == LOCAL_LEADER_EPOCH) {

@@ -39,7 +39,7 @@ enum {
 typedef void local_handler(const struct local_context *ctx,
                            const struct call *call,
                            struct local_reply *out);
-#define LOCAL(key, name) local_handler name##_handle;
+#define LOCAL(key, name, needs) local_handler name##_handle;
 #include "server/local/local.def"
 #undef LOCAL
 
@@ -79,6 +79,20 @@ const struct topic *local_topic_of(const struct topic *topic, int32_t partition)
  * [error] if this node can know that there is none, and [not_yet] if others may know better: it has
  * not caught up with the log since its start, or knows of no leader. */
 int16_t local_deny(const struct local_context *ctx, int16_t error, int16_t not_yet);
+
+/* Asks the authorizer, and returns NONE or the error of a denial. A denial ends most clients. So a
+ * node whose ACLs may be old, as above, returns [not_yet]. Until it has caught up it allows nothing
+ * but to super users. It counts its steps, but does not pause. */
+int16_t local_permit(const struct local_context *ctx,
+                     const struct call *call,
+                     enum acl_operation operation,
+                     enum acl_resource resource,
+                     struct span name,
+                     int16_t not_yet);
+/* The quiet form, for listings. */
+bool local_may_see(const struct local_context *ctx, const struct call *call, struct span topic);
+/* The authorized operations on the cluster. Who may not describe it is told none. */
+int32_t local_cluster_operations(const struct local_context *ctx, const struct call *call);
 
 /* Checks the leader epoch that the client knows, as Kafka does. -1 means that it knows none. */
 int16_t local_check_epoch(int32_t current_leader_epoch);

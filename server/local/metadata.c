@@ -8,7 +8,7 @@
  *   v6      if the leader lacks this listener, the error is LISTENER_NOT_FOUND, and
  *           LEADER_NOT_AVAILABLE before
  *   v7      leader epoch, which is always the same
- *   v8      authorized operations, which are "not known", since there is no authorization
+ *   v8      authorized operations on the cluster, until v10, and on each topic
  *   v10-11  have topic ids in the request, but allow only names: INVALID_REQUEST for an id
  *   v12     names or ids
  *   v13     an error for the whole reply, which is never set
@@ -22,6 +22,7 @@
 
 struct answer {
     const struct local_context *ctx;
+    const struct call *call;
     struct arena *arena;
     struct pace *pace;
     int16_t version;
@@ -91,6 +92,11 @@ static void fill_topic(struct answer *answer,
     int32_t count = topic->partitions_count;
     out->name = arena_copy(answer->arena, topic->name);
     out->topic_id = topic->uuid;
+    if (((const struct metadata_request *)answer->call->request)
+            ->include_topic_authorized_operations) {
+        out->topic_authorized_operations =
+            access_operations(answer->ctx->access, answer->call->principal, ACL_TOPIC, out->name);
+    }
     if (count > answer->partitions_count) {
         int32_t twice = 2 * answer->partitions_count;
         make_partitions(answer, count > twice ? count : twice);
@@ -109,10 +115,22 @@ static void fill_all_topics(struct answer *answer, struct metadata_response *res
     answer->denies = true;
     for (const struct topic *topic; response->topics_count < count &&
                                     (topic = state_next_topic(answer->ctx->state, &at)) != NULL;) {
+        if (!local_may_see(answer->ctx, answer->call, topic->name)) {
+            pace_steps(answer->pace, 1);
+            continue;
+        }
         struct metadata_response_topic *out = &response->topics[response->topics_count++];
         fill_topic(answer, topic, out);
         pace_step(answer->pace, out->name.len);
     }
+}
+
+static bool is_denied(struct answer *answer, struct span name, struct metadata_response_topic *out)
+{
+    out->error_code = local_permit(answer->ctx, answer->call, ACL_DESCRIBE, ACL_TOPIC, name,
+                                   KAFKA_LEADER_NOT_AVAILABLE);
+    answer->denies = answer->denies || out->error_code != KAFKA_NONE;
+    return out->error_code != KAFKA_NONE;
 }
 
 static void fill_by_id(struct answer *answer,
@@ -120,26 +138,30 @@ static void fill_by_id(struct answer *answer,
                        struct metadata_response_topic *out)
 {
     const struct topic *topic = state_topic_by_uuid(answer->ctx->state, &asked->topic_id);
-    if (topic != NULL) {
-        fill_topic(answer, topic, out);
-        return;
-    }
-    answer->denies = true;
-    out->error_code = local_deny(answer->ctx, KAFKA_UNKNOWN_TOPIC_ID, KAFKA_LEADER_NOT_AVAILABLE);
     out->topic_id = asked->topic_id;
     out->name = SPAN_NULL;
+    if (topic == NULL) {
+        answer->denies = true;
+        out->error_code =
+            local_deny(answer->ctx, KAFKA_UNKNOWN_TOPIC_ID, KAFKA_LEADER_NOT_AVAILABLE);
+    } else if (!is_denied(answer, topic->name, out)) {
+        fill_topic(answer, topic, out);
+    }
 }
 
 static void fill_by_name(struct answer *answer,
                          struct span name,
                          struct metadata_response_topic *out)
 {
+    out->name = name;
+    if (is_denied(answer, name, out)) {
+        return;
+    }
     const struct topic *topic = state_topic(answer->ctx->state, name);
     if (topic != NULL) {
         fill_topic(answer, topic, out);
         return;
     }
-    out->name = name;
     out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
     if (!topic_name_is_legal(name)) {
         return;
@@ -210,8 +232,11 @@ void metadata_handle(const struct local_context *ctx,
                      struct local_reply *out)
 {
     const struct metadata_request *request = call->request;
-    struct answer answer = {
-        .ctx = ctx, .arena = call->arena, .pace = call->pace, .version = call->api_version};
+    struct answer answer = {.ctx = ctx,
+                            .call = call,
+                            .arena = call->arena,
+                            .pace = call->pace,
+                            .version = call->api_version};
     local_find_cluster(ctx, call->arena, &answer.cluster);
     if (answer.cluster.brokers_count == 0) {
         /* Clients ignore a reply without brokers, or forget all brokers that they know. So there is
@@ -222,6 +247,9 @@ void metadata_handle(const struct local_context *ctx,
     fill_brokers(&answer, response);
     response->cluster_id = span_from_cstr(ctx->cluster_id);
     response->controller_id = answer.cluster.leader == NULL ? -1 : answer.cluster.leader->id;
+    if (request->include_cluster_authorized_operations) {
+        response->cluster_authorized_operations = local_cluster_operations(ctx, call);
+    }
     bool all = request->topics_count < 0 || (call->api_version == 0 && request->topics_count == 0);
     if (all) {
         fill_all_topics(&answer, response);

@@ -17,7 +17,6 @@ static void answer_partition(const struct local_context *ctx,
                              const struct offset_for_leader_epoch_request_partition *asked,
                              struct offset_for_leader_epoch_response_partition *out)
 {
-    out->partition = asked->partition;
     if (local_topic_of(topic, asked->partition) == NULL) {
         out->error_code =
             local_deny(ctx, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, KAFKA_NOT_LEADER_OR_FOLLOWER);
@@ -28,6 +27,16 @@ static void answer_partition(const struct local_context *ctx,
         out->leader_epoch = LOCAL_LEADER_EPOCH;
         out->end_offset = INT64_MAX;
     }
+}
+
+static int16_t permit(const struct local_context *ctx, const struct call *call, struct span topic)
+{
+    if (access_allows(ctx->access, call->principal, ACL_CLUSTER_ACTION, ACL_CLUSTER,
+                      ACL_CLUSTER_NAME) &&
+        ctx->has_caught_up) {
+        return KAFKA_NONE;
+    }
+    return local_permit(ctx, call, ACL_DESCRIBE, ACL_TOPIC, topic, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
 void offset_for_leader_epoch_handle(const struct local_context *ctx,
@@ -44,6 +53,7 @@ void offset_for_leader_epoch_handle(const struct local_context *ctx,
         const struct offset_for_leader_epoch_request_topic *asked = &request->topics[i];
         struct offset_for_leader_epoch_response_topic *answer = &response->topics[i];
         const struct topic *topic = NULL;
+        int16_t denial = permit(ctx, call, asked->topic);
         answer->topic = asked->topic;
         answer->partitions_count = asked->partitions_count;
         answer->partitions =
@@ -53,7 +63,11 @@ void offset_for_leader_epoch_handle(const struct local_context *ctx,
             if (pace_steps(call->pace, 1) || p == 0) {
                 topic = state_topic(ctx->state, asked->topic);
             }
-            answer_partition(ctx, topic, &asked->partitions[p], &answer->partitions[p]);
+            answer->partitions[p].partition = asked->partitions[p].partition;
+            answer->partitions[p].error_code = denial;
+            if (denial == KAFKA_NONE) {
+                answer_partition(ctx, topic, &asked->partitions[p], &answer->partitions[p]);
+            }
         }
     }
     out->response = response;

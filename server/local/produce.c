@@ -15,11 +15,22 @@ static const char reason[] =
     "Roster coordinates consumer groups and stores no records: produce to the system that holds "
     "the data.";
 
-static void refuse_topic(const struct call *call,
+static int16_t permit(const struct local_context *ctx,
+                      const struct call *call,
+                      const struct produce_request_topic *asked)
+{
+    const struct topic *topic = state_topic_by_uuid(ctx->state, &asked->topic_id);
+    return local_permit(ctx, call, ACL_WRITE, ACL_TOPIC, topic != NULL ? topic->name : asked->name,
+                        KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void refuse_topic(const struct local_context *ctx,
+                         const struct call *call,
                          const struct produce_request_topic *asked,
                          int32_t *texts_left,
                          struct produce_response_topic *out)
 {
+    int16_t denial = permit(ctx, call, asked);
     out->name = asked->name;
     out->topic_id = asked->topic_id;
     out->partition_responses_count = asked->partition_data_count;
@@ -29,7 +40,7 @@ static void refuse_topic(const struct call *call,
         pace_steps(call->pace, 1);
         struct produce_response_partition *partition = &out->partition_responses[p];
         partition->index = asked->partition_data[p].index;
-        partition->error_code = KAFKA_POLICY_VIOLATION;
+        partition->error_code = denial != KAFKA_NONE ? denial : KAFKA_POLICY_VIOLATION;
         partition->base_offset = -1;
         if (*texts_left > 0) {
             partition->error_message = span_from_cstr(reason);
@@ -53,7 +64,7 @@ void produce_handle(const struct local_context *ctx,
     response->responses_count = request->topic_data_count;
     int32_t texts_left = LOCAL_PRODUCE_TEXTS_MAX;
     for (int32_t i = 0; i < request->topic_data_count; i++) {
-        refuse_topic(call, &request->topic_data[i], &texts_left, &response->responses[i]);
+        refuse_topic(ctx, call, &request->topic_data[i], &texts_left, &response->responses[i]);
     }
     out->response = response;
 }

@@ -180,7 +180,9 @@ static void items_done(struct coordinator *c,
             ++*audit->counter;
         }
     }
-    if (call != NULL) {
+    if (call != NULL && audit->is_spread && count > 0) {
+        reply_spread(c, call, audit->response);
+    } else if (call != NULL) {
         reply_items(c, call, audit->response);
     }
     audit_free(audit);

@@ -43,6 +43,7 @@ struct audit {
     struct audit_change *changes;
     int32_t count;
     int32_t cap;
+    bool is_spread;                 /* audit_propose_items() answers with reply_spread() */
     bool is_void;                   /* the log refused the proposal */
     audit_refuse_item *refuse_item; /* these two are for audit_propose_items() */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */

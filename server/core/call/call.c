@@ -3,6 +3,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind)
@@ -18,6 +19,9 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->promised = (struct promise){0};
     call->done = 0;
     call->is_admitted = false;
+    call->is_permitted = false;
+    call->denial = SPAN_NULL;
+    call->is_unanswered = false;
     call->is_hurried = false;
     call->hold = NULL;
     call->attempts = 0;
@@ -49,7 +53,10 @@ void call_decide(struct coordinator *c, struct call *call)
             break;
         case ROLE_LEADING:
             c->unconfirmed = c->applied < call->fresh && !call->gone ? call : NULL;
-            call->kind->handle(c, call);
+            if (call->is_permitted || !permit_row_refuses(c, call)) {
+                call->is_permitted = true;
+                call->kind->handle(c, call);
+            }
             c->unconfirmed = NULL;
             break;
     }

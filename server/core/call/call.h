@@ -55,6 +55,9 @@ struct call {
     struct seat *seat;   /* the member that waits with it; NULL: none */
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
+    bool is_permitted;       /* its principal has what its row needs */
+    struct span denial;      /* for the server: which right the principal lacks; null: none */
+    bool is_unanswered;      /* for the server: close the connection in place of the reply */
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
     bool is_hurried;         /* it waits for no news: coordinator_hurry() */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
@@ -73,13 +76,20 @@ typedef void call_handler(struct coordinator *c, struct call *call);
 typedef void *call_error(struct call *call, int16_t error);
 
 /* A row of the table of calls. calls.def explains the columns. */
-enum call_asked { ASKED_COORDINATOR, ASKED_CONTROLLER, ASKED_EVERY_NODE };
+enum call_asked { ASKED_COORDINATOR, ASKED_CONTROLLER, ASKED_EVERY_NODE, ASKED_ANY_NODE };
+struct call_need {
+    bool is_left; /* to the handler */
+    enum acl_operation operation;
+    enum acl_resource resource;
+    size_t name_at; /* where the request has the name of the topic or group */
+};
 struct call_kind {
     call_handler *handle;
     call_error *error;
     enum call_asked asked;
     int16_t settling;
     int16_t timeout;
+    struct call_need need;
 };
 
 /* Takes in a new call. [kind] is its row of the table. */

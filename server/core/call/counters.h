@@ -10,6 +10,7 @@
 /* X(name, what it counts) */
 #define COORDINATOR_COUNTERS(X)                                                       \
     X(requests, "requests that reached the coordinator")                              \
+    X(access_denials, "operations that the authorizer has denied")                    \
     X(heartbeats, "heartbeats accepted")                                              \
     X(commits, "offset commits accepted, by partition")                               \
     X(commits_fenced, "offset commits refused for their generation or member")        \

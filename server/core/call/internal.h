@@ -5,6 +5,7 @@
 #ifndef SERVER_CORE_INTERNAL_H
 #define SERVER_CORE_INTERNAL_H
 
+#include "server/core/call/access.h"
 #include "server/core/call/counters.h"
 #include "server/core/call/effect.h"
 #include "server/core/call/proposal.h"
@@ -39,11 +40,13 @@ struct coordinator {
     struct effects effects;
     struct deadlines deadlines;
     struct coordinator_counters counters;
+    struct access access;
 
     /* Calls. */
     size_t parked; /* how many are not answered yet */
     uint64_t next_sequence;
     struct call_list unsettled; /* These wait until this node serves. */
+    struct call_list spreading; /* Their answers are ready: reply_spread(). */
     struct call_list orphans;   /* Their group was deleted. They are decided again after apply. */
     const struct call *unconfirmed; /* the call that is being decided, if some of its answers need a
                                      * proof first (call/confirm.h); NULL: none do */

@@ -8,16 +8,31 @@
 #include <stdint.h>
 
 #include "rpc/span.h"
+#include "server/core/facts/acls.h"
 
 /* The name of whoever has neither logged in nor shown a certificate, as in Kafka. */
 #define PRINCIPAL_ANONYMOUS "ANONYMOUS"
 
-enum { PRINCIPAL_ADDRESS_BYTES = 16 };
+enum { PRINCIPAL_ADDRESS_BYTES = ACL_HOST_BYTES };
+enum { PRINCIPAL_ANSWERS = 4, PRINCIPAL_ANSWER_NAME_BYTES = 56 };
+
+/* What the ACLs have said about the last resources (access.h). */
+struct principal_memory {
+    uint64_t version; /* of the ACLs */
+    uint8_t next;     /* the answer to replace */
+    struct principal_answer {
+        struct acl_rights rights;
+        uint8_t resource; /* 0: there is no answer */
+        uint8_t name_len;
+        uint8_t name[PRINCIPAL_ANSWER_NAME_BYTES];
+    } answers[PRINCIPAL_ANSWERS];
+};
 
 struct principal {
     struct span name;                         /* without Kafka's prefix "User:" */
     uint8_t address[PRINCIPAL_ADDRESS_BYTES]; /* an IPv4 address has its mapped IPv6 form */
     int32_t holders;
+    struct principal_memory memory;
 };
 
 /* Copies both arguments. The caller is the first holder. */

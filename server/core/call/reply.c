@@ -7,6 +7,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 
 enum { TEXT_BYTES = 500 };
 
@@ -94,6 +95,21 @@ void reply_items(struct coordinator *c, struct call *call, const void *response)
     }
 }
 
+void reply_spread(struct coordinator *c, struct call *call, const void *response)
+{
+    call->response = response;
+    call->deadline_ms = c->now_ms + c->limits.spread_ms;
+    call_list_push(&c->spreading, call);
+}
+
+void reply_spread_end(struct coordinator *c, int64_t until_ms)
+{
+    while (c->spreading.first != NULL && c->spreading.first->deadline_ms <= until_ms) {
+        struct call *call = call_list_pop(&c->spreading);
+        reply_items(c, call, call->response);
+    }
+}
+
 void reply_ok(struct coordinator *c, struct call *call)
 {
     reply_send(c, call, call->kind->error(call, KAFKA_NONE));
@@ -109,6 +125,7 @@ void reply_error(struct coordinator *c, struct call *call, int16_t error)
 {
     ensure(call != c->unconfirmed ||
            !reply_sends_away(error)); /* refuse() waits for a proof first */
+    call->is_unanswered = call->kind->asked == ASKED_ANY_NODE && error == KAFKA_NOT_CONTROLLER;
     if (call->is_large) {
         call->error = error;
         reply_make(c, call, make_error);
@@ -138,10 +155,13 @@ bool reply_sends_away(int16_t error)
 int16_t reply_error_of_role(const struct coordinator *c, const struct call *call)
 {
     const struct call_kind *kind = call->kind;
-    if (kind->asked == ASKED_CONTROLLER) {
+    if (kind->asked == ASKED_CONTROLLER || kind->asked == ASKED_ANY_NODE) {
         return KAFKA_NOT_CONTROLLER;
     }
     if (c->role == ROLE_SETTLING && !c->is_stopping) {
+        if (kind->settling == KAFKA_NONE && !permit_row_is_given(c, call)) {
+            return KAFKA_NOT_COORDINATOR;
+        }
         return kind->settling;
     }
     bool knows_other = c->leader_id != 0 && c->leader_id != c->node_id;

@@ -1,8 +1,10 @@
+#include "server/core/call/permit.h"
 #include "server/core/consumer/consumer_heartbeat.h"
 
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
+#include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/join_request.h"
 
@@ -77,6 +79,22 @@ static int64_t subscription_bytes(const struct consumer_group_heartbeat_request 
     return bytes;
 }
 
+static bool names_are_denied(struct coordinator *c, struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    if (request->subscribed_topic_names_count <= 0 || (call->done & STEP_NAMES_PERMITTED) != 0 ||
+        access_is_super(&c->access, call->principal)) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->subscribed_topic_names_count; i++) {
+        if (permit_refuses(c, call, ACL_DESCRIBE, ACL_TOPIC, request->subscribed_topic_names[i])) {
+            return true;
+        }
+    }
+    call->done |= STEP_NAMES_PERMITTED;
+    return false;
+}
+
 bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
@@ -104,5 +122,5 @@ bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
             SPAN_LITERAL("The subscription is larger than group.max.member.metadata.bytes."));
         return true;
     }
-    return false;
+    return names_are_denied(c, call);
 }

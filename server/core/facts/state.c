@@ -64,6 +64,7 @@ void state_clear(struct state *state, struct editions *editions)
         next = staged->next;
         editions_drop(editions, staged, staged->made);
     }
+    acls_drop(editions, &state->acls);
     usage_ledger_close(&state->usage);
     roll_close(&state->topics);
     roll_close(&state->nodes);

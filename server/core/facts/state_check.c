@@ -62,6 +62,8 @@ static void check_rest(const struct state *state, struct state_totals *found, ui
         ensure(node->hash == node_hash(node));
         *hash += node->hash;
     }
+    found->stored_weight += acls_check(&state->acls);
+    *hash += state->acls.version;
     uint64_t last = 0;
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
         ensure(staged->id > last && staged->id < state->next_id);

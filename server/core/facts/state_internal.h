@@ -4,6 +4,7 @@
 #define SERVER_CORE_FACTS_STATE_INTERNAL_H
 
 #include "rpc/arena.h"
+#include "server/core/facts/acls.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 #include "server/core/store/deadline.h"
@@ -48,6 +49,7 @@ struct state {
     uint64_t user_deleted_at; /* no fact: user_deletions() */
     struct staged *staged;
     struct staged **staged_last;
+    struct acls acls;
     struct remains *remains;    /* for state_sweep_offsets() */
     struct deadlines timelines; /* the one with the oldest rebalance comes first */
 

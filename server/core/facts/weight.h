@@ -7,6 +7,7 @@
 #ifndef SERVER_CORE_FACTS_WEIGHT_H
 #define SERVER_CORE_FACTS_WEIGHT_H
 
+#include "server/core/facts/acl.h"
 #include "server/core/facts/state.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
     WEIGHT_PARTITION = 48, /* with its lineage, which it may get at any time */
     WEIGHT_LABELS = 1280,  /* what a named topic weighs more, ... */
     WEIGHT_LABEL = 48,     /* ... and each of its partitions */
+    WEIGHT_ACL = 160,
     WEIGHT_GROUP = 384,
     WEIGHT_OFFSET = 64,
     WEIGHT_TEXT = 48,     /* an offset's metadata, a regular expression or a staged chunk */
@@ -28,6 +30,11 @@ enum {
 static inline int64_t weight_of_topic(struct span name, int64_t partitions)
 {
     return WEIGHT_TOPIC + (int64_t)name.len + partitions * WEIGHT_PARTITION;
+}
+
+static inline int64_t weight_of_acl(const struct acl *acl)
+{
+    return WEIGHT_ACL + (int64_t)(acl->name.len + acl->principal.len + acl->host.len);
 }
 
 /* All facts together. */

@@ -5,6 +5,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/facts/run_set.h"
@@ -152,7 +153,43 @@ static void fill_asked(struct reading *reading, const struct group_slot *slot, v
         fill_group(reading, slot, out);
     }
     if (request->include_authorized_operations) {
-        out->authorized_operations = GROUP_STATE_OPERATIONS;
+        out->authorized_operations =
+            access_operations(reading->access, call->principal, ACL_GROUP, out->group_id);
+    }
+}
+
+static bool may_see(struct coordinator *c,
+                    struct call *call,
+                    const struct consumer_group_describe_response_assignment *assignment)
+{
+    for (int32_t i = 0; i < assignment->topic_partitions_count; i++) {
+        pace_steps(call->pace, ACCESS_STEPS);
+        if (!access_check(&c->access, call->principal, ACL_DESCRIBE, ACL_TOPIC,
+                          assignment->topic_partitions[i].topic_name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void describe_one(struct coordinator *c,
+                         struct call *call,
+                         int64_t *bytes,
+                         struct consumer_group_describe_response_group *out)
+{
+    set_error(out, permit_item(c, call, ACL_DESCRIBE, ACL_GROUP, out->group_id));
+    if (out->error_code != KAFKA_NONE) {
+        pace_steps(call->pace, ACCESS_STEPS);
+        return;
+    }
+    reading_run(c, call, out->group_id, bytes, fill_asked, out);
+    for (int32_t i = 0; i < out->members_count && access_is_on(&c->access); i++) {
+        if (!may_see(c, call, &out->members[i].assignment) ||
+            !may_see(c, call, &out->members[i].target_assignment)) {
+            clear(out);
+            set_error(out, reply_refusal(call, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                                         "The group has topics that this user may not describe."));
+        }
     }
 }
 
@@ -166,7 +203,7 @@ static const void *describe(struct coordinator *c, struct call *call)
         pace_steps(call->pace, 1);
         bool has_room = bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
         if (has_room) {
-            reading_run(c, call, out->group_id, &bytes, fill_asked, out);
+            describe_one(c, call, &bytes, out);
         }
         if (!has_room || bytes > LIMIT_REPLY_BYTES) {
             clear(out);

@@ -8,6 +8,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/live/live.h"
@@ -95,6 +96,12 @@ void delete_groups_handle(struct coordinator *c, struct call *call)
     audit->counter = &c->counters.groups_deleted;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct delete_groups_response_result *result = &response->results[i];
+        struct refusal denial = permit_item(c, call, ACL_DELETE, ACL_GROUP, result->group_id);
+        if (denial.error != KAFKA_NONE) {
+            result->error_code = denial.error;
+            result->error_message = denial.text;
+            continue;
+        }
         const struct group_slot *slot = state_group(c->state, result->group_id);
         set_error(result, check_group(slot, audit));
         if (result->error_code == KAFKA_NON_EMPTY_GROUP) {

@@ -11,6 +11,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/groups/group_state.h"
@@ -124,7 +125,8 @@ static void fill_asked(struct reading *reading, const struct group_slot *slot, v
         }
     }
     if (request->include_authorized_operations) {
-        out->authorized_operations = GROUP_STATE_OPERATIONS;
+        out->authorized_operations =
+            access_operations(reading->access, call->principal, ACL_GROUP, out->group_id);
     }
 }
 
@@ -139,7 +141,11 @@ static const void *describe(struct coordinator *c, struct call *call)
             set_error(out, group_state_no_room());
             is_full = true;
             pace_steps(call->pace, 1);
-        } else {
+            continue;
+        }
+        set_error(out, permit_item(c, call, ACL_DESCRIBE, ACL_GROUP, out->group_id));
+        pace_steps(call->pace, ACCESS_STEPS);
+        if (out->error_code == KAFKA_NONE) {
             reading_run(c, call, out->group_id, &bytes, fill_asked, out);
         }
     }

@@ -5,10 +5,6 @@
 #include "server/core/call/reply.h"
 #include "server/core/facts/state.h"
 
-/* Kafka's bits for READ (3), DELETE (6) and DESCRIBE (8). There are no ACLs, so every client may do
- * them. */
-enum { GROUP_STATE_OPERATIONS = 1 << 3 | 1 << 6 | 1 << 8 };
-
 enum { GROUP_STATES = 8 };
 
 struct group_state {

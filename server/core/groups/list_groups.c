@@ -6,6 +6,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/groups/group_state.h"
@@ -76,10 +77,15 @@ static const void *list(struct coordinator *c, struct call *call)
     int32_t most = (int32_t)state_totals(c->state)->groups;
     struct filter states = {.words = request->states_filter, .count = request->states_filter_count};
     struct filter types = {.words = request->types_filter, .count = request->types_filter_count};
+    bool sees_all = permit_is_given(c, call, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     uint64_t at = 0;
     response->groups = reply_elements(call, list_groups_response_group_schema(), most);
     for (const struct group_slot *slot;
          response->groups_count < most && (slot = state_next_group(c->state, &at)) != NULL;) {
+        if (!sees_all && !permit_is_given(c, call, ACL_DESCRIBE, ACL_GROUP, slot->facts->name)) {
+            pace_steps(call->pace, ACCESS_STEPS);
+            continue;
+        }
         struct list_groups_response_group *out = &response->groups[response->groups_count];
         out->group_id = arena_copy(call->arena, slot->facts->name);
         out->protocol_type = arena_copy(call->arena, slot->facts->protocol_type);

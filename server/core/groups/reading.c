@@ -14,6 +14,7 @@ void reading_run(struct coordinator *c,
         const struct group_slot *slot = state_group(c->state, name);
         reading = (struct reading){
             .state = c->state,
+            .access = &c->access,
             .call = call,
             .pace = pace,
             .bytes = *bytes,

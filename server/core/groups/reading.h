@@ -5,11 +5,13 @@
 #ifndef SERVER_CORE_GROUPS_READING_H
 #define SERVER_CORE_GROUPS_READING_H
 
+#include "server/core/call/access.h"
 #include "server/core/call/call.h"
 #include "server/core/facts/state.h"
 
 struct reading {
     const struct state *state;
+    const struct access *access;
     struct call *call;
     struct pace *pace; /* for all steps of this reading */
     int64_t bytes;     /* roughly what the reply takes so far */

@@ -21,7 +21,18 @@ static int16_t unknown_topic(const struct call *call)
     return call->api_version >= 10 ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* Refuses the partitions that do not exist. Returns how many remain. */
+/* A topic that is named by an id that does not exist has no name to ask about. */
+static bool is_denied(struct coordinator *c,
+                      struct call *call,
+                      const struct topic *topic,
+                      struct span asked)
+{
+    return (topic != NULL || call->api_version < 10) &&
+           !access_check(&c->access, call->principal, ACL_READ, ACL_TOPIC,
+                         topic != NULL ? topic->name : asked);
+}
+
+/* Refuses the partitions that are denied or do not exist. Returns how many remain. */
 static int32_t check_partitions(struct coordinator *c, struct call *call, struct commit *commit)
 {
     const struct offset_commit_request *request = call->request;
@@ -31,10 +42,13 @@ static int32_t check_partitions(struct coordinator *c, struct call *call, struct
         const struct topic *topic = call->api_version >= 10
                                         ? state_topic_by_uuid(c->state, &answer->topic_id)
                                         : state_topic(c->state, answer->name);
-        commit->topics[i] = topic == NULL ? 0 : topic->id;
+        bool is_refused = is_denied(c, call, topic, answer->name);
+        commit->topics[i] = topic == NULL || is_refused ? 0 : topic->id;
         for (int32_t k = 0; k < answer->partitions_count; k++) {
             int32_t partition = answer->partitions[k].partition_index;
-            if (topic == NULL) {
+            if (is_refused) {
+                answer->partitions[k].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            } else if (topic == NULL) {
                 answer->partitions[k].error_code = unknown_topic(call);
             } else if (partition < 0 || partition >= topic->partitions_count) {
                 answer->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;

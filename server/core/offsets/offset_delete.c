@@ -47,6 +47,7 @@ static void decide_topic(struct coordinator *c,
                          struct offset_delete_response_topic *answer)
 {
     const struct topic *topic = state_topic(c->state, asked->name);
+    bool is_denied = !access_check(&c->access, call->principal, ACL_READ, ACL_TOPIC, asked->name);
     struct record_offsets_deleted record = {.group = group->id};
     record.partitions =
         arena_alloc(call->arena, sizeof *record.partitions * (size_t)asked->partitions_count);
@@ -57,7 +58,9 @@ static void decide_topic(struct coordinator *c,
     for (int32_t i = 0; i < asked->partitions_count; i++) {
         int32_t partition = asked->partitions[i].partition_index;
         answer->partitions[i].partition_index = partition;
-        if (topic == NULL || partition < 0 || partition >= topic->partitions_count) {
+        if (is_denied) {
+            answer->partitions[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        } else if (topic == NULL || partition < 0 || partition >= topic->partitions_count) {
             answer->partitions[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (is_subscribed) {
             answer->partitions[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;

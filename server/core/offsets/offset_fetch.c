@@ -8,6 +8,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/live/refusal_log.h"
@@ -74,7 +75,10 @@ static void fill_asked(struct fetch *fetch,
     const struct state *state = fetch->c->state;
     const struct topic *known =
         by_id ? state_topic_by_uuid(state, &asked->topic_id) : state_topic(state, asked->name);
-    uint64_t id = known == NULL ? 0 : known->id;
+    bool is_denied = (known != NULL || !by_id) &&
+                     !access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE,
+                                   ACL_TOPIC, known != NULL ? known->name : asked->name);
+    uint64_t id = known == NULL || is_denied ? 0 : known->id;
     fetch->bytes += TOPIC_BYTES + (int64_t)asked->name.len;
     topic->name = asked->name;
     topic->topic_id = asked->topic_id;
@@ -83,7 +87,9 @@ static void fill_asked(struct fetch *fetch,
                                      asked->partition_indexes_count);
     for (int32_t k = 0; k < asked->partition_indexes_count && !is_too_large(fetch); k++) {
         fill_partition(fetch, &topic->partitions[k], (struct key){id, asked->partition_indexes[k]});
-        if (by_id && id == 0) {
+        if (is_denied) {
+            topic->partitions[k].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        } else if (by_id && id == 0) {
             topic->partitions[k].error_code = KAFKA_UNKNOWN_TOPIC_ID;
         }
     }
@@ -125,14 +131,15 @@ static int32_t same_topic(struct fetch *fetch, const struct key *keys, int32_t c
     return n;
 }
 
-/* Returns false if the topic was deleted. */
+/* Returns false if the topic was deleted, or the client may not know of it. */
 static bool fill_listed(struct fetch *fetch,
                         const struct key *keys,
                         int32_t count,
                         struct offset_fetch_response_topic *topic)
 {
     const struct topic *known = state_topic_by_id(fetch->c->state, keys[0].topic);
-    if (known == NULL) {
+    if (known == NULL ||
+        !permit_is_given(fetch->c, fetch->call, ACL_DESCRIBE, ACL_TOPIC, known->name)) {
         return false;
     }
     fetch->bytes += TOPIC_BYTES + (int64_t)known->name.len;
@@ -199,6 +206,11 @@ static struct offset_fetch_response_topic *fill_group(
     return topics;
 }
 
+static bool may_read(const struct fetch *fetch, struct span group)
+{
+    return access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE, ACL_GROUP, group);
+}
+
 /* A call that names a member of a server-assigned group must name its epoch, too. */
 static int16_t check_member(const struct fetch *fetch,
                             const struct offset_fetch_request_group *asked)
@@ -232,8 +244,12 @@ static void fill_groups(struct fetch *fetch,
         int64_t before = fetch->bytes;
         fetch->bytes += GROUP_BYTES + (int64_t)asked->group_id.len;
         group->group_id = asked->group_id;
-        group->error_code = check_member(fetch, asked);
-        if (group->error_code == KAFKA_NONE) {
+        bool is_denied = !may_read(fetch, asked->group_id);
+        group->error_code =
+            is_denied ? KAFKA_GROUP_AUTHORIZATION_FAILED : check_member(fetch, asked);
+        if (is_denied) {
+            pace_steps(fetch->call->pace, ACCESS_STEPS);
+        } else if (group->error_code == KAFKA_NONE) {
             group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,
                                        &group->topics_count);
         } else if (i == 0) { /* A member asks for one group. A request may name thousands. */
@@ -252,6 +268,8 @@ static const void *answer(struct coordinator *c, struct call *call)
     c->counters.fetches++;
     if (call->api_version >= 8) {
         fill_groups(&fetch, request, response);
+    } else if (!may_read(&fetch, request->group_id)) {
+        return offset_fetch_error(call, KAFKA_GROUP_AUTHORIZATION_FAILED);
     } else {
         response->topics = fill_group(&fetch, request->group_id, request->topics,
                                       request->topics_count, &response->topics_count);

@@ -48,6 +48,7 @@ enum snapshot_quality snapshot_read(struct state *state, struct span snapshot);
  * read. 0 if the bytes are no snapshot. */
 int32_t snapshot_feature_level(struct span snapshot);
 
+struct acl_row;
 struct staged;
 
 /* The facts that state_freeze() keeps. Only state_encode() reads them, perhaps in another thread.
@@ -64,6 +65,8 @@ struct frozen {
     struct shelf groups;
     const struct staged **staged;
     size_t staged_count;
+    const struct acl_row **acls;
+    int32_t acls_count;
 };
 
 #endif

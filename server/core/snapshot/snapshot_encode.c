@@ -293,6 +293,9 @@ void state_encode(void *frozen, struct buf *out)
     for (size_t i = 0; i < facts->staged_count; i++) {
         put_staged(&e, facts->staged[i]);
     }
+    for (int32_t i = 0; i < facts->acls_count; i++) {
+        put(&e, SNAPSHOT_ACL, &(struct snapshot_acl){ACL_FIELDS(&facts->acls[i]->acl)});
+    }
     struct snapshot_end end = {
         .rows = e.rows,
         .hash = (int64_t)facts->totals.hash,

@@ -171,6 +171,18 @@ static bool restore_staged(struct restoring *r, const void *body)
     return true;
 }
 
+static bool restore_acl(struct restoring *r, const void *body)
+{
+    const struct acls *acls = &r->state->acls;
+    struct acl acl = ACL_OF((const struct snapshot_acl *)body);
+    if (acl_fault(&acl) != NULL || acls->count >= LIMIT_ACLS || acls_have(acls, &acl) ||
+        acls_after(acls, &acl) != acls->count) {
+        return false;
+    }
+    acls_add(r->state, &acl);
+    return true;
+}
+
 static bool restore_end(struct restoring *r, const void *body)
 {
     const struct snapshot_end *row = body;
@@ -197,7 +209,8 @@ static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
     [SNAPSHOT_REBALANCE] = 9,
     [SNAPSHOT_OFFSETS] = 10,
     [SNAPSHOT_STAGED] = 11,
-    [SNAPSHOT_END] = 12,
+    [SNAPSHOT_ACL] = 12,
+    [SNAPSHOT_END] = 13,
 };
 
 static bool is_of_group(unsigned row)
@@ -232,6 +245,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_REBALANCE] = restore_rebalance,
         [SNAPSHOT_OFFSETS] = restore_offsets,
         [SNAPSHOT_STAGED] = restore_staged,
+        [SNAPSHOT_ACL] = restore_acl,
         [SNAPSHOT_END] = restore_end,
         [SNAPSHOT_CONSUMER_GROUP] = restore_consumer_group,
         [SNAPSHOT_CONSUMER_PATTERN] = restore_consumer_pattern,

@@ -40,6 +40,8 @@ void *state_freeze(struct state *state)
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
         frozen->staged[frozen->staged_count++] = staged;
     }
+    frozen->acls_count = state->acls.count;
+    frozen->acls = memory_copy(state->acls.rows, (size_t)state->acls.count * sizeof *frozen->acls);
     editions_freeze(&state->editions);
     return frozen;
 }
@@ -54,5 +56,6 @@ void state_release(struct state *state, void *frozen)
     free(held->topics);
     free(held->groups.pages);
     free(held->staged);
+    free(held->acls);
     free(held);
 }

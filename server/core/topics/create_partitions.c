@@ -2,6 +2,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/permit.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
@@ -44,7 +45,10 @@ static struct refusal check_topic(struct coordinator *c,
                                   const struct create_partitions_request_topic *asked)
 {
     const struct topic *topic = NULL;
-    struct refusal refusal = topics_find(c, asked->name, &topic);
+    struct refusal refusal = permit_item(c, call, ACL_ALTER, ACL_TOPIC, asked->name);
+    if (refusal.error == KAFKA_NONE) {
+        refusal = topics_find(c, asked->name, &topic);
+    }
     if (refusal.error == KAFKA_NONE) {
         refusal = check_count(call, topic, asked);
     }

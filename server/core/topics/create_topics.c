@@ -6,6 +6,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/room.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
@@ -61,7 +62,8 @@ static struct refusal check_topic(struct coordinator *c,
                                   struct create_topics_response_topic *result)
 {
     int32_t partitions = asked->num_partitions == -1 ? PARTITIONS_DEFAULT : asked->num_partitions;
-    struct refusal refusal = topics_check_new(c, call, asked->name);
+    struct refusal refusal = permit_topic_or_cluster(c, call, ACL_CREATE, asked->name);
+    refusal = refusal.error != KAFKA_NONE ? refusal : topics_check_new(c, call, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : check_shape(c, call, asked);
     refusal = refusal.error != KAFKA_NONE ? refusal
                                           : topics_take_room(c, call, asked->name, partitions, 0);

@@ -5,6 +5,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/permit.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
@@ -21,28 +22,46 @@ static void set_error(struct delete_topics_response_topic *result, struct refusa
     result->error_message = refusal.text;
 }
 
+static struct refusal find_by_name(const struct coordinator *c,
+                                   struct call *call,
+                                   struct span name,
+                                   const struct topic **topic)
+{
+    struct refusal denial = permit_topic_or_cluster(c, call, ACL_DELETE, name);
+    return denial.error != KAFKA_NONE ? denial : topics_find(c, name, topic);
+}
+
+static struct refusal find_by_id(const struct coordinator *c,
+                                 struct call *call,
+                                 const struct uuid *id,
+                                 const struct topic **topic)
+{
+    const struct topic *found = state_topic_by_uuid(c->state, id);
+    if (found == NULL) {
+        return (struct refusal){KAFKA_UNKNOWN_TOPIC_ID, SPAN_LITERAL("No topic has this id.")};
+    }
+    struct refusal refusal = find_by_name(c, call, found->name, topic);
+    refusal.text = SPAN_NULL; /* it would tell the name */
+    return refusal;
+}
+
 /* Finds the topic that an item of the request names. */
 static struct refusal find_topic(const struct coordinator *c,
-                                 const struct call *call,
+                                 struct call *call,
                                  int32_t item,
                                  const struct topic **topic)
 {
     const struct delete_topics_request *request = call->request;
     if (call->api_version < 6) {
-        return topics_find(c, request->topic_names[item], topic);
+        return find_by_name(c, call, request->topic_names[item], topic);
     }
     const struct delete_topics_request_topic *asked = &request->topics[item];
     if (span_is_null(asked->name) == uuid_is_zero(asked->topic_id)) {
         return (struct refusal){KAFKA_INVALID_REQUEST,
                                 SPAN_LITERAL("Give either the topic's name or its id.")};
     }
-    if (!span_is_null(asked->name)) {
-        return topics_find(c, asked->name, topic);
-    }
-    *topic = state_topic_by_uuid(c->state, &asked->topic_id);
-    return *topic != NULL
-               ? REFUSAL_NONE
-               : (struct refusal){KAFKA_UNKNOWN_TOPIC_ID, SPAN_LITERAL("No topic has this id.")};
+    return span_is_null(asked->name) ? find_by_id(c, call, &asked->topic_id, topic)
+                                     : find_by_name(c, call, asked->name, topic);
 }
 
 /* Finds the topic of each item and describes it in the reply; NULL: the item is refused. */

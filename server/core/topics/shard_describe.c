@@ -1,6 +1,7 @@
 /* ShardDescribe and ShardHolders, which are linearizable reads. */
 #include "rpc/errors.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/facts/lineage.h"
@@ -114,7 +115,8 @@ static void fill_holders(struct coordinator *c,
         if (group == NULL) {
             continue;
         }
-        if (response->groups_count < most) {
+        if (response->groups_count < most &&
+            permit_is_given(c, call, ACL_DESCRIBE, ACL_GROUP, group->name)) {
             const struct offset_row *row =
                 offsets_find(&group->offsets, topic_id, request->partition);
             struct shard_holders_response_group *out = &response->groups[response->groups_count++];

@@ -10,6 +10,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/audit.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/room.h"
 #include "server/core/calls.h"
 #include "server/core/facts/shard_names.h"
@@ -60,6 +61,11 @@ static struct refusal take_room(struct coordinator *c,
                                 int64_t bytes)
 {
     if (topic == NULL) {
+        if (!permit_is_given(c, call, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME) &&
+            !permit_is_given(c, call, ACL_CREATE, ACL_TOPIC, record->topic)) {
+            return confirm_is_due(c) ? (struct refusal){.error = KAFKA_TOPIC_AUTHORIZATION_FAILED}
+                                     : permit_item(c, call, ACL_CREATE, ACL_TOPIC, record->topic);
+        }
         record->uuid = topics_make_uuid(call, 0);
         record->creator = room_creator(c, call);
         record->growth = count > 0 ? count : 1;

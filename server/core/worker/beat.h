@@ -27,6 +27,7 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
+    bool is_permitted; /* its principal may read the topics of its member */
 
     /* The lengths of the lists of its answer, and the hash of the holding that they come from. */
     int32_t shards_count, release_count;
@@ -43,6 +44,9 @@ struct beat {
 /* The checks of any beat, and those of one that joins. */
 struct refusal beat_check(const struct beat *beat);
 struct refusal beat_check_join(const struct beat *beat);
+/* Whether the principal may not read a topic of [member], or of the join if that is NULL. The call
+ * is then refused, or waits. */
+bool beat_is_denied(struct beat *beat, const struct member *member);
 /* Answers with an error; UNKNOWN_MEMBER_ID in the second function. */
 void beat_refuse(const struct beat *beat, struct refusal refusal);
 void beat_send_away(const struct beat *beat, const char *why);

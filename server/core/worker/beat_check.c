@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "rpc/errors.h"
+#include "server/core/call/permit.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/worker/beat.h"
@@ -90,6 +91,44 @@ struct refusal beat_check_join(const struct beat *beat)
     };
     struct refusal refusal = check_bounds(beat, bounds, sizeof bounds / sizeof bounds[0]);
     return refusal.error != KAFKA_NONE ? refusal : check_topics(beat);
+}
+
+static bool runs_are_denied(const struct beat *beat, struct held_runs runs)
+{
+    for (int32_t i = 0; i < runs.count; i++) {
+        const struct topic *topic = i > 0 && runs.at[i].topic == runs.at[i - 1].topic
+                                        ? NULL
+                                        : state_topic_by_id(beat->c->state, runs.at[i].topic);
+        if (topic != NULL &&
+            permit_refuses(beat->c, beat->call, ACL_READ, ACL_TOPIC, topic->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool beat_is_denied(struct beat *beat, const struct member *member)
+{
+    if (beat->is_permitted || access_is_super(&beat->c->access, beat->call->principal)) {
+        return false;
+    }
+    bool is_worker = member != NULL && consumer_is_worker(member);
+    const struct span *topics = is_worker ? member->consumer->topics : beat->request->topics;
+    int32_t count = is_worker ? member->consumer->topics_count : beat->request->topics_count;
+    /* A join with more is refused for their number. */
+    for (int32_t i = 0; i < count && i < LIMIT_WORKER_TOPICS; i++) {
+        if (permit_refuses(beat->c, beat->call, ACL_READ, ACL_TOPIC, topics[i])) {
+            return true;
+        }
+    }
+    /* A worker that is leaving has no topics any more, but may still have shards. */
+    if (is_worker && count == 0 &&
+        (runs_are_denied(beat, consumer_owned(member)) ||
+         runs_are_denied(beat, consumer_revoking(member)))) {
+        return true;
+    }
+    beat->is_permitted = is_worker;
+    return false;
 }
 
 void beat_refuse(const struct beat *beat, struct refusal refusal)

@@ -189,6 +189,9 @@ void worker_beat_handle(struct coordinator *c, struct call *call)
     struct group_slot *slot = state_group(c->state, beat->request->group_id);
     const struct member *member =
         slot == NULL ? NULL : group_find_member(slot->facts, beat->request->member_id);
+    if (beat_is_denied(beat, member)) {
+        return;
+    }
     if (member == NULL) {
         beat_join(beat, slot);
         return;

@@ -1,0 +1,52 @@
+/* The keys of the authorizer. */
+#include <string.h>
+
+#include "server/config/config_parts.h"
+#include "server/core/call/access.h"
+
+/* A certificate's name may have commas, so only one before "User:" is taken for a mistake. */
+static bool has_comma(struct span principal)
+{
+    for (size_t at = 0; at < principal.len; at++) {
+        size_t next = at + 1;
+        while (principal.data[at] == ',' && next < principal.len && principal.data[next] == ' ') {
+            next++;
+        }
+        if (principal.data[at] == ',' && principal.len - next >= 5 &&
+            memcmp(principal.data + next, "User:", 5) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_super_users(const struct config *config, struct buf *errors)
+{
+    struct span rest = span_from_cstr(config->super_users);
+    for (struct span one; access_next_super(&rest, &one);) {
+        if (one.len <= 5 || memcmp(one.data, "User:", 5) != 0) {
+            config_item_error(errors, "super.users", one, "write User:NAME");
+        } else if (has_comma(one)) {
+            config_item_error(errors, "super.users", one,
+                              "separate the users by a semicolon, not by a comma");
+        }
+    }
+}
+
+void config_access_check(const struct config *config, struct buf *errors)
+{
+    const char *name = config->authorizer;
+    if (name[0] != '\0' && strcmp(name, "StandardAuthorizer") != 0 &&
+        strcmp(name, "org.apache.kafka.metadata.authorizer.StandardAuthorizer") != 0) {
+        config_error(errors,
+                     "authorizer.class.name: \"%.80s\": write StandardAuthorizer, or nothing to "
+                     "let everybody do everything",
+                     name);
+    }
+    if (strcmp(config->allow_everyone, "true") != 0 &&
+        strcmp(config->allow_everyone, "false") != 0) {
+        config_error(errors, "allow.everyone.if.no.acl.found: \"%.40s\": must be true or false",
+                     config->allow_everyone);
+    }
+    check_super_users(config, errors);
+}

@@ -1,0 +1,310 @@
+#include "server/core/facts/acls.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "server/core/facts/state_internal.h"
+#include "server/core/facts/weight.h"
+#include "server/core/store/hash.h"
+
+const struct acls *acls_of(const struct state *state)
+{
+    return &state->acls;
+}
+
+/* ---- The order ---- */
+
+/* How much of two rows is compared. */
+enum depth { BY_RESOURCE, BY_PRINCIPAL, BY_BITS, BY_RANGE, BY_ALL };
+
+static int compare(const struct acl_row *a, const struct acl_row *b, enum depth depth)
+{
+    int order = a->acl.resource - b->acl.resource;
+    order = order != 0 ? order : a->acl.pattern - b->acl.pattern;
+    order = order != 0 ? order : span_compare(a->acl.name, b->acl.name);
+    if (order != 0 || depth == BY_RESOURCE) {
+        return order;
+    }
+    order = span_compare(a->kind, b->kind);
+    order = order != 0 ? order : span_compare(a->user, b->user);
+    if (order != 0 || depth == BY_PRINCIPAL) {
+        return order;
+    }
+    order = a->range.bits - b->range.bits;
+    if (order != 0 || depth == BY_BITS) {
+        return order;
+    }
+    order = memcmp(a->range.address, b->range.address, ACL_HOST_BYTES);
+    if (order != 0 || depth == BY_RANGE) {
+        return order;
+    }
+    order = span_compare(a->acl.host, b->acl.host);
+    order = order != 0 ? order : a->acl.operation - b->acl.operation;
+    return order != 0 ? order : a->acl.permission - b->acl.permission;
+}
+
+/* The first row of [part] whose order against [key] is at least [least]. */
+static int32_t bound(const struct acls *acls,
+                     struct acls_part part,
+                     const struct acl_row *key,
+                     enum depth depth,
+                     int least)
+{
+    while (part.first < part.end) {
+        int32_t middle = part.first + (part.end - part.first) / 2;
+        if (compare(acls->rows[middle], key, depth) < least) {
+            part.first = middle + 1;
+        } else {
+            part.end = middle;
+        }
+    }
+    return part.first;
+}
+
+/* The rows of [part] that equal [key]. If there are none, this is the place where they would be. */
+static struct acls_part narrow(const struct acls *acls,
+                               struct acls_part part,
+                               const struct acl_row *key,
+                               enum depth depth)
+{
+    part.first = bound(acls, part, key, depth, 0);
+    bool is_there = part.first < part.end && compare(acls->rows[part.first], key, depth) == 0;
+    part.end = is_there ? bound(acls, part, key, depth, 1) : part.first;
+    return part;
+}
+
+static struct acls_part find(const struct acls *acls, const struct acl_row *key, enum depth depth)
+{
+    return narrow(acls, (struct acls_part){0, acls->count}, key, depth);
+}
+
+/* The row borrows from [acl]. */
+static struct acl_row row_of(const struct acl *acl)
+{
+    struct acl_row row = {.acl = *acl};
+    const uint8_t *colon = memchr(acl->principal.data, ':', acl->principal.len);
+    ensure(colon != NULL && acl_host_read(acl->host, &row.range));
+    row.kind = span_of(acl->principal.data, (size_t)(colon - acl->principal.data));
+    row.user = span_of(colon + 1, acl->principal.len - row.kind.len - 1);
+    return row;
+}
+
+static struct acls_part place_of(const struct acls *acls, const struct acl *acl)
+{
+    struct acl_row key = row_of(acl);
+    return find(acls, &key, BY_ALL);
+}
+
+bool acls_have(const struct acls *acls, const struct acl *acl)
+{
+    struct acls_part part = place_of(acls, acl);
+    return part.first < part.end;
+}
+
+int32_t acls_after(const struct acls *acls, const struct acl *acl)
+{
+    return place_of(acls, acl).end;
+}
+
+struct acls_part acls_part(const struct acls *acls, const struct acl *filter)
+{
+    if (filter->resource == ACL_ANY || filter->pattern < ACL_LITERAL ||
+        span_is_null(filter->name)) {
+        return (struct acls_part){0, acls->count};
+    }
+    return find(acls, &(struct acl_row){.acl = *filter}, BY_RESOURCE);
+}
+
+/* ---- Questions ---- */
+
+struct search {
+    const struct acls *acls;
+    const struct acl_question *question;
+    struct acl_row key;
+    struct acl_rights rights;
+    uint16_t wanted; /* the operations for which [denier] is looked for */
+    const struct acl *denier;
+};
+
+static uint16_t operations_of(const struct acl *acl)
+{
+    enum { DESCRIBING = 1 << ACL_READ | 1 << ACL_WRITE | 1 << ACL_DELETE | 1 << ACL_ALTER };
+    int set = acl->operation == ACL_ALL ? UINT16_MAX : 1 << acl->operation;
+    if (acl->permission == ACL_ALLOW) {
+        set |= (set & DESCRIBING) != 0 ? 1 << ACL_DESCRIBE : 0;
+        set |= (set & 1 << ACL_ALTER_CONFIGS) != 0 ? 1 << ACL_DESCRIBE_CONFIGS : 0;
+    }
+    return (uint16_t)set;
+}
+
+static void take(struct search *search, struct acls_part part)
+{
+    for (int32_t i = part.first; i < part.end; i++) {
+        const struct acl *acl = &search->acls->rows[i]->acl;
+        uint16_t set = operations_of(acl);
+        if (acl->permission == ACL_ALLOW) {
+            search->rights.allowed |= set;
+        } else {
+            search->rights.denied |= set;
+            search->denier = (set & search->wanted) != 0 ? acl : search->denier;
+        }
+    }
+}
+
+/* Of each size, only one range has the address. */
+static void search_user(struct search *search, struct acls_part part, struct span user)
+{
+    const struct acls *acls = search->acls;
+    search->key.user = user;
+    part = narrow(acls, part, &search->key, BY_PRINCIPAL);
+    while (part.first < part.end) {
+        int16_t bits = acls->rows[part.first]->range.bits;
+        if (acl_host_around(search->question->address, bits, &search->key.range)) {
+            take(search, narrow(acls, part, &search->key, BY_RANGE));
+        }
+        part.first = bound(acls, part, &search->key, BY_BITS, 1);
+    }
+}
+
+/* Returns the place of the pattern's rows. */
+static int32_t search_pattern(struct search *search, enum acl_pattern pattern, struct span name)
+{
+    search->key.acl.pattern = (int8_t)pattern;
+    search->key.acl.name = name;
+    struct acls_part part = find(search->acls, &search->key, BY_RESOURCE);
+    if (part.first < part.end) {
+        search->rights.is_covered = true;
+        search_user(search, part, search->question->user);
+        search_user(search, part, ACL_WILDCARD);
+    }
+    return part.first;
+}
+
+/* A shorter prefix of [name] that has rows is also a prefix of the row that stands before those of
+ * [name]. So the search goes on with what the two have in common. */
+static void search_prefixes(struct search *search, struct span name)
+{
+    while (name.len > 0) {
+        int32_t place = search_pattern(search, ACL_PREFIXED, name);
+        const struct acl *before = place == 0 ? NULL : &search->acls->rows[place - 1]->acl;
+        if (before == NULL || before->resource != search->key.acl.resource ||
+            before->pattern != ACL_PREFIXED) {
+            return;
+        }
+        size_t common = 0;
+        while (common < before->name.len && before->name.data[common] == name.data[common]) {
+            common++;
+        }
+        name.len = common;
+    }
+}
+
+static struct search search_all(const struct acls *acls,
+                                const struct acl_question *question,
+                                uint16_t wanted)
+{
+    struct search search = {
+        .acls = acls,
+        .question = question,
+        .key = {.acl.resource = (int8_t)question->resource, .kind = SPAN_LITERAL("User")},
+        .wanted = wanted,
+    };
+    search_pattern(&search, ACL_LITERAL, question->name);
+    search_pattern(&search, ACL_LITERAL, ACL_WILDCARD);
+    search_prefixes(&search, question->name);
+    return search;
+}
+
+struct acl_rights acls_rights(const struct acls *acls, const struct acl_question *question)
+{
+    return search_all(acls, question, 0).rights;
+}
+
+const struct acl *acls_denier(const struct acls *acls,
+                              const struct acl_question *question,
+                              enum acl_operation operation)
+{
+    return search_all(acls, question, (uint16_t)(1 << operation)).denier;
+}
+
+/* ---- Changes ---- */
+
+static uint64_t hash_of(const struct acl *acl)
+{
+    uint64_t hash = hash_begin(RECORD_ACL);
+    hash = hash_word(hash, (uint64_t)(acl->resource << 24 | acl->pattern << 16 |
+                                      acl->operation << 8 | acl->permission));
+    hash = hash_span(hash, acl->name);
+    hash = hash_span(hash, acl->principal);
+    return hash_end(hash_span(hash, acl->host));
+}
+
+static void account(struct state *state, const struct acl *acl, int sign)
+{
+    uint64_t change = sign > 0 ? hash_of(acl) : -hash_of(acl);
+    state->acls.count += sign;
+    state->acls.version += change;
+    state->rows_hash += change;
+    state->totals.stored_weight += sign * weight_of_acl(acl);
+}
+
+static struct span keep(uint8_t **room, struct span text)
+{
+    memcpy(*room, text.data, text.len);
+    *room += text.len;
+    return span_of(*room - text.len, text.len);
+}
+
+void acls_add(struct state *state, const struct acl *acl)
+{
+    struct acls *acls = &state->acls;
+    struct acl_row *row =
+        memory_new(sizeof *row + acl->name.len + acl->principal.len + acl->host.len);
+    uint8_t *room = (uint8_t *)(row + 1);
+    struct acl own = *acl;
+    own.name = keep(&room, acl->name);
+    own.principal = keep(&room, acl->principal);
+    own.host = keep(&room, acl->host);
+    *row = row_of(&own);
+    row->made = state->editions.current;
+    int32_t at = find(acls, row, BY_ALL).first;
+    acls->rows = memory_grow(acls->rows, acls->count, sizeof *acls->rows);
+    memmove(acls->rows + at + 1, acls->rows + at, (size_t)(acls->count - at) * sizeof *acls->rows);
+    acls->rows[at] = row;
+    account(state, acl, 1);
+}
+
+static void drop_row(struct editions *editions, const struct acl_row *row)
+{
+    editions_drop(editions, (void *)(uintptr_t)row, row->made);
+}
+
+void acls_remove(struct state *state, const struct acl *acl)
+{
+    struct acls *acls = &state->acls;
+    int32_t at = place_of(acls, acl).first;
+    account(state, acl, -1);
+    drop_row(&state->editions, acls->rows[at]);
+    memmove(acls->rows + at, acls->rows + at + 1, (size_t)(acls->count - at) * sizeof *acls->rows);
+}
+
+void acls_drop(struct editions *editions, struct acls *acls)
+{
+    for (int32_t i = 0; i < acls->count; i++) {
+        drop_row(editions, acls->rows[i]);
+    }
+    free(acls->rows);
+}
+
+int64_t acls_check(const struct acls *acls)
+{
+    uint64_t version = 0;
+    int64_t weight = 0;
+    for (int32_t i = 0; i < acls->count; i++) {
+        ensure(i == 0 || compare(acls->rows[i - 1], acls->rows[i], BY_ALL) < 0);
+        version += hash_of(&acls->rows[i]->acl);
+        weight += weight_of_acl(&acls->rows[i]->acl);
+    }
+    ensure(version == acls->version);
+    return weight;
+}

@@ -1,0 +1,62 @@
+#include "server/driver/denial_log.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+
+#include "server/core/store/key.h"
+#include "server/system/audit_log.h"
+
+enum { RULE_BYTES = 3 * sizeof(struct log_text) + 80 };
+
+static const char *print_rule(char text[RULE_BYTES], const struct acl *rule)
+{
+    if (rule == NULL) {
+        return "no ACL allows it";
+    }
+    struct log_text principal, host, name;
+    snprintf(text, RULE_BYTES, "deny %s from %s %s on %s %s %s",
+             log_text(&principal, rule->principal), log_text(&host, rule->host),
+             acl_word(ACL_FIELD_OPERATION, rule->operation),
+             acl_word(ACL_FIELD_PATTERN, rule->pattern),
+             acl_word(ACL_FIELD_RESOURCE, rule->resource), log_text(&name, rule->name));
+    return text;
+}
+
+static const char *print_address(char text[INET6_ADDRSTRLEN], const struct principal *principal)
+{
+    struct in6_addr address;
+    memcpy(&address, principal->address, sizeof address);
+    return IN6_IS_ADDR_V4MAPPED(&address)
+               ? inet_ntop(AF_INET, &address.s6_addr[12], text, INET6_ADDRSTRLEN)
+               : inet_ntop(AF_INET6, &address, text, INET6_ADDRSTRLEN);
+}
+
+void denial_log_write(struct denial_log *log, int64_t now_ms, const struct access_denial *denial)
+{
+    const char *operation = acl_word(ACL_FIELD_OPERATION, (int)denial->operation);
+    uint64_t subject[] = {key_hash(denial->principal->name), key_hash(denial->name),
+                          denial->resource};
+    char rule[RULE_BYTES];
+    if (audit_log_is_open()) {
+        audit_log_write(&(struct audit_event){
+            .kind = AUDIT_CALL,
+            .outcome = AUDIT_DENIED,
+            .who = denial->principal,
+            .action = span_from_cstr(operation),
+            .resource_type = span_from_cstr(acl_word(ACL_FIELD_RESOURCE, (int)denial->resource)),
+            .resource = denial->name,
+            .why = span_from_cstr(print_rule(rule, denial->rule)),
+            .error = access_error(denial->resource),
+        });
+    }
+    if (!hint_is_due(&log->recent, now_ms, operation, span_of(subject, sizeof subject))) {
+        return;
+    }
+    struct log_text user, name;
+    char address[INET6_ADDRSTRLEN];
+    log_limited(&log->recent.rate, LOG_LEVEL_INFO,
+                "access_denied user=\"%s\" host=%s operation=%s %s=\"%s\" rule=\"%s\"",
+                log_text(&user, denial->principal->name), print_address(address, denial->principal),
+                operation, acl_word(ACL_FIELD_RESOURCE, (int)denial->resource),
+                log_text(&name, denial->name), print_rule(rule, denial->rule));
+}
