@@ -53,6 +53,8 @@ add_library(shell STATIC
     net/conn_queue.c
     net/conn_reply.c
     net/conn_requests.c
+    net/conn_strangers.c
+    net/conn_tls.c
     net/conns.c
     net/conns_sweep.c
     net/inbox.c
@@ -80,7 +82,15 @@ find_package(Threads REQUIRED)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
 add_library(tls STATIC
     system/spool.c
-    system/threads.c)
+    system/threads.c
+    tls/tls_context.c
+    tls/tls_doors.c
+    tls/tls_pipe.c
+    tls/tls_policy.c
+    tls/tls_rules.c
+    tls/tls_session.c
+    tls/tls_store.c
+    tls/tls_subject.c)
 target_link_libraries(tls PUBLIC shell PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
 
 # Backups and restores. Simulated nodes have none.

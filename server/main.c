@@ -95,6 +95,7 @@ static void check_machine(const struct config *config, struct buf *errors)
     char message[1000];
     char owner[CLUSTER_ID_BYTES_MAX + 1];
     config_places_try(config, errors);
+    tls_doors_try(config, errors, stderr);
     if (!restore_find_owner(config, owner, message, sizeof message) ||
         !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {

@@ -235,6 +235,8 @@ static struct conns_limits limits_of(const struct config *config)
         .request_bytes_max = (size_t)config->request_bytes_max,
         .connections_max = (size_t)config->connections_max,
         .connections_per_ip_max = (size_t)per_ip,
+        .strangers_max = (size_t)config->strangers_max,
+        .stranger_ms = config->stranger_ms,
         .pipeline_max = (size_t)config->pipeline_max,
         .unsent_bytes_max = (size_t)config->unsent_bytes_max,
         .queued_bytes_max = (size_t)config->queued_bytes_max,
@@ -275,12 +277,14 @@ bool server_open(struct server *server,
     dispatch_init(&server->dispatch, &server->driver, config->cluster_id,
                   (uint64_t)config->node_id);
     conns_init(&server->conns, &server->loop, &conns_limits, &events, &server->dispatch);
+    server->conns.tls = &server->tls;
     stop_init(server);
     watch_loop(server);
     make_card(server);
     server->dispatch.self = server->self;
     driver_set_card(&server->driver, buf_span(&server->card));
-    return open_log(server, message, message_len) &&
+    return tls_doors_open(&server->tls, config, &server->threads, message, message_len) &&
+           open_log(server, message, message_len) &&
            listener_open_all(&server->listeners, &server->loop, config, &server->conns, message,
                              message_len);
 }

@@ -23,6 +23,7 @@
 #include "server/system/datadir.h"
 #include "server/system/signals.h"
 #include "server/system/threads.h"
+#include "server/tls/tls_doors.h"
 
 /* How a node ends; stop.c describes the phases. */
 enum stop_phase {
@@ -75,7 +76,8 @@ struct server {
     struct datadir datadir;
     struct server_backups backups;
     struct raftlog_peer peers[CONFIG_PEERS_MAX]; /* the log reads these as long as it is open */
-    struct threads threads; /* for handshakes and logins */
+    struct threads threads;                      /* for handshakes and logins */
+    struct tls_doors tls;
     struct driver driver;
     struct conns conns;
     struct dispatch dispatch;

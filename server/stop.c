@@ -109,6 +109,7 @@ static void on_log_closed(void *ctx)
     if (server->backups.alarm != NULL) {
         alarm_close(server->backups.alarm);
     }
+    tls_doors_close(&server->tls);
     threads_close(&server->threads);
     driver_close(&server->driver);
     alarm_close(&server->stop_alarm);

@@ -78,6 +78,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has missed its scheduled backups."
 
+      - alert: RosterCertificateExpiring
+        expr: |-
+          roster_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          or (roster_tls_authority_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
+            {{ $value | humanizeDuration }}.
+
+      - alert: RosterCertificateAboutToExpire
+        expr: |-
+          roster_tls_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+          or (roster_tls_authority_expiry_timestamp_seconds > 0) - time() < 3 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in
+            {{ $value | humanizeDuration }}.
+
+      - alert: RosterCertificateRefused
+        expr: roster_tls_stale == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses the new keys of {{ $labels.listener }}."
+
       - alert: RosterLimitNear
         expr: max by (job, namespace, limit) (roster_limit_used / roster_limit_max) > 0.8
         for: 10m
@@ -95,7 +122,7 @@ groups:
       - alert: RosterLimitReached
         expr: |-
           sum by (job, namespace, limit) (increase(roster_limit_hits_total{
-            limit!~"admin_.*|.*_(idle|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
+            limit!~"admin_.*|.*_(idle|stranger_ms|pipeline|unsent|budget_paused|rebalances)"}[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "Clients were refused, and counted in {{ $labels.limit }}."

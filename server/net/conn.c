@@ -10,6 +10,9 @@
 #include "server/net/conn_queue.h"
 #include "server/net/conn_reply.h"
 #include "server/net/conn_requests.h"
+#include "server/net/conn_strangers.h"
+#include "server/net/conn_tls.h"
+#include "server/tls/tls_record.h"
 
 enum { KEEPALIVE_SECONDS = 60 };
 
@@ -80,6 +83,7 @@ void conn_close(struct conn *conn)
     conn->is_closed = true;
     conns->counters.closed++;
     delist(conns, conn);
+    conn_strangers_leave(conn);
     conn_input_unpause(conn);
     conn_requests_drop(conn);
     if (conn->is_reading) {
@@ -89,6 +93,9 @@ void conn_close(struct conn *conn)
     conn_queue_remove_dirty(conn);
     conn_queue_remove_waiting(conn);
     conn_input_drop(conn);
+    if (conn->tls != NULL) {
+        conn_tls_close(conn);
+    }
     outbox_close(&conn->outbox, &conns->outbufs);
     budget_give(&conns->budget, conn->charged);
     conn->charged = 0;
@@ -121,14 +128,6 @@ void conn_end(struct conn *conn)
 
 /* ---- In ---- */
 
-void conn_start(struct conn *conn)
-{
-    /* The connection works even if one of these options cannot be set. */
-    uv_tcp_nodelay(&conn->socket.tcp, 1);
-    uv_tcp_keepalive(&conn->socket.tcp, 1, KEEPALIVE_SECONDS);
-    update_reading(conn);
-}
-
 /* Takes requests out of the bytes that were kept before and of [chunk]. */
 static void take_requests(struct conn *conn, struct span chunk)
 {
@@ -139,17 +138,83 @@ static void take_requests(struct conn *conn, struct span chunk)
     }
 }
 
+/* The client has closed its side. */
+static void shut(struct conn *conn)
+{
+    conn->is_shut = true;
+    update_reading(conn);
+    conn_queue_add_ready(conn);
+}
+
+static void take_news(struct conn *conn, enum conn_tls_news news, struct span plain)
+{
+    if (news == CONN_TLS_BROKEN) {
+        conn_close(conn);
+        return;
+    }
+    take_requests(conn, plain);
+    if (news == CONN_TLS_SHUT && !conn->is_closed) {
+        shut(conn);
+    }
+}
+
+static void decrypt(struct conn *conn, struct span bytes)
+{
+    enum conn_tls_news news = conn_tls_read(conn, &bytes);
+    take_news(conn, news, bytes);
+}
+
+static void on_stepped(void *ctx)
+{
+    struct conn *conn = ctx;
+    if (!conn->is_ending) {
+        decrypt(conn, SPAN_EMPTY);
+    }
+}
+
+static void refuse_tls(struct conn *conn)
+{
+    struct conns *conns = conn->conns;
+    conns->counters.tls_unexpected++;
+    log_limited(
+        &conns->rates.tls_unexpected, LOG_LEVEL_WARN,
+        "tls_unexpected listener=%s client=%s effect=closed reason=\"the client speaks TLS, "
+        "and this port speaks %s\"",
+        conn->door->name, conn->client_host, conn->door->protocol);
+    conn_close(conn);
+}
+
+void conn_start(struct conn *conn)
+{
+    /* The connection works even if one of these options cannot be set. */
+    uv_tcp_nodelay(&conn->socket.tcp, 1);
+    uv_tcp_keepalive(&conn->socket.tcp, 1, KEEPALIVE_SECONDS);
+    if (conn->door->has_tls) {
+        conn_tls_open(conn, on_stepped);
+    }
+    update_reading(conn);
+}
+
 void conn_read(struct conn *conn, ssize_t got)
 {
-    if (got == UV_EOF) {
-        conn->is_shut = true;
-        update_reading(conn);
-        conn_queue_add_ready(conn);
+    if (got == UV_EOF && conn->tls != NULL) {
+        take_news(conn, conn_tls_end(conn), SPAN_EMPTY);
+    } else if (got == UV_EOF) {
+        shut(conn);
     } else if (got < 0) {
         conn_close(conn);
     } else {
+        struct span bytes = span_of(conn->conns->read_buffer, (size_t)got);
+        bool is_first = !conn->has_spoken;
+        conn->has_spoken = true;
         conn->active_ms = (int64_t)uv_now(conn->conns->loop);
-        take_requests(conn, span_of(conn->conns->read_buffer, (size_t)got));
+        if (conn->tls != NULL) {
+            decrypt(conn, bytes);
+        } else if (is_first && got > 1 && tls_record_begins(bytes, TLS_RECORD_HANDSHAKE)) {
+            refuse_tls(conn); /* As a request it would have 369 MB. */
+        } else {
+            take_requests(conn, bytes);
+        }
     }
 }
 
@@ -175,6 +240,22 @@ void conn_resume(struct conn *conn)
 
 /* ---- Out ---- */
 
+/* What the socket is to get: the replies themselves, or a piece of them that is encrypted. */
+static struct outbox *wire_of(struct conn *conn)
+{
+    return conn->tls == NULL ? &conn->outbox : &conn->tls->wire;
+}
+
+static void note_sent(struct conn *conn, size_t bytes)
+{
+    if (conn->tls == NULL) {
+        conn_account_sent(conn, bytes);
+    } else {
+        conn_tls_charge(conn);
+    }
+    conn->active_ms = (int64_t)uv_now(conn->conns->loop);
+}
+
 static void on_written(uv_write_t *write, int status)
 {
     struct conn *conn = write->data;
@@ -183,9 +264,7 @@ static void on_written(uv_write_t *write, int status)
         outbox_pool_give(&conns->outbufs, outbox_of_write(write));
         return;
     }
-    size_t left = outbox_written(&conn->outbox, &conns->outbufs);
-    conn_account_sent(conn, left);
-    conn->active_ms = (int64_t)uv_now(conns->loop);
+    note_sent(conn, outbox_written(wire_of(conn), &conns->outbufs));
     if (status < 0 && !conn->is_shut) {
         conn_close(conn);
         return;
@@ -209,24 +288,28 @@ void conn_flush(struct conn *conn)
         close_crowded(conn);
         return;
     }
-    ssize_t sent = outbox_flush(&conn->outbox, &conn->conns->outbufs,
-                                (uv_stream_t *)&conn->socket.tcp, on_written);
+    if (conn->tls != NULL && !conn_tls_write(conn)) {
+        conn_close(conn);
+        return;
+    }
+    struct outbox *wire = wire_of(conn);
+    ssize_t sent =
+        outbox_flush(wire, &conn->conns->outbufs, (uv_stream_t *)&conn->socket.tcp, on_written);
     if (sent < 0 && conn->is_shut) {
         /* The client is gone, but its requests must still be carried out. */
-        sent = (ssize_t)outbox_drop(&conn->outbox, &conn->conns->outbufs);
+        sent = (ssize_t)outbox_drop(wire, &conn->conns->outbufs);
     }
     if (sent < 0) {
         conn_close(conn);
         return;
     }
     if (sent > 0) {
-        conn_account_sent(conn, (size_t)sent);
-        conn->active_ms = (int64_t)uv_now(conn->conns->loop);
+        note_sent(conn, (size_t)sent);
     }
-    if (outbox_can_flush(&conn->outbox)) {
+    if (outbox_can_flush(wire) || (conn->tls != NULL && conn_tls_can_write(conn))) {
         conn_queue_add_dirty(conn);
     }
-    if (conn->is_ending && outbox_is_empty(&conn->outbox)) {
+    if (conn->is_ending && outbox_is_empty(&conn->outbox) && outbox_is_empty(wire)) {
         conn_close(conn);
     } else if (conn->todo != NULL || !conn->is_reading) {
         conn_queue_add_ready(conn);

@@ -4,6 +4,7 @@
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_requests.h"
+#include "server/net/conn_tls.h"
 #include "server/system/disposal.h"
 
 /* ---- Whether it may read ---- */
@@ -81,12 +82,15 @@ static bool start_reading(struct conn *conn)
 
 bool conn_input_update(struct conn *conn)
 {
-    bool may = may_read(conn) && !conn->is_shut;
+    bool is_shaking = conn->tls != NULL && !conn_tls_may_read(conn);
+    bool may = may_read(conn) && !conn->is_shut && !is_shaking;
     if (may && !conn->is_reading) {
         return start_reading(conn);
     }
     if (!may && conn->is_reading) {
-        count_stop(conn);
+        if (!is_shaking) {
+            count_stop(conn);
+        }
         intake_remove(&conn->socket);
         conn->is_reading = false;
     }

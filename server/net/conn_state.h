@@ -8,6 +8,8 @@
  *   conn_input      cuts bytes into requests, and decides when to read
  *   conn_pipeline   begins requests in order
  *   conn_reply      ends requests, and sends their replies in order
+ *   conn_tls        decrypts and encrypts
+ *   conn_strangers  the connections that have not authenticated
  *   conn_requests   the list of a connection's requests
  *   conn_queue      the connections that have work left at the end of a turn
  *   conn_account    what each connection holds of the budget */
@@ -26,6 +28,7 @@
 #include "rpc/span.h"
 #include "server/config/config_door.h"
 #include "server/core/store/deadline.h"
+#include "server/core/store/table.h"
 #include "server/net/addresses.h"
 #include "server/net/budget.h"
 #include "server/net/inbox.h"
@@ -35,12 +38,15 @@
 #include "server/net/turn.h"
 #include "server/system/alarm.h"
 #include "server/system/log.h"
+#include "server/tls/tls_doors.h"
 
 /* config.def has a key for each of these limits. */
 struct conns_limits {
     size_t request_bytes_max;
     size_t connections_max;
     size_t connections_per_ip_max;
+    size_t strangers_max;
+    int64_t stranger_ms;
     size_t pipeline_max;
     size_t unsent_bytes_max;
     size_t queued_bytes_max;
@@ -49,21 +55,25 @@ struct conns_limits {
 };
 
 /* X(name, help): counters for admin/metrics/. The help of a limit begins with its key. */
-#define CONNS_COUNTERS(X)                                                                  \
-    X(accepted, "connections accepted")                                                    \
-    X(closed, "connections closed, by either side")                                        \
-    X(requests, "requests read")                                                           \
-    X(accept_failed, "connections that the operating system would not hand over, or poll") \
-    X(limit_connections, "max.connections: connections refused")                           \
-    X(limit_per_ip, "max.connections.per.ip: connections refused")                         \
-    X(limit_descriptors, "open files: connections refused because few are left")           \
-    X(descriptors_used_up, "times no descriptor was left")                                 \
-    X(limit_request_bytes, "socket.request.max.bytes: connections closed")                 \
-    X(limit_idle, "connections.max.idle.ms: connections closed")                           \
-    X(limit_pipeline, "connection.max.pipelined.requests: times reading stopped")          \
-    X(limit_unsent, "connection.max.unsent.bytes: times reading stopped")                  \
-    X(limit_budget_paused, "queued.max.bytes: times reading stopped")                      \
-    X(limit_budget_closed, "queued.max.bytes: connections closed")                         \
+#define CONNS_COUNTERS(X)                                                                   \
+    X(accepted, "connections accepted")                                                     \
+    X(closed, "connections closed, by either side")                                         \
+    X(requests, "requests read")                                                            \
+    X(accept_failed, "connections that the operating system would not hand over, or poll")  \
+    X(limit_connections, "max.connections: connections refused")                            \
+    X(limit_per_ip, "max.connections.per.ip: connections refused")                          \
+    X(limit_strangers, "max.connections.unauthenticated: connections closed for newcomers") \
+    X(limit_stranger_ms, "connections.max.unauthenticated.ms: connections closed")          \
+    X(limit_descriptors, "open files: connections refused because few are left")            \
+    X(descriptors_used_up, "times no descriptor was left")                                  \
+    X(limit_request_bytes, "socket.request.max.bytes: connections closed")                  \
+    X(limit_idle, "connections.max.idle.ms: connections closed")                            \
+    X(limit_pipeline, "connection.max.pipelined.requests: times reading stopped")           \
+    X(limit_unsent, "connection.max.unsent.bytes: times reading stopped")                   \
+    X(limit_budget_paused, "queued.max.bytes: times reading stopped")                       \
+    X(limit_budget_closed, "queued.max.bytes: connections closed")                          \
+    X(tls_unexpected, "connections closed because they spoke TLS to a listener without it") \
+    X(tls_broken, "connections closed for a fault in their TLS after the handshake")        \
     X(bad_requests, "connections closed for a request that cannot be read or is not served")
 
 struct conns_counters {
@@ -107,16 +117,27 @@ struct conns_unaccepted {
 
 TAILQ_HEAD(conn_queue, conn);
 
+/* conn_strangers.h */
+struct conns_strangers {
+    struct conn_queue all; /* the oldest first */
+    size_t count;
+    struct table clans; /* by address */
+    struct deadlines ranks;
+    struct alarm alarm;
+};
+
 struct conns {
     uv_loop_t *loop;
     struct conns_limits limits;
     struct conns_events events;
     void *events_ctx;
+    struct tls_doors *tls; /* the owner sets this if a listener has TLS */
 
     struct intake intake;
     struct conn *first; /* the list of all connections */
     size_t count;
     struct addresses addresses;
+    struct conns_strangers strangers;
     struct budget budget;
     struct conn_queue ready;   /* conn_resume() is called for these at the end of the turn */
     struct conn_queue dirty;   /* conn_flush() is called for these: they have replies to send */
@@ -140,13 +161,17 @@ struct conns {
     struct conns_rates rates;
     /* Handlers use or copy every byte before the next read. */
     uint8_t read_buffer[CONNS_READ_BYTES];
+    struct buf plain; /* the same bytes, decrypted */
 };
 
 struct conn {
     struct intake_socket socket;
     struct conns *conns;
     struct conn *next, **link; /* the list conns->first */
-    TAILQ_ENTRY(conn) ready, dirty, waiting;
+    TAILQ_ENTRY(conn) ready, dirty, waiting, stranger, in_clan;
+    struct conn_tls *tls;   /* NULL: its listener has no TLS */
+    struct conn_clan *clan; /* NULL: it is no stranger */
+    int64_t accepted_ms;    /* of a stranger */
 
     struct inbox inbox;
     size_t inbox_charged;
@@ -169,6 +194,7 @@ struct conn {
     uint8_t client_host_len;
 
     bool is_members; /* has carried a call for the coordinator, so it probably is a member's */
+    bool has_spoken; /* a byte has come */
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */

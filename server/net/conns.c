@@ -85,6 +85,8 @@ void conns_init(struct conns *conns,
     TAILQ_INIT(&conns->ready);
     TAILQ_INIT(&conns->dirty);
     TAILQ_INIT(&conns->waiting);
+    TAILQ_INIT(&conns->strangers.all);
+    deadlines_init(&conns->strangers.ranks);
     turn_init(&conns->turn, events->clocks);
     request_pool_init(&conns->requests, loop, on_hold_over);
     outbox_pool_init(&conns->outbufs, loop);
@@ -104,6 +106,10 @@ void conns_close(struct conns *conns)
     alarm_close(&conns->hold_alarm);
     alarm_close(&conns->sweep_alarm);
     alarm_close(&conns->turn_alarm);
+    alarm_close(&conns->strangers.alarm);
+    deadlines_close(&conns->strangers.ranks);
+    table_close(&conns->strangers.clans);
+    buf_close(&conns->plain);
     request_pool_close(&conns->requests);
     outbox_pool_close(&conns->outbufs);
     deadlines_close(&conns->holds);
@@ -150,6 +156,7 @@ void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_
         return;
     }
     conns->counters.accepted++;
+    conns_sweep_make_room(conn);
     struct log_rate *rate;
     const char *limit = find_limit(conns, conn, &rate);
     if (limit != NULL) {
@@ -157,6 +164,9 @@ void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_
                     limit, conn->client_host, conns->count - 1);
         conn_close(conn);
         return;
+    }
+    if (door->has_tls || door->has_sasl) {
+        conns_sweep_watch(conn);
     }
     conn_start(conn);
 }

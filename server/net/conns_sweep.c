@@ -6,8 +6,9 @@
 #include <unistd.h>
 
 #include "server/net/conn.h"
+#include "server/net/conn_strangers.h"
 
-enum { SWEEP_MS_MAX = 1000, SWEEP_MS_MIN = 50 };
+enum { SWEEP_MS_MAX = 1000, SWEEP_MS_MIN = 50, LATE_PER_TURN = 64 };
 
 static int64_t now_of(const struct conns *conns)
 {
@@ -34,6 +35,63 @@ static void close_idle(struct conns *conns)
                         conn->client_host);
             conn_close(conn);
         }
+    }
+}
+
+/* ---- Strangers ---- */
+
+static void close_late(void *ctx)
+{
+    struct conns *conns = ctx;
+    int closed = 0;
+    for (struct conn *conn; (conn = TAILQ_FIRST(&conns->strangers.all)) != NULL; closed++) {
+        int64_t due_ms = conn->accepted_ms + conns->limits.stranger_ms;
+        if (due_ms > now_of(conns) || closed == LATE_PER_TURN) {
+            alarm_ask(&conns->strangers.alarm, due_ms > now_of(conns) ? due_ms : now_of(conns) + 1);
+            return;
+        }
+        conns->counters.limit_stranger_ms++;
+        log_limited(&conns->rates.limit_stranger_ms, LOG_LEVEL_INFO,
+                    "limit key=connections.max.unauthenticated.ms effect=closed client=%s",
+                    conn->client_host);
+        conn_close(conn);
+    }
+}
+
+/* [conn] may be NULL. */
+static void close_for_newcomer(struct conn *conn, const char *key)
+{
+    if (conn != NULL) {
+        struct conns *conns = conn->conns;
+        conns->counters.limit_strangers++;
+        log_limited(&conns->rates.limit_strangers, LOG_LEVEL_WARN,
+                    "limit key=%s effect=closed client=%s unauthenticated=%zu", key,
+                    conn->client_host, conns->strangers.count);
+        conn_close(conn);
+    }
+}
+
+void conns_sweep_make_room(struct conn *newcomer)
+{
+    struct conns *conns = newcomer->conns;
+    if (conns->strangers.count == 0) {
+        return;
+    }
+    if (addresses_count(&conns->addresses, &newcomer->address) >
+        conns->limits.connections_per_ip_max) {
+        close_for_newcomer(conn_strangers_neighbour(newcomer), "max.connections.per.ip");
+    } else if (conns->count > conns->limits.connections_max) {
+        close_for_newcomer(conn_strangers_worst(conns), "max.connections");
+    }
+}
+
+void conns_sweep_watch(struct conn *stranger)
+{
+    struct conns *conns = stranger->conns;
+    conn_strangers_enter(stranger);
+    alarm_ask(&conns->strangers.alarm, stranger->accepted_ms + conns->limits.stranger_ms);
+    if (conns->strangers.count > conns->limits.strangers_max) {
+        close_for_newcomer(conn_strangers_worst(conns), "max.connections.unauthenticated");
     }
 }
 
@@ -116,6 +174,7 @@ static void sweep(void *ctx)
 
 void conns_sweep_begin(struct conns *conns)
 {
+    alarm_init(&conns->strangers.alarm, conns->loop, close_late, conns);
     alarm_init(&conns->sweep_alarm, conns->loop, sweep, conns);
     ask_sweep(conns);
 }

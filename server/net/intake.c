@@ -9,7 +9,8 @@
 
 static void read_from(struct intake *intake, struct intake_socket *socket)
 {
-    ssize_t got = recv(socket->fd, intake->buffer, intake->room, 0);
+    size_t room = socket->room != 0 ? socket->room : intake->room;
+    ssize_t got = recv(socket->fd, intake->buffer, room, 0);
     if (got > 0) {
         intake->events.read(intake->ctx, socket->owner, got);
     } else if (got == 0) {

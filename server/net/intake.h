@@ -37,6 +37,7 @@ struct intake_socket {
     uv_tcp_t tcp;
     struct intake *intake; /* NULL: the intake does not read from this socket */
     void *owner;
+    size_t room; /* the most bytes of one read; 0: what the buffer holds */
     int fd;
 };
 

@@ -136,9 +136,10 @@ bool listener_open_all(struct listeners *listeners,
         if (!(is_any ? open_any(&opening, spec) : open_host(&opening, spec))) {
             return false;
         }
-        log_event(LOG_LEVEL_INFO, "listening listener=%s host=%s port=%u advertised=%s:%u",
-                  spec->name, is_any ? "*" : spec->at.host, spec->at.port, advertised->at.host,
-                  advertised->at.port);
+        log_event(LOG_LEVEL_INFO,
+                  "listening listener=%s host=%s port=%u advertised=%s:%u protocol=%s", spec->name,
+                  is_any ? "*" : spec->at.host, spec->at.port, advertised->at.host,
+                  advertised->at.port, config->door[i].protocol);
     }
     return true;
 }

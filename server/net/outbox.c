@@ -120,6 +120,23 @@ static uv_buf_t next_piece(const struct outbuf *buffer, size_t most)
                       .len = len < most ? len : most};
 }
 
+struct span outbox_peek(const struct outbox *outbox, size_t most)
+{
+    if (outbox->first == NULL) {
+        return SPAN_EMPTY;
+    }
+    uv_buf_t piece = next_piece(outbox->first, most);
+    return span_of(piece.base, piece.len);
+}
+
+void outbox_skip(struct outbox *outbox, struct outbox_pool *pool, size_t len)
+{
+    struct outbuf *buffer = outbox->first;
+    if (buffer != NULL && (buffer->sent += len) == buffer->bytes.len) {
+        outbox_pool_give(pool, take_first(outbox));
+    }
+}
+
 ssize_t outbox_flush(struct outbox *outbox,
                      struct outbox_pool *pool,
                      uv_stream_t *stream,

@@ -76,6 +76,11 @@ static inline size_t outbox_sent_kept(const struct outbox *outbox)
     return outbox->first == NULL ? 0 : outbox->first->sent;
 }
 
+/* For a caller that sends the replies in another way than by outbox_flush(): the next bytes, at
+ * most [most], and that it has taken [len] of these. */
+struct span outbox_peek(const struct outbox *outbox, size_t most);
+void outbox_skip(struct outbox *outbox, struct outbox_pool *pool, size_t len);
+
 /* Writes a piece of the replies, unless a write is in progress. Returns the number of bytes that
  * the socket took at once. If that is negative, the connection is broken, and the replies are still
  * in the outbox.

@@ -29,6 +29,7 @@ def reference(figures):
             continue
         series = figures.series.get(name + "_count" if kind == "histogram" else name, [()])
         labels = ["peer"] if name.startswith("roster_peer_") else dict(next(iter(series)))
+        labels = ["listener"] if name.startswith("roster_tls_") else labels
         yield f"| `{name}` | {kind} | {', '.join(labels)} | {meaning} |"
 
 

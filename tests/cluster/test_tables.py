@@ -97,7 +97,8 @@ class Invariants(unittest.TestCase):
         defined = set(re.findall(r"^    ((?:LIMIT|RPC|TURN)_\w+) =",
                                  text_of("server/core/limits.h", "rpc/limits.h",
                                          "server/net/turn.h"), re.M))
-        keys = re.findall(r'^(?:DOOR_)?INT\(\w+, "([^"]+)"', text_of("server/config/config.def"), re.M)
+        keys = re.findall(r'^(?:DOOR_)?INT\(\w+, "([^"]+)"',
+                          text_of("server/config/config.def"), re.M)
         defined |= {key for key in keys if {"max", "min"} & set(key.split("."))}
         self.assertGreater(len(defined), 80)
         self.assertEqual(sorted(defined - listed), [])

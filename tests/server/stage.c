@@ -88,7 +88,7 @@ static void on_gone(void *ctx, struct request *request)
 static void on_connection(uv_stream_t *stream, int status)
 {
     cr_assert_eq(status, 0);
-    static const struct config_door door = {.name = "TEST"};
+    static const struct config_door door = {.name = "TEST", .protocol = "PLAINTEXT"};
     conns_accept(&stage.conns, stream, &door);
 }
 

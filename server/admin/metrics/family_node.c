@@ -45,6 +45,19 @@ void family_node_memory(struct exposition *out)
     }
 }
 
+void family_node_doors(struct exposition *out, const struct server *server, size_t field)
+{
+    for (size_t i = 0; i < CONFIG_DOORS_MAX; i++) {
+        const struct tls_door *door = &server->tls.door[i];
+        uint64_t value;
+        if (door->context != NULL) {
+            memcpy(&value, (const char *)door + field, sizeof value);
+            exposition_whole(
+                out, exposition_print(out->arena, "listener=\"%s\"", door->config->name), value);
+        }
+    }
+}
+
 /* ---- Requests ---- */
 
 void family_node_replies(struct exposition *out, const struct server *server)
@@ -98,6 +111,8 @@ void family_node_limits(struct exposition *out,
          survey->most_bytes},
         {"coordinator.max.offsets", config->offsets_max, totals->offsets, -1},
         {"max.connections", config->connections_max, server->conns.count, -1},
+        {"max.connections.unauthenticated", config->strangers_max, server->conns.strangers.count,
+         -1},
         {"queued.max.bytes", config->queued_bytes_max, server->conns.budget.used, -1},
         {"raft.queue.max.bytes", config->raft_queue_bytes_max, log.queue_bytes, -1},
         {"admin.max.connections", config->admin_connections_max, admin->port.conns_count, -1},

@@ -14,6 +14,7 @@
 #include "server/system/clock.h"
 
 #define KAFKA(name) "kafka_server_group_coordinator_metrics_" name
+#define EACH_DOOR(field) family_node_doors(out, server, offsetof(struct tls_door, field))
 #define EACH_GROUP(field, unit) \
     family_groups_each(out, survey, offsetof(struct survey_group, field), unit)
 #define EACH_PARTITION(field, unit) \

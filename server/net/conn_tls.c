@@ -1,0 +1,177 @@
+#include "server/net/conn_tls.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "server/net/conn_account.h"
+#include "server/net/conn_queue.h"
+#include "server/net/conn_strangers.h"
+#include "server/system/audit_log.h"
+
+static struct tls_door *door_of(const struct conn *conn)
+{
+    return &conn->conns->tls->door[conn->door->index];
+}
+
+void conn_tls_open(struct conn *conn, void (*stepped)(void *conn))
+{
+    conn->tls = calloc(1, sizeof *conn->tls);
+    ensure(conn->tls != NULL);
+    conn->tls->stepped = stepped;
+    outbox_init(&conn->tls->wire);
+    conn->socket.room = TLS_READ_BYTES;
+}
+
+void conn_tls_close(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+    if (tls->is_greeted && outbox_is_empty(&tls->wire)) {
+        struct buf last = BUF_EMPTY;
+        tls_session_shut(tls->session);
+        tls_session_write(tls->session, SPAN_EMPTY, &last);
+        if (last.len > 0) {
+            uv_buf_t piece = {.base = (char *)last.data, .len = last.len};
+            uv_try_write((uv_stream_t *)&conn->socket.tcp, &piece, 1);
+        }
+        buf_close(&last);
+    }
+    if (tls->session != NULL) {
+        tls_session_free(tls->session);
+    }
+    outbox_close(&tls->wire, &conn->conns->outbufs);
+    free(tls);
+    conn->tls = NULL;
+}
+
+void conn_tls_charge(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+    size_t wire = outbox_is_empty(&tls->wire) ? 0 : tls->wire_bytes;
+    size_t bytes = tls->is_greeted ? tls_session_held(tls->session) + wire : 0;
+    conn_account_give(conn, tls->charged);
+    conn_account_take(conn, bytes);
+    tls->charged = bytes;
+}
+
+/* ---- In ---- */
+
+static void audit(const struct conn *conn, enum audit_outcome outcome, const char *why)
+{
+    audit_log_write(&(struct audit_event){.kind = AUDIT_LOGIN,
+                                          .outcome = outcome,
+                                          .who = conn->principal,
+                                          .door = span_from_cstr(conn->door->name),
+                                          .action = SPAN_LITERAL("TLS"),
+                                          .why = span_from_cstr(why)});
+}
+
+/* With SASL the login says who the client is, and it stays a stranger until then. */
+static void greet(struct conn *conn)
+{
+    struct tls_session *session = conn->tls->session;
+    struct span user = tls_session_user(session);
+    conn->tls->is_greeted = true;
+    tls_doors_count(door_of(conn), session, conn->client_host);
+    if (tls_session_state(session) == TLS_FAILED) {
+        audit(conn, AUDIT_FAILED, tls_session_failure(session));
+    }
+    if (conn->door->has_sasl) {
+        return;
+    }
+    conn_strangers_leave(conn);
+    if (!span_is_null(user)) {
+        principal_release(conn->principal);
+        conn->principal = principal_new(user, conn->address.bytes);
+        audit(conn, AUDIT_DONE, "");
+    }
+}
+
+static void note_broken(struct conn *conn)
+{
+    struct conns *conns = conn->conns;
+    conns->counters.tls_broken++;
+    log_limited(&conns->rates.tls_broken, LOG_LEVEL_WARN,
+                "tls_broken listener=%s client=%s effect=closed reason=\"%s\"", conn->door->name,
+                conn->client_host, tls_session_failure(conn->tls->session));
+}
+
+enum conn_tls_news conn_tls_read(struct conn *conn, struct span *bytes)
+{
+    struct conn_tls *tls = conn->tls;
+    struct buf *plain = &conn->conns->plain;
+    if (tls->session == NULL) {
+        tls->session = tls_doors_accept(door_of(conn), tls->stepped, conn);
+    }
+    if (!tls->is_greeted && tls_session_state(tls->session) == TLS_OPEN) {
+        greet(conn);
+    }
+    plain->len = 0;
+    tls_session_read(tls->session, *bytes, plain);
+    *bytes = plain->len == 0 ? SPAN_EMPTY : buf_span(plain);
+    enum tls_state state = tls_session_state(tls->session);
+    if (state == TLS_FAILED || state == TLS_FOREIGN) {
+        if (tls->is_greeted) {
+            note_broken(conn);
+        } else {
+            greet(conn);
+        }
+        return CONN_TLS_BROKEN;
+    }
+    conn_tls_charge(conn);
+    if (tls_session_has_output(tls->session)) {
+        conn_queue_add_dirty(conn);
+    }
+    if (tls->has_ended) {
+        return conn_tls_end(conn);
+    }
+    return state == TLS_SHUT ? CONN_TLS_SHUT : CONN_TLS_GOES_ON;
+}
+
+/* An end without close_notify is usual, and each request says how long it is. A client that has
+ * given up before our first byte is spared the handshake that nobody would hear. */
+enum conn_tls_news conn_tls_end(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+    if (tls->is_greeted) {
+        return CONN_TLS_SHUT;
+    }
+    tls->has_ended = tls->session != NULL && tls_session_is_busy(tls->session) &&
+                     tls_session_has_spoken(tls->session);
+    return tls->has_ended ? CONN_TLS_GOES_ON : CONN_TLS_BROKEN;
+}
+
+bool conn_tls_may_read(const struct conn *conn)
+{
+    const struct conn_tls *tls = conn->tls;
+    return !tls->has_ended && (tls->session == NULL || !tls_session_is_full(tls->session));
+}
+
+/* ---- Out ---- */
+
+bool conn_tls_can_write(const struct conn *conn)
+{
+    const struct conn_tls *tls = conn->tls;
+    return tls->session != NULL && outbox_is_empty(&tls->wire) &&
+           (!outbox_is_empty(&conn->outbox) || tls_session_has_output(tls->session));
+}
+
+bool conn_tls_write(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+    struct outbox_pool *pool = &conn->conns->outbufs;
+    if (!conn_tls_can_write(conn)) {
+        return true;
+    }
+    struct span piece = outbox_peek(&conn->outbox, CONN_TLS_PIECE_BYTES);
+    struct buf *wire = outbox_buf(&tls->wire, pool);
+    tls_session_write(tls->session, piece, wire);
+    tls->wire_bytes = wire->len;
+    outbox_skip(&conn->outbox, pool, piece.len);
+    conn_account_sent(conn, piece.len);
+    conn_tls_charge(conn);
+    if (tls_session_state(tls->session) == TLS_FAILED) {
+        note_broken(conn);
+        return false;
+    }
+    return true;
+}

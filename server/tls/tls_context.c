@@ -1,0 +1,252 @@
+#include "server/tls/tls_context.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "rpc/ensure.h"
+#include "server/system/clock.h"
+#include "server/tls/tls_policy.h"
+#include "server/tls/tls_rules.h"
+#include "server/tls/tls_store.h"
+#include "server/tls/tls_subject.h"
+
+/* ---- Users ---- */
+
+/* Hangs on the context, and is freed with it. */
+struct naming {
+    struct tls_rules *rules;
+    bool is_optional;
+};
+
+static int naming_index;
+
+static void free_naming(void *context, void *data, CRYPTO_EX_DATA *all, int i, long a, void *b)
+{
+    struct naming *naming = data;
+    (void)context, (void)all, (void)i, (void)a, (void)b;
+    if (naming != NULL) {
+        tls_rules_free(naming->rules);
+        free(naming);
+    }
+}
+
+static void make_index(void)
+{
+    naming_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_naming);
+    ensure(naming_index >= 0);
+}
+
+static int index_of_naming(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, make_index);
+    return naming_index;
+}
+
+bool tls_context_user(const SSL *ssl, struct buf *user)
+{
+    const struct naming *naming = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), index_of_naming());
+    const X509 *peer = SSL_get0_peer_certificate(ssl);
+    if (naming == NULL || peer == NULL || !SSL_is_server(ssl)) {
+        return true;
+    }
+    struct buf subject = BUF_EMPTY;
+    bool is_good = (SSL_get_verify_result(ssl) == X509_V_OK &&
+                    tls_subject_print(X509_get_subject_name(peer), &subject) &&
+                    tls_rules_apply(naming->rules, buf_span(&subject), user)) ||
+                   naming->is_optional;
+    if (!is_good) {
+        buf_append(user, subject.data, subject.len);
+    }
+    buf_close(&subject);
+    return is_good;
+}
+
+/* ---- Certificates ---- */
+
+struct making {
+    SSL_CTX *context;
+    const struct config_door *door;
+    struct tls_facts *facts;
+    struct tls_store own, trusted;
+    int64_t now_s;
+    char *message;
+};
+
+__attribute__((format(printf, 2, 3))) static bool fail(struct making *m, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(m->message, TLS_MESSAGE_BYTES, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static int64_t seconds_of(const ASN1_TIME *time)
+{
+    struct tm fields;
+    return ASN1_TIME_to_tm(time, &fields) ? timegm(&fields) : 0;
+}
+
+const char *tls_context_date(int64_t seconds, char text[TLS_DATE_BYTES])
+{
+    time_t time = seconds;
+    struct tm fields;
+    text[0] = '\0';
+    if (gmtime_r(&time, &fields) != NULL) {
+        strftime(text, TLS_DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &fields);
+    }
+    return text;
+}
+
+static bool check_dates(struct making *m)
+{
+    m->facts->chain_expires_s = INT64_MAX;
+    for (int i = 0; i < sk_X509_num(m->own.certificates); i++) {
+        const X509 *certificate = sk_X509_value(m->own.certificates, i);
+        int64_t begins_s = seconds_of(X509_get0_notBefore(certificate));
+        int64_t ends_s = seconds_of(X509_get0_notAfter(certificate));
+        char date[TLS_DATE_BYTES];
+        if (ends_s <= m->now_s) {
+            return fail(m, "%s: certificate %d has expired on %s; renew it", m->own.origin, i + 1,
+                        tls_context_date(ends_s, date));
+        }
+        if (begins_s > m->now_s) {
+            return fail(m, "%s: certificate %d is not valid before %s; check this machine's clock",
+                        m->own.origin, i + 1, tls_context_date(begins_s, date));
+        }
+        if (ends_s < m->facts->chain_expires_s) {
+            m->facts->chain_expires_s = ends_s;
+        }
+    }
+    return true;
+}
+
+/* Clients look only at the alternative names, and for an address only at the addresses there. */
+static bool names_host(X509 *certificate, const char *host)
+{
+    int as_address = X509_check_ip_asc(certificate, host, 0);
+    return as_address == 1 ||
+           (as_address == -2 &&
+            X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1);
+}
+
+static void describe(struct making *m, X509 *certificate)
+{
+    struct tls_facts *facts = m->facts;
+    struct buf subject = BUF_EMPTY;
+    tls_subject_print(X509_get_subject_name(certificate), &subject);
+    buf_put_u8(&subject, '\0');
+    snprintf(facts->subject, sizeof facts->subject, "%.255s", (const char *)subject.data);
+    buf_close(&subject);
+    const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
+    for (int i = 0; i < ASN1_STRING_length(serial) && 2 * i + 2 < (int)sizeof facts->serial; i++) {
+        snprintf(facts->serial + 2 * i, 3, "%02X", ASN1_STRING_get0_data(serial)[i]);
+    }
+    facts->lacks_host = m->door->host != NULL && !names_host(certificate, m->door->host);
+}
+
+static bool use_own(struct making *m)
+{
+    X509 *first = sk_X509_value(m->own.certificates, 0);
+    if (!X509_check_private_key(first, m->own.key)) {
+        return fail(m, "%s: the private key does not fit the first certificate", m->own.origin);
+    }
+    if ((X509_get_extended_key_usage(first) & XKU_SSL_SERVER) == 0) {
+        return fail(m, "%s: the certificate is not for servers; it needs the usage serverAuth",
+                    m->own.origin);
+    }
+    ERR_clear_error();
+    bool is_used = SSL_CTX_use_certificate(m->context, first) &&
+                   SSL_CTX_use_PrivateKey(m->context, m->own.key);
+    for (int i = 1; is_used && i < sk_X509_num(m->own.certificates); i++) {
+        is_used = SSL_CTX_add1_chain_cert(m->context, sk_X509_value(m->own.certificates, i));
+    }
+    if (!is_used) {
+        const char *reason = ERR_reason_error_string(ERR_peek_error());
+        return fail(m, "%s: OpenSSL refuses the certificate: %s", m->own.origin,
+                    reason == NULL ? "no reason" : reason);
+    }
+    describe(m, first);
+    return true;
+}
+
+/* As in Java, each certificate of the store is trusted, whether it is a root or not. A store may
+ * keep authorities that have expired. */
+static bool use_trusted(struct making *m)
+{
+    X509_STORE *store = SSL_CTX_get_cert_store(m->context);
+    int64_t *earliest_s = &m->facts->trust_expires_s;
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(m->context), X509_V_FLAG_PARTIAL_CHAIN);
+    int count = sk_X509_num(m->trusted.certificates);
+    for (int i = 0; i < count; i++) {
+        X509 *certificate = sk_X509_value(m->trusted.certificates, i);
+        int64_t ends_s = seconds_of(X509_get0_notAfter(certificate));
+        ensure(X509_STORE_add_cert(store, certificate));
+        if (count <= TLS_AUTHORITIES_TOLD) {
+            ensure(SSL_CTX_add_client_CA(m->context, certificate));
+        }
+        if (ends_s > m->now_s && (*earliest_s == 0 || ends_s < *earliest_s)) {
+            *earliest_s = ends_s;
+        }
+    }
+    return count == 0 || *earliest_s != 0 ||
+           fail(m, "%s: all its certificates have expired", m->trusted.origin);
+}
+
+static bool ask_clients(struct making *m)
+{
+    const char *asks = m->door->ssl_client_auth;
+    bool is_required = strcasecmp(asks, "required") == 0;
+    if (is_required || strcasecmp(asks, "requested") == 0) {
+        if (sk_X509_num(m->trusted.certificates) == 0) {
+            return fail(m,
+                        "ssl.client.auth=%s: set ssl.truststore.location to a file with the "
+                        "authorities that sign clients' certificates",
+                        asks);
+        }
+        SSL_CTX_set_verify(m->context,
+                           SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+                           NULL);
+    } else if (strcasecmp(asks, "none") != 0) {
+        return fail(m, "ssl.client.auth=%.60s: must be none, requested or required", asks);
+    }
+    char wrong[400];
+    struct naming *naming = calloc(1, sizeof *naming);
+    ensure(naming != NULL && SSL_CTX_set_ex_data(m->context, index_of_naming(), naming));
+    naming->is_optional = m->door->has_sasl;
+    naming->rules = tls_rules_new(span_from_cstr(m->door->ssl_mapping_rules), wrong, sizeof wrong);
+    return naming->rules != NULL || fail(m, "ssl.principal.mapping.rules: %s", wrong);
+}
+
+SSL_CTX *tls_context_new(const struct config_door *door,
+                         struct tls_facts *facts,
+                         char message[TLS_MESSAGE_BYTES])
+{
+    struct making m = {.context = SSL_CTX_new(TLS_method()),
+                       .door = door,
+                       .facts = facts,
+                       .now_s = clock_wall_ms() / 1000,
+                       .message = message};
+    *facts = (struct tls_facts){0};
+    bool is_good =
+        (m.context != NULL || fail(&m, "OpenSSL cannot start; check its file openssl.cnf")) &&
+        tls_policy_set(m.context, door, message, TLS_MESSAGE_BYTES) &&
+        tls_store_read_own(&m.own, door, message, TLS_MESSAGE_BYTES) && check_dates(&m) &&
+        use_own(&m) && tls_store_read_trusted(&m.trusted, door, message, TLS_MESSAGE_BYTES) &&
+        use_trusted(&m) && ask_clients(&m);
+    tls_store_close(&m.own);
+    tls_store_close(&m.trusted);
+    ERR_clear_error();
+    if (!is_good) {
+        SSL_CTX_free(m.context);
+        return NULL;
+    }
+    return m.context;
+}

@@ -1,0 +1,49 @@
+#include "server/tls/tls_pipe.h"
+
+#include <openssl/ssl.h>
+#include <string.h>
+
+#include "rpc/ensure.h"
+
+static int read_bytes(BIO *bio, char *to, size_t room, size_t *got)
+{
+    struct tls_pipe *pipe = BIO_get_data(bio);
+    BIO_clear_retry_flags(bio);
+    *got = room < pipe->in.len ? room : pipe->in.len;
+    if (*got == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+    }
+    memcpy(to, pipe->in.data, *got);
+    pipe->in = span_of(pipe->in.data + *got, pipe->in.len - *got);
+    return 1;
+}
+
+static int write_bytes(BIO *bio, const char *from, size_t len, size_t *taken)
+{
+    struct tls_pipe *pipe = BIO_get_data(bio);
+    buf_append(pipe->out, from, len);
+    *taken = len;
+    return 1;
+}
+
+static long control(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio, (void)number, (void)pointer;
+    return command == BIO_CTRL_FLUSH;
+}
+
+void tls_pipe_attach(struct tls_pipe *pipe, SSL *ssl)
+{
+    static BIO_METHOD *method;
+    if (method == NULL) {
+        method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "pipe");
+        ensure(method != NULL && BIO_meth_set_read_ex(method, read_bytes) &&
+               BIO_meth_set_write_ex(method, write_bytes) && BIO_meth_set_ctrl(method, control));
+    }
+    BIO *bio = BIO_new(method);
+    ensure(bio != NULL);
+    BIO_set_data(bio, pipe);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(ssl, bio, bio);
+}

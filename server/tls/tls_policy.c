@@ -1,0 +1,158 @@
+#include "server/tls/tls_policy.h"
+
+#include <openssl/ssl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "rpc/buf.h"
+#include "rpc/ensure.h"
+
+/* For TLS 1.2. All suites of TLS 1.3 are as good. */
+#define STRONG_SUITES "ECDHE+AESGCM:ECDHE+CHACHA20"
+
+struct versions {
+    bool has_12, has_13;
+};
+
+static bool read_versions(const char *text, struct versions *versions)
+{
+    struct span list = span_from_cstr(text);
+    struct span item;
+    *versions = (struct versions){false, false};
+    while (endpoint_next_item(&list, &item)) {
+        bool is_12 = span_equal(item, SPAN_LITERAL("TLSv1.2"));
+        if (!is_12 && !span_equal(item, SPAN_LITERAL("TLSv1.3"))) {
+            return false;
+        }
+        *(is_12 ? &versions->has_12 : &versions->has_13) = true;
+    }
+    return versions->has_12 || versions->has_13;
+}
+
+static const SSL_CIPHER *find_suite(const SSL_CTX *context, struct span name)
+{
+    STACK_OF(SSL_CIPHER) *known = SSL_CTX_get_ciphers(context);
+    for (int i = 0; i < sk_SSL_CIPHER_num(known); i++) {
+        const SSL_CIPHER *suite = sk_SSL_CIPHER_value(known, i);
+        const char *javas = SSL_CIPHER_standard_name(suite);
+        if (span_equal(name, span_from_cstr(SSL_CIPHER_get_name(suite))) ||
+            (javas != NULL && span_equal(name, span_from_cstr(javas)))) {
+            return suite;
+        }
+    }
+    return NULL;
+}
+
+/* OpenSSL skips names that it does not know, and has a list for each version. As in Java, a version
+ * of which no suite is named is off. Returns the name that is wrong, or null. */
+static struct span choose_suites(SSL_CTX *context, const char *text, struct versions *versions)
+{
+    struct buf lists[2] = {BUF_EMPTY, BUF_EMPTY};
+    struct span list = span_from_cstr(text);
+    struct span item;
+    struct span wrong = SPAN_NULL;
+    ensure(SSL_CTX_set_cipher_list(context, "HIGH:!aNULL:!eNULL:!PSK:!SRP"));
+    while (span_is_null(wrong) && endpoint_next_item(&list, &item)) {
+        const SSL_CIPHER *suite = find_suite(context, item);
+        if (suite == NULL) {
+            wrong = item;
+        } else {
+            struct buf *to = &lists[SSL_CIPHER_get_kx_nid(suite) == NID_kx_any];
+            buf_append(to, SSL_CIPHER_get_name(suite), strlen(SSL_CIPHER_get_name(suite)));
+            buf_put_u8(to, ':');
+        }
+    }
+    bool *has[2] = {&versions->has_12, &versions->has_13};
+    int (*set[2])(SSL_CTX *, const char *) = {SSL_CTX_set_cipher_list, SSL_CTX_set_ciphersuites};
+    for (int i = 0; i < 2; i++) {
+        *has[i] &= lists[i].len > 0;
+        if (*has[i]) {
+            lists[i].data[lists[i].len - 1] = '\0';
+            *has[i] = set[i](context, (const char *)lists[i].data) == 1;
+        }
+        buf_close(&lists[i]);
+    }
+    return wrong;
+}
+
+/* A ticket of TLS 1.2 holds the keys of its connection, under a key that lives as long as the
+ * context. One of TLS 1.3 does not. */
+static int is_not_resumable(SSL *ssl, int is_forward_secure)
+{
+    (void)is_forward_secure;
+    return SSL_version(ssl) < TLS1_3_VERSION;
+}
+
+/* Each resumption brings a new ticket, and nobody looks at the certificate. So a client could go on
+ * for ever after its certificate has expired. */
+static SSL_TICKET_RETURN judge_ticket(SSL *ssl,
+                                      SSL_SESSION *session,
+                                      const unsigned char *key_name,
+                                      size_t key_name_len,
+                                      SSL_TICKET_STATUS status,
+                                      void *ctx)
+{
+    (void)ssl, (void)key_name, (void)key_name_len, (void)ctx;
+    if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    const X509 *peer = SSL_SESSION_get0_peer(session);
+    bool has_expired = peer != NULL && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0;
+    return has_expired ? SSL_TICKET_RETURN_IGNORE_RENEW : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+/* Clients keep their sessions, in tickets that only this context can read. */
+static void allow_resumption(SSL_CTX *context)
+{
+    static const unsigned char id[] = "roster";
+    /* Without an id, OpenSSL refuses each client with a certificate that resumes, as Java does. */
+    ensure(SSL_CTX_set_session_id_context(context, id, sizeof id));
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    ensure(SSL_CTX_set_num_tickets(context, 1));
+    SSL_CTX_set_not_resumable_session_callback(context, is_not_resumable);
+    ensure(SSL_CTX_set_session_ticket_cb(context, NULL, judge_ticket, NULL));
+}
+
+bool tls_policy_set(SSL_CTX *context,
+                    const struct config_door *door,
+                    char *message,
+                    size_t message_len)
+{
+    struct versions versions;
+    if (!read_versions(door->ssl_protocols, &versions)) {
+        snprintf(message, message_len,
+                 "ssl.enabled.protocols=%.100s: write TLSv1.2, TLSv1.3 or both; older versions "
+                 "are not safe",
+                 door->ssl_protocols);
+        return false;
+    }
+    struct span wrong = SPAN_NULL;
+    if (door->ssl_cipher_suites[0] == '\0') {
+        ensure(SSL_CTX_set_cipher_list(context, STRONG_SUITES));
+    } else {
+        wrong = choose_suites(context, door->ssl_cipher_suites, &versions);
+    }
+    if (!span_is_null(wrong)) {
+        snprintf(message, message_len,
+                 "ssl.cipher.suites: \"%.*s\" is unknown or weak; openssl ciphers -stdname HIGH "
+                 "lists the names",
+                 (int)(wrong.len < 100 ? wrong.len : 100), (const char *)wrong.data);
+        return false;
+    }
+    if (!versions.has_12 && !versions.has_13) {
+        snprintf(message, message_len, "ssl.cipher.suites: no suite fits ssl.enabled.protocols");
+        return false;
+    }
+    SSL_CTX_set_min_proto_version(context, versions.has_12 ? TLS1_2_VERSION : TLS1_3_VERSION);
+    SSL_CTX_set_max_proto_version(context, versions.has_13 ? TLS1_3_VERSION : TLS1_2_VERSION);
+    SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_dh_auto(context, 1);
+    SSL_CTX_set_max_cert_list(context, TLS_CHAIN_BYTES_MAX);
+    /* The groups of finite fields are missing: a stranger could ask for one that costs 100 ms. */
+    if (!SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521")) {
+        ensure(SSL_CTX_set1_groups_list(context, "P-256:P-384:P-521")); /* FIPS */
+    }
+    allow_resumption(context);
+    return true;
+}

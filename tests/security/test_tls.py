@@ -1,0 +1,232 @@
+"""Requests and replies over TLS, who a client is, and bytes that are no TLS."""
+
+import json
+import os
+import signal
+import socket
+import ssl
+import subprocess
+import time
+
+from tls_node import API_VERSIONS, TlsTest, certificates, node
+
+
+class Traffic(TlsTest):
+    def test_both_versions_and_nothing_older(self):
+        self.start()
+        for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
+            context = self.ca.context()
+            context.maximum_version = version
+            client = self.client(context)
+            self.assertEqual(client.metadata()["brokers"], {1: ("127.0.0.1", self.port)})
+            self.assertEqual(client.socket.version(), version.name.replace("_", "."))
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers("ECDHE-ECDSA-AES128-SHA256")
+        self.assertRaisesRegex(ssl.SSLError, "HANDSHAKE_FAILURE", self.client, context)
+        context.set_ciphers("ALL:@SECLEVEL=0")
+        context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_1
+        self.assertRaisesRegex(ssl.SSLError, "ALERT_PROTOCOL_VERSION", self.client, context)
+        self.node.wait_for('handshake_failed listener=SSL client=/127.0.0.1 reason="unsupported')
+        self.assertEqual(self.figure("roster_tls_handshakes_total", listener="SSL"), 2)
+        self.assertEqual(self.figure("roster_tls_handshakes_failed_total"), 2)
+
+    def test_chosen_versions_and_suites(self):
+        self.start(ssl_cipher_suites="TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256")
+        self.assertEqual(self.client().socket.cipher()[:2],
+                         ("ECDHE-ECDSA-AES128-SHA256", "TLSv1.2"))
+
+    def test_bytes_one_at_a_time(self):
+        self.start()
+        hand = self.hand()
+
+        def drip(data):
+            for i in range(len(data)):
+                hand.socket.sendall(data[i:i + 1])
+
+        drip(hand.hello())
+        hand.shake().tls.write(API_VERSIONS)
+        drip(hand.take())
+        self.assertTrue(hand.reply())
+
+    def test_requests_that_wait_behind_a_limit_need_no_further_byte(self):
+        self.start(connection_max_pipelined_requests=1)
+        hand = self.hand().shake()
+        hand.tls.write(API_VERSIONS * 3000)  # three records, right behind the handshake
+        for _ in range(3000):
+            self.assertTrue(hand.reply())
+
+    def test_large_requests_and_replies_and_a_slow_reader(self):
+        self.start(connection_max_unsent_bytes=4096)
+        client = self.client()
+        client.create_topic("jobs", 1000)
+        for first in range(10):
+            offsets = {("jobs", i): (i, -1, f"{i:04}" * 1000) for i in range(first, 1000, 10)}
+            self.assertEqual(set(client.commit("g", offsets).values()), {0})
+        plain = self.plain()
+        plain.fetch_begin("g")
+        expected = plain.fetch_end()
+        self.assertEqual(len(expected[1]), 1000)
+        for _ in range(3):
+            client.fetch_begin("g")
+        self.node.wait(lambda: self.figure("roster_limit_hits_total", limit="conn_limit_unsent"),
+                       "the replies do not wait")
+        self.assertEqual([client.fetch_end() for _ in range(3)], [expected] * 3)
+        self.wait_figure("roster_queued_bytes", 0)
+
+    def test_the_budget_counts_half_a_record(self):
+        self.start()
+        hand = self.hand().shake()
+        self.assertTrue(hand.is_served())
+        hand.tls.write(node.request(18, 0, 1, bytes(16000)))
+        hand.socket.sendall(hand.take()[:-1])
+        self.wait_figure("roster_queued_bytes", 16384)
+        hand.socket.close()
+        self.wait_figure("roster_queued_bytes", 0)
+
+    def test_requests_before_the_end_are_carried_out(self):
+        self.start()
+        self.plain().create_topic("jobs", 1)
+        for offset, (notifies, shuts) in enumerate([(True, False), (False, True), (True, True)]):
+            hand, writer = self.hand().shake(), self.plain()
+            writer.socket.close()
+            writer.socket = type("Pen", (), {"sendall": staticmethod(hand.tls.write)})
+            writer.commit_begin("g", {("jobs", 0): offset})
+            if notifies:
+                self.assertRaises(ssl.SSLWantReadError, hand.tls.unwrap)
+            # The end of the handshake, the request and the end of the connection arrive at once.
+            self.node.process.send_signal(signal.SIGSTOP)
+            hand.socket.sendall(hand.take())
+            if shuts:
+                hand.socket.shutdown(socket.SHUT_WR)
+            self.node.process.send_signal(signal.SIGCONT)
+            self.assertEqual(hand.reply()[-2:], b"\0\0")
+            self.assertTrue(hand.is_closed())
+            self.assertEqual(self.plain().fetch("g"), (0, {("jobs", 0): offset}))
+
+    def test_the_node_says_goodbye(self):
+        self.start()
+        client = self.client(suppress_ragged_eofs=False)
+        client.metadata()
+        self.assertEqual(self.node.end(), 0)
+        self.assertEqual(client.socket.recv(1), b"")
+
+    def test_a_forged_record_ends_the_connection(self):
+        self.start()
+        hand = self.hand().shake()
+        self.assertTrue(hand.is_served())
+        hand.tls.write(API_VERSIONS)
+        record = hand.take()
+        hand.socket.sendall(record[:-1] + bytes([record[-1] ^ 1]))
+        self.assertRaisesRegex(ssl.SSLError, "BAD_RECORD_MAC", hand.reply)
+        self.node.wait_for("tls_broken listener=SSL client=/127.0.0.1 effect=closed")
+
+    def test_no_renegotiation(self):
+        self.start()
+        with subprocess.Popen(["openssl", "s_client", "-tls1_2", "-connect",
+                               f"127.0.0.1:{self.port}"], stdin=subprocess.PIPE, text=True,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as client:
+            client.stdin.write("R\n")
+            client.stdin.flush()
+            client.wait(node.SECONDS)
+            self.assertIn("no renegotiation", client.stderr.read())
+
+    def test_what_is_no_tls_gets_no_byte_and_tls_is_named_on_a_plain_port(self):
+        self.start(socket_request_max_bytes=1 << 30, queued_max_bytes=1 << 30)
+        for data in API_VERSIONS, b"GET / HTTP/1.1\r\n\r\n", b"\0", b"\x16\x00":
+            raw = self.node.dial()
+            raw.put(data)
+            self.assertTrue(raw.is_closed(), data)
+        self.node.wait_for("tls_expected listener=SSL client=/127.0.0.1 effect=closed", 4)
+        with node.Raw(self.port + 2) as raw:
+            raw.put(self.hand().hello())
+            self.assertTrue(raw.is_closed())
+        self.node.wait_for('tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed '
+                           'reason="the client speaks TLS')
+
+
+class Principals(TlsTest):
+    def begin(self, **settings):
+        self.audit = os.path.join(self.directory, "audit")
+        self.start(audit_log_file=self.audit, **settings)
+        self.topics = 0
+
+    def user_of(self, client):
+        """Whom the audit log names for a change by this client."""
+        self.topics += 1
+        name = f"topic-{self.topics}"
+        client.create_topic(name, 1)
+
+        def lines():
+            return [x for x in certificates.read(self.audit).split("\n")[:-1] if name in x]
+
+        self.node.wait(lines, "the audit log lacks the change")
+        return json.loads(lines()[0])["actor"]["user"]["name"].removeprefix("User:")
+
+    def assert_refused(self, certificate, alert):
+        with self.assertRaisesRegex(ssl.SSLError, alert):
+            self.hand(self.ca.context(certificate)).shake().is_served()
+
+    def test_required(self):
+        self.begin(ssl_client_auth="required")
+        bob = self.ca.client("/O=Example/CN=Jürgen, B./emailAddress=b@example.org")
+        self.assertEqual(self.user_of(self.client(self.ca.context(bob))),
+                         "1.2.840.113549.1.9.1=#160d62406578616d706c652e6f7267,"
+                         "CN=Jürgen\\, B.,O=Example")
+        below = certificates.Authority(self.keys, "Below", issuer=self.ca).client("carol")
+        self.assertEqual(self.user_of(self.client(self.ca.context(below))), "CN=carol")
+        self.assert_refused(None, "CERTIFICATE_REQUIRED")
+        self.assert_refused(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
+        self.assert_refused(certificates.Authority(self.keys, "Other").client("eve"), "UNKNOWN_CA")
+        self.assert_refused(self.ca.issue("/CN=server", usage="serverAuth"), "UNSUPPORTED_CERT")
+        self.node.wait_for('reason="certificate verify failed: certificate has expired"')
+        self.assertEqual(self.node.end(), 0)
+        lines = [json.loads(line) for line in certificates.read(self.audit).splitlines()]
+        logins = [(x["status"], x["user"]["name"]) for x in lines if x["class_uid"] == 3002]
+        self.assertIn(("Success", "CN=carol"), logins)
+        self.assertIn("Failure", dict(logins))
+
+    def test_requested_with_rules(self):
+        self.begin(ssl_client_auth="requested",
+                   ssl_principal_mapping_rules="RULE:^CN=(.*?),OU=workers$/$1/L")
+        alice = self.ca.context(self.ca.client("/OU=workers/CN=Alice"))
+        self.assertEqual(self.user_of(self.client(alice)), "alice")
+        self.assertEqual(self.user_of(self.client()), "ANONYMOUS")
+        self.assert_refused(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
+        self.assertFalse(self.hand(self.ca.context(self.ca.client("Alice"))).shake().is_served())
+        self.node.wait_for('rules give no name to this subject: CN=Alice"')
+
+    def test_a_certificate_that_nobody_has_asked_for_counts_for_nothing(self):
+        self.begin()
+        self.assertEqual(self.user_of(self.client(self.ca.context(self.own))), "ANONYMOUS")
+
+    def test_a_resumed_session_keeps_its_user(self):
+        self.begin(ssl_client_auth="required")
+        context = self.ca.context(self.ca.client("alice"))
+        for version, resumes in (ssl.TLSVersion.TLSv1_3, True), (ssl.TLSVersion.TLSv1_2, False):
+            context.maximum_version = version
+            first = self.client(context)
+            first.metadata()
+            second = self.client(context, session=first.socket.session)
+            self.assertEqual(self.user_of(second), "CN=alice")
+            self.assertEqual(second.socket.session_reused, resumes)
+
+    def test_a_session_ends_with_its_certificate(self):
+        self.begin(ssl_client_auth="required")
+        ends = time.time() + 4
+        context = self.ca.context(self.ca.client("brief", days=4 / certificates.DAY))
+        first = self.client(context)
+        first.metadata()
+
+        def is_refused():
+            try:
+                with self.client(context, session=first.socket.session) as client:
+                    client.socket.sendall(API_VERSIONS)
+                    client.socket.recv(1)
+            except ssl.SSLError as error:
+                return "EXPIRED" in str(error)
+            except ConnectionError:
+                pass
+            return False
+
+        time.sleep(max(0, ends - time.time()))
+        self.node.wait(is_refused, "the session outlives its certificate")
