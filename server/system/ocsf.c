@@ -27,9 +27,8 @@ static const struct {
 static const char *const outcomes[] = {
     [AUDIT_DONE] = "\"severity_id\":1,\"status_id\":1,\"status\":\"Success\"",
     [AUDIT_FAILED] = "\"severity_id\":2,\"status_id\":2,\"status\":\"Failure\"",
-    [AUDIT_DENIED] =
-        "\"severity_id\":3,\"status_id\":2,\"status\":\"Failure\",\"action_id\":2,"
-        "\"action\":\"Denied\"",
+    [AUDIT_DENIED] = ("\"severity_id\":3,\"status_id\":2,\"status\":\"Failure\",\"action_id\":2,"
+                      "\"action\":\"Denied\""),
     [AUDIT_UNKNOWN] = "\"severity_id\":2,\"status_id\":0,\"status\":\"Unknown\"",
 };
 
