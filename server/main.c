@@ -164,12 +164,25 @@ static int run(struct config *config, struct throwaway *throwaway)
     return EXIT_SUCCESS;
 }
 
+/* The node holds signals until it can answer them, since SIGUSR1 would end it. The dynamic loader
+ * calls this before the constructors of all libraries, which take longer than the loading itself.
+ */
+static void hold_signals_early(int argc, char **argv, char **environment)
+{
+    (void)argc;
+    (void)argv;
+    (void)environment;
+    signals_hold();
+}
+
+static void (*const first_of_all)(int, char **, char **)
+    __attribute__((section(".preinit_array"), used)) = hold_signals_early;
+
 int main(int argc, char **argv)
 {
     static struct config config;
     static struct throwaway throwaway;
     struct buf errors = BUF_EMPTY;
-    signals_hold(); /* until the node can answer them; SIGUSR1 would end it before that */
     size_thread_pool();
     map_large_memory();
     log_detect_journal();

@@ -45,6 +45,9 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
     ensure(!driver->is_draining);
     driver->is_draining = true;
     while ((effect = effects_next(effects)) != NULL) {
+        if (effect->kind != EFFECT_LOG && effect->kind != EFFECT_AUDIT) {
+            effect_log_flush(&driver->effect_log); /* so a line is there before its reply */
+        }
         switch (effect->kind) {
             case EFFECT_REPLY:
                 driver->events.reply(driver->events.ctx, effect->call, effect->response);
@@ -66,6 +69,7 @@ void driver_end_input(struct driver *driver, int64_t now_ms)
                 break;
         }
     }
+    effect_log_flush(&driver->effect_log);
     effects_reset(effects);
     driver->is_draining = false;
 }

@@ -76,6 +76,11 @@ void effect_log_write(struct effect_log *log, int64_t now_ms, const struct effec
     uint32_t suppressed;
     enum log_level level = level_of(effect->level);
     if (log_has_level(level) && effect_log_pass(log, now_ms, effect, &suppressed)) {
-        log_passed(level, suppressed, effect->line);
+        log_batch_add(&log->batch, level, suppressed, effect->line);
     }
+}
+
+void effect_log_flush(struct effect_log *log)
+{
+    log_batch_write(&log->batch);
 }

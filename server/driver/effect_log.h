@@ -24,12 +24,15 @@ struct effect_log {
         struct log_rate rate;
     } events[EFFECT_LOG_EVENTS];
     size_t count;
+    struct log_batch batch;
 };
 
 void effect_log_init(struct effect_log *log);
 
-/* Writes the line, unless there have been too many of its name. */
+/* Writes the line, unless there have been too many of its name. It may wait for further lines until
+ * effect_log_flush(). */
 void effect_log_write(struct effect_log *log, int64_t now_ms, const struct effect *effect);
+void effect_log_flush(struct effect_log *log);
 
 /* Makes the decision of effect_log_write() without writing. [*suppressed]: how many lines of this
  * name were left out before. */

@@ -11,8 +11,9 @@
 
 #include "server/system/clock.h"
 
-/* A pipe that poll() reports as writable takes PIECE_BYTES without blocking (pipe(7): PIPE_BUF). */
-enum { LINE_BYTES = 8192, PIECE_BYTES = 4096 };
+enum { LINE_BYTES = 8192 };
+/* A line has at most so many bytes before and behind its text. */
+enum { HEAD_BYTES = 48, TAIL_BYTES = 64 };
 
 static enum log_level lowest = LOG_LEVEL_INFO;
 static uint32_t lost;   /* lines that were lost since the last one that was written */
@@ -78,12 +79,13 @@ static bool is_writable(void)
     return poll(&output, 1, 0) == 1 && (output.revents & POLLOUT) != 0;
 }
 
-/* Returns false if not all bytes could be written. */
+/* Returns false if not all bytes could be written. A pipe that poll() reports as writable takes one
+ * piece without blocking. */
 static bool put_bytes(const char *bytes, size_t len)
 {
     size_t at = 0;
     while (at < len && is_writable()) {
-        size_t piece = len - at < PIECE_BYTES ? len - at : PIECE_BYTES;
+        size_t piece = len - at < LOG_PIECE_BYTES ? len - at : LOG_PIECE_BYTES;
         ssize_t written = write(STDERR_FILENO, bytes + at, piece);
         if (written <= 0) {
             break;
@@ -92,6 +94,26 @@ static bool put_bytes(const char *bytes, size_t len)
     }
     is_cut_off = at == 0 ? is_cut_off : at < len;
     return at == len;
+}
+
+/* Ends a line, and returns how many of TAIL_BYTES that takes. */
+static size_t put_tail(char *at, uint32_t suppressed, uint32_t lost_before)
+{
+    size_t len = 0;
+    if (suppressed > 0) {
+        len += (size_t)snprintf(at, TAIL_BYTES, " suppressed=%u", suppressed);
+    }
+    if (lost_before > 0) {
+        len += (size_t)snprintf(at + len, TAIL_BYTES - len, " lost=%u", lost_before);
+    }
+    at[len] = '\n';
+    return len + 1;
+}
+
+static void put_lines(const char *bytes, size_t len, uint32_t count)
+{
+    bool is_written = (!is_cut_off || put_bytes("\n", 1)) && put_bytes(bytes, len);
+    lost = is_written ? 0 : lost + count;
 }
 
 static void write_line(enum log_level level,
@@ -105,23 +127,15 @@ static void write_line(enum log_level level,
                        va_list arguments)
 {
     char line[LINE_BYTES];
-    size_t room = sizeof line - 64; /* 64 bytes are for what follows the text */
-    line[0] = '\n';
-    size_t start = is_cut_off ? 0 : 1;
-    size_t len = 1 + put_head(line + 1, room - 1, level);
+    size_t room = sizeof line - TAIL_BYTES - sizeof "...";
+    size_t len = put_head(line, room, level);
     int more = vsnprintf(line + len, room - len, format, arguments);
     len = more < 0 ? len : len + (size_t)more;
     if (len >= room) {
         len = room - 1 + (size_t)snprintf(line + room - 1, 16, "...");
     }
-    if (suppressed > 0) {
-        len += (size_t)snprintf(line + len, sizeof line - len, " suppressed=%u", suppressed);
-    }
-    if (lost > 0) {
-        len += (size_t)snprintf(line + len, sizeof line - len, " lost=%u", lost);
-    }
-    line[len++] = '\n';
-    lost = put_bytes(line + start, len - start) ? 0 : lost + 1;
+    len += put_tail(line + len, suppressed, lost);
+    put_lines(line, len, 1);
 }
 
 void log_event(enum log_level level, const char *format, ...)
@@ -146,10 +160,33 @@ static void write_plain(enum log_level level, uint32_t suppressed, const char *f
     va_end(arguments);
 }
 
-void log_passed(enum log_level level, uint32_t suppressed, const char *line)
+void log_batch_add(struct log_batch *batch,
+                   enum log_level level,
+                   uint32_t suppressed,
+                   const char *line)
 {
-    if (level >= lowest) {
+    size_t len = strlen(line);
+    size_t most = HEAD_BYTES + len + TAIL_BYTES;
+    if (batch->len + most > sizeof batch->bytes) {
+        log_batch_write(batch);
+    }
+    if (most > sizeof batch->bytes) {
         write_plain(level, suppressed, "%s", line);
+        return;
+    }
+    char *at = batch->bytes + batch->len;
+    at += put_head(at, HEAD_BYTES, level);
+    at = (char *)memcpy(at, line, len + 1) + len;
+    at += put_tail(at, suppressed, batch->lines++ == 0 ? lost : 0);
+    batch->len = (size_t)(at - batch->bytes);
+}
+
+void log_batch_write(struct log_batch *batch)
+{
+    if (batch->lines > 0) {
+        put_lines(batch->bytes, batch->len, batch->lines);
+        batch->lines = 0;
+        batch->len = 0;
     }
 }
 

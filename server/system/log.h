@@ -45,8 +45,22 @@ void log_limited(struct log_rate *rate, enum log_level level, const char *format
  * how many lines were left out before this one. */
 bool log_rate_pass(struct log_rate *rate, uint32_t lines_max, int64_t now_ms, uint32_t *suppressed);
 
-/* Writes a line that log_rate_pass() has allowed. */
-void log_passed(enum log_level level, uint32_t suppressed, const char *line);
+/* Gathers lines, so that many of them cost one write. A zeroed batch is empty. Its size is what a
+ * pipe takes in one piece (pipe(7): PIPE_BUF), so other writers cannot cut a line in two. */
+enum { LOG_PIECE_BYTES = 4096 };
+
+struct log_batch {
+    uint32_t lines;
+    size_t len;
+    char bytes[LOG_PIECE_BYTES];
+};
+
+/* Adds a line that log_rate_pass() has allowed. A full batch is written first. */
+void log_batch_add(struct log_batch *batch,
+                   enum log_level level,
+                   uint32_t suppressed,
+                   const char *line);
+void log_batch_write(struct log_batch *batch);
 
 /* Prepares a client's text for a log line, and returns text->bytes. Printable ASCII stays, except
  * quotes, backslashes and blanks. Other bytes become \xNN. The text is cut after 64 bytes. */

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import signal
 import socket
 import struct
@@ -12,6 +13,7 @@ import unittest
 
 from node import ROSTERD, SECONDS, Client, NodeTest
 import timing  # found by way of node
+import wire
 from groups import subscription
 from test_protocol import fetch_v4, heartbeat_v1
 
@@ -278,6 +280,31 @@ class Signals(NodeTest):
             node.process.send_signal(signal.SIGUSR1)
             file.writelines(f"{name}={value}\n" for name, value in node.settings.items())
         node.wait_for("INFO status role=")
+
+    def test_a_question_for_figures_before_main(self):
+        """The constructor of GnuTLS, which libmicrohttpd brings along, reads a file. That does not
+        end before the signal has come."""
+        node = self.make()
+        fifo = pathlib.Path(self.directory) / "priorities"
+        os.mkfifo(fifo)
+        with open(node.log_path, "ab") as log:
+            node.process = subprocess.Popen(node.arguments(), stderr=log,
+                                            env={**os.environ, "GNUTLS_SYSTEM_PRIORITY_FILE": fifo})
+        with open(fifo, "wb"):  # the node has opened it, too
+            node.process.send_signal(signal.SIGUSR1)
+            fifo.unlink()
+        node.wait_for("INFO status role=")
+
+    def test_lines_that_leave_together(self):
+        """Many lines of one input share their writes. Each is whole, and there before the reply."""
+        node = self.start()
+        names = [f"topic{i}" for i in range(300)]
+        with node.client() as client:
+            for name in names:
+                self.assertEqual(client.create_topic(name, 1), 0)
+            client.call(20, 1, wire.array(map(wire.string, names)) + wire.int32(0))
+        self.assertEqual(re.findall(r"^\S+Z INFO topic_deleted topic=(\w+)(?: \S+=\S*)*$",
+                                    node.text(), re.M), names)
 
     def test_hangup_and_broken_pipe_change_nothing(self):
         node = self.start()

@@ -57,15 +57,20 @@ void effects_compute(struct effects *effects, struct job *job)
 
 void effects_log(struct effects *effects, enum effect_level level, const char *format, ...)
 {
+    char usual[512]; /* so that most lines are printed only once */
     va_list args;
     va_start(args, format);
-    int len = vsnprintf(NULL, 0, format, args);
+    int len = vsnprintf(usual, sizeof usual, format, args);
     va_end(args);
     ensure(len >= 0);
-    char *line = arena_alloc(&effects->arena, (size_t)len + 1);
-    va_start(args, format);
-    vsnprintf(line, (size_t)len + 1, format, args);
-    va_end(args);
+    char *line = arena_alloc_raw(&effects->arena, (size_t)len + 1);
+    if ((size_t)len < sizeof usual) {
+        memcpy(line, usual, (size_t)len + 1);
+    } else {
+        va_start(args, format);
+        vsnprintf(line, (size_t)len + 1, format, args);
+        va_end(args);
+    }
     struct effect *effect = push(effects, EFFECT_LOG);
     effect->level = level;
     effect->line = line;

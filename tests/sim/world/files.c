@@ -155,7 +155,11 @@ ssize_t __wrap___read_chk(int fd, void *bytes, size_t len, size_t size)
 static long write_at(int fd, const void *bytes, size_t len, int64_t offset)
 {
     if (fd == STDERR_FILENO) {
-        node_log(process_current(), bytes, len);
+        for (const char *line = bytes, *end = line + len, *next; line < end; line = next) {
+            const char *newline = memchr(line, '\n', (size_t)(end - line));
+            next = newline == NULL ? end : newline + 1;
+            node_log(process_current(), line, (size_t)(next - line));
+        }
         return (long)len;
     }
     struct disk_handle *handle = handle_of(fd);
