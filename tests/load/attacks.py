@@ -229,6 +229,35 @@ for name in "JoinGroup", "SyncGroup":
         functools.partial(life_of_classic, name, 23, 700_000))
 
 
+@attack("SyncGroup", "9,000 members wait for their assignments")
+def _(e, measured):
+    def sync_all(joined, clients):
+        for client in clients:
+            client.sync_begin(group, joined.generation, client.join_end().member)
+        with measured():
+            e.assign(group, joined, share)
+            if any(client.sync_end() != (0, share) for client in clients):
+                raise RuntimeError("a member has not got its assignment")
+
+    group, share = e.new_name(), bytes(1000)
+    joined = e.gather(group, e.part(9000), b"", sync_all)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
+@attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members")
+def _(e, measured):
+    group = e.new_name()
+    joined = e.gather(group, e.part(9000), groups.subscription(e.topics[:10]))
+    e.assign(group, joined, groups.assignment([]))
+    with measured():
+        if not (members := e.subscribe(group, [{"names": e.topics[:10]}])):
+            raise RuntimeError("the group has not taken the member")
+        e.dismiss(group, members)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
 def life_of_subscribers(make_wishes, e, measured):
     group, topic, wishes = e.new_name(), "t" + e.new_name(), make_wishes(e)
     with measured():

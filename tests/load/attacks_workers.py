@@ -106,6 +106,7 @@ def ask_route(method, route, status, e, measured):
 
 
 for row in (("GET", OWNERS + "/{topic}/{name}", 200), ("GET", "/leaderz", 200),
+            ("GET", "/readyz", 200), ("GET", "/openapi.json", 200),
             ("POST", "/v1/expire/{member}", 403)):
     attack("workers", f"{row[0]} {row[1]}")(functools.partial(ask_route, *row))
 
@@ -124,3 +125,17 @@ def _(e, measured):
 def _(e, measured):
     with crew(e, AT_ONCE, e.part(5000)) as workers, measured():
         at_once(lambda one: one.beat(load=dict.fromkeys(one.shards, 1.5)), workers)
+
+
+@attack("workers", f"PUT {MEMBER}, of 2,000 new members of one group")
+def _(e, measured):
+    def join(path):
+        ask(e, "PUT", path, {"version": 0, "wait_ms": 0, "topics": [topic], "session_ms": LONG_MS})
+
+    topic, group = e.new_name(), e.new_name()
+    e.add_topics([topic], e.part(10_000))
+    paths = [MEMBER.format(group=group, member=uuid.uuid4()) for _ in range(e.part(2000))]
+    with measured():
+        at_once(join, paths)
+        at_once(lambda path: ask(e, "DELETE", path), paths)
+    delete_topics(e, [[topic]])

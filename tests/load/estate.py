@@ -142,9 +142,9 @@ class Estate:
             self.add("offsets", self.width, groups.OFFSET_COMMIT, 2,
                      [commit(name, [(topic, rows)])])
 
-    def gather(self, group, count, metadata):
+    def gather(self, group, count, metadata, then=None):
         """Lets [count] static members join a classic group. Returns the reply of the leader of the
-        generation that has all."""
+        generation that has all. [then] gets that reply, and the clients of all other members."""
         port = self.cluster.ports[self.cluster.wait_leader()]
         with contextlib.ExitStack() as stack:
             clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
@@ -162,8 +162,11 @@ class Estate:
             self.until(lambda: self.count("core_joins") >= goal, "the joins do not arrive")
             join(0, first.member)
             joined = clients[0].join_end()
-        if len(joined.members) != count:
-            raise RuntimeError(f"{group} has no generation of all members: error {joined.error}")
+            if len(joined.members) != count:
+                raise RuntimeError(
+                    f"{group} has no generation of all members: error {joined.error}")
+            if then is not None:
+                then(joined, clients[1:])
         return joined
 
     def assign(self, group, joined, assignment):
