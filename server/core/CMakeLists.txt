@@ -58,6 +58,7 @@ add_library(core STATIC
     classic/rebalance_end.c
     classic/rebalance_turn.c
     classic/removal.c
+    classic/sync_assignment.c
     classic/sync_group.c
     consumer/applicant.c
     consumer/balance.c
@@ -117,6 +118,7 @@ add_library(core STATIC
     facts/offsets_edit.c
     facts/offsets_index.c
     facts/owners_change.c
+    facts/rehearsal.c
     facts/run_set.c
     facts/runs.c
     facts/shard_labels.c
@@ -137,6 +139,7 @@ add_library(core STATIC
     groups/list_groups.c
     groups/read.c
     groups/reading.c
+    live/backlog.c
     live/brake.c
     live/cause.c
     live/gate.c

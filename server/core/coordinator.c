@@ -11,6 +11,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/hold.h"
 #include "server/core/leadership.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
 #include "server/core/mixed/kinds.h"
@@ -77,6 +78,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     reclaim_init(c);
     nodes_init(c);
     throttle_init(c);
+    backlog_init(c);
     hold_init(c);
     return c;
 }
@@ -93,6 +95,7 @@ void coordinator_free(struct coordinator *c)
     reclaim_close(c);
     nodes_close(c);
     throttle_close(c);
+    backlog_close(c);
     hold_close(c);
     free(c->departed);
     deadlines_close(&c->deadlines);

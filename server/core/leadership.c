@@ -5,6 +5,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/consumer/catalog.h"
 #include "server/core/coordinator.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/live.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
@@ -173,6 +174,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
         reply_deposed(c, call);
     }
     reply_spread_end(c, INT64_MAX);
+    backlog_flush(c);
     proposals_drop(c);
     live_drop_all(c);
     catalog_forget(c);

@@ -91,21 +91,25 @@ enum {
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10, /* of a chunk of a larger decision */
+    LIMIT_CHUNK_MEMBERS = 500,     /* in a chunk of a generation or an assignment */
     LIMIT_TARGET_SHARES = 2000,    /* members in a chunk of a target */
     LIMIT_PATTERN_TOPICS = 50000,  /* that one record lists as matches of regular expressions */
+    LIMIT_REMOVED_SEATS = 1000,    /* that one decision removes from a classic group */
     LIMIT_REMOVED_MEMBERS = 4000,  /* that one record removes; its apply takes 2.5 ms */
     LIMIT_BATCH_CALLS = 256,       /* heartbeats of a group that are decided together */
     LIMIT_BATCH_BYTES = 128 << 10, /* of their records; a batch of this size is closed */
 
     /* How much one turn of the loop looks at, so that no turn takes long. */
     LIMIT_DEADLINES = 4000,
-    LIMIT_SLICE_GROUPS = 2000,    /* groups, by a new leader and by the expiry of offsets */
-    LIMIT_SLICE_MEMBERS = 20000,  /* members, by a new leader */
-    LIMIT_SLICE_SHARES = 2500,    /* members, to prepare a job */
-    LIMIT_SLICE_LOOKS = 20000,    /* members and shards, to compare groups with the topics */
-    LIMIT_SLICE_NAMES = 20000,    /* topics in subscriptions, to find out who may have them */
-    LIMIT_SLICE_CATALOG = 5000,   /* topics, to copy their names for regular expressions */
-    LIMIT_EXPIRE_ROWS = 1000,     /* offsets, by their expiry */
+    LIMIT_SLICE_ANSWERS = 250,   /* calls that have waited for one decision (live/backlog.h), ... */
+    LIMIT_SLICE_BYTES = 1 << 20, /* ... and the bytes of their answers */
+    LIMIT_SLICE_GROUPS = 2000,   /* groups, by a new leader and by the expiry of offsets */
+    LIMIT_SLICE_MEMBERS = 20000, /* members, by a new leader */
+    LIMIT_SLICE_SHARES = 2500,   /* members, to prepare a job */
+    LIMIT_SLICE_LOOKS = 20000,   /* members and shards, to compare groups with the topics */
+    LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, to find out who may have them */
+    LIMIT_SLICE_CATALOG = 5000,  /* topics, to copy their names for regular expressions */
+    LIMIT_EXPIRE_ROWS = 1000,    /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass (topics/shard_pass.h) */
 
     /* Costly calls of members take turns (live/throttle.h). */

@@ -84,6 +84,10 @@ add_executable(check_heartbeats classic/check_heartbeats.c)
 target_link_libraries(check_heartbeats PRIVATE core_rig core core_allocations)
 add_test(NAME core.classic.heartbeats COMMAND check_heartbeats)
 
+add_executable(check_crowd classic/check_crowd.c)
+target_link_libraries(check_crowd PRIVATE core_rig core)
+add_test(NAME core.classic.crowd COMMAND check_crowd)
+
 add_executable(check_beats worker/check_beats.c)
 target_link_libraries(check_beats PRIVATE core_rig core core_allocations)
 add_test(NAME core.beats COMMAND check_beats)

@@ -93,16 +93,17 @@ bool apply_named_commit(struct state *state,
                         uint64_t member,
                         const struct record_offset *offset);
 
-/* Decodes the chunks of this type that are staged for a generation of the group. The bodies borrow
- * from the chunks. They are in the arena, which must have no limit. */
-struct staged_bodies {
-    const void **bodies;
-    int count;
-};
-struct staged_bodies apply_staged_bodies(const struct state *state,
-                                         struct arena *arena,
-                                         uint64_t group,
+/* Returns the rehearsal (facts/rehearsal.h) of all chunks of this type that are staged for a
+ * generation of the group. The caller frees it. */
+struct rehearsal *apply_staged_rehearsal(struct state *state,
+                                         const struct group *group,
                                          int32_t generation,
                                          enum record_type type);
+/* Adds the body of one chunk to a rehearsal. */
+void apply_rehearse(const struct state *state,
+                    const struct group *group,
+                    struct rehearsal *rehearsal,
+                    enum record_type type,
+                    const void *body);
 
 #endif

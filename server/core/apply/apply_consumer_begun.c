@@ -204,8 +204,7 @@ static void begin(struct apply *apply,
     }
     for (int32_t i = 0; i < count; i++) {
         keep_revoked(apply, group, group->members[i], &brought[i], arena);
-        editions_drop(editions, old[i],
-                      old[i]->made); /* [brought] has borrowed its bytes until now */
+        member_drop(editions, old[i]); /* [brought] has borrowed its bytes until now */
     }
     group_set_text(editions, &group->protocol_name, SPAN_NULL);
     free(old);

@@ -4,16 +4,16 @@
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
 #include "server/core/apply/chronicle.h"
+#include "server/core/facts/rehearsal.h"
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
  * members of the old one. */
-static void add_members(struct apply *apply,
+static void add_members(const struct state *state,
                         const struct group *group,
                         struct group *next,
                         const struct record_member *list,
                         int32_t count)
 {
-    struct state *state = apply->state;
     for (int32_t i = 0; i < count; i++) {
         const struct record_member *from = &list[i];
         const struct member *old = from->id == 0 ? NULL : group_member_by_id(group, from->id);
@@ -26,10 +26,6 @@ static void add_members(struct apply *apply,
             group_member_by_instance(next, facts.instance_id) != NULL) {
             continue;
         }
-        if (facts.id == 0) {
-            facts.id = state->next_id++;
-            apply->verdict.id = facts.id;
-        }
         facts.place = (uint32_t)next->members_count;
         facts.assignment = SPAN_NULL;
         facts.late_ms = 0;
@@ -37,16 +33,51 @@ static void add_members(struct apply *apply,
     }
 }
 
-/* Replaces the members of [group] by those of [next], and removes their pending ids. */
-static void take_members(struct editions *editions, struct group *group, struct group *next)
+/* If a member is listed twice, it gets the last of these assignments. */
+static void add_shares(const struct group *group,
+                       struct member_share *shares,
+                       const struct record_member_assignment *list,
+                       int32_t count)
 {
-    group_clear_members(editions, group);
-    for (int32_t i = 0; i < next->members_count; i++) {
-        group_remove_pending(editions, group, next->members[i]->member_id);
-        group_add_member(group, next->members[i]);
+    for (int32_t i = 0; i < count; i++) {
+        const struct member *member = group_member_by_id(group, list[i].member);
+        if (member != NULL) {
+            struct member_share *share = &shares[group_position(group, member)];
+            member_share_free(*share);
+            *share = member_share_new(member, list[i].assignment);
+        }
     }
-    editions_drop(editions, next->members, editions->current);
-    group_index_free(next);
+}
+
+void apply_rehearse(const struct state *state,
+                    const struct group *group,
+                    struct rehearsal *rehearsal,
+                    enum record_type type,
+                    const void *body)
+{
+    if (type == RECORD_MEMBERS_STAGED) {
+        const struct record_members_staged *chunk = body;
+        add_members(state, group, &rehearsal->next, chunk->members, chunk->members_count);
+    } else {
+        const struct record_assignments_staged *chunk = body;
+        add_shares(group, rehearsal->shares, chunk->assignments, chunk->assignments_count);
+    }
+}
+
+/* Gives ids to the new members of [next], and removes their pending ids from [group]. */
+static void admit_members(struct apply *apply, struct group *group, struct group *next)
+{
+    struct state *state = apply->state;
+    for (int32_t i = 0; i < next->members_count; i++) {
+        struct member *member = next->members[i];
+        if (member->id == 0) {
+            apply->verdict.id = state->next_id++;
+            group_number_member(next, member, apply->verdict.id);
+        }
+        if (group->pending_count > 0) {
+            group_remove_pending(&state->editions, group, member->member_id);
+        }
+    }
 }
 
 static void begin_generation(struct apply *apply,
@@ -84,63 +115,35 @@ void apply_generation(struct apply *apply, const void *body)
         state_drop_staged(state, id);
         return;
     }
-    struct arena chunks;
-    arena_init(&chunks, SIZE_MAX);
-    struct staged_bodies staged =
-        apply_staged_bodies(state, &chunks, id, record->generation, RECORD_MEMBERS_STAGED);
     struct group *group = state_edit_group(state, slot);
     int32_t before = group->members_count;
-    struct group next = {.id = id};
-    for (int i = 0; i < staged.count; i++) {
-        const struct record_members_staged *chunk = staged.bodies[i];
-        add_members(apply, group, &next, chunk->members, chunk->members_count);
-    }
-    add_members(apply, group, &next, record->members, record->members_count);
-    chronicle_generation(state, group, &next, record);
-    take_members(&state->editions, group, &next);
+    struct rehearsal *rehearsal =
+        apply_staged_rehearsal(state, group, record->generation, RECORD_MEMBERS_STAGED);
+    add_members(state, group, &rehearsal->next, record->members, record->members_count);
+    admit_members(apply, group, &rehearsal->next);
+    chronicle_generation(state, group, &rehearsal->next, record);
+    group_adopt_members(&state->editions, group, &rehearsal->next);
     begin_generation(apply, group, record, before);
     chronicle_progress(state, group);
     state_update_group(state, group, before);
     state_drop_staged(state, id);
-    arena_close(&chunks);
+    rehearsal_free(rehearsal);
 }
 
-static void note_assignments(const struct group *group,
-                             struct span *assignments,
-                             const struct record_member_assignment *list,
-                             int32_t count)
+static void assign(struct state *state, struct group *group, const struct record_assignment *record)
 {
-    for (int32_t i = 0; i < count; i++) {
-        const struct member *member = group_member_by_id(group, list[i].member);
-        if (member != NULL) {
-            assignments[group_position(group, member)] = list[i].assignment;
+    struct rehearsal *rehearsal =
+        apply_staged_rehearsal(state, group, record->generation, RECORD_ASSIGNMENTS_STAGED);
+    add_shares(group, rehearsal->shares, record->assignments, record->assignments_count);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        struct member_share share = rehearsal->shares[i];
+        if (span_is_null(share.assignment)) {
+            share = member_share_new(group->members[i], SPAN_EMPTY);
         }
+        group_assign_member(group, group->members[i], share);
     }
-}
-
-static void assign(struct state *state,
-                   struct group *group,
-                   const struct record_assignment *record,
-                   struct arena *chunks)
-{
-    struct staged_bodies staged = apply_staged_bodies(state, chunks, group->id, record->generation,
-                                                      RECORD_ASSIGNMENTS_STAGED);
-    struct span *assignments =
-        arena_alloc(chunks, (size_t)group->members_count * sizeof *assignments);
-    for (int32_t i = 0; i < group->members_count; i++) {
-        assignments[i] = SPAN_EMPTY;
-    }
-    for (int i = 0; i < staged.count; i++) {
-        const struct record_assignments_staged *chunk = staged.bodies[i];
-        note_assignments(group, assignments, chunk->assignments, chunk->assignments_count);
-    }
-    note_assignments(group, assignments, record->assignments, record->assignments_count);
-    for (int32_t i = 0; i < group->members_count; i++) {
-        const struct member *old = group->members[i];
-        struct member *member =
-            member_with(old, group->id, state->editions.current, old->place, assignments[i]);
-        group_replace_member(&state->editions, group, old, member);
-    }
+    rehearsal->shares_count = 0; /* the members have them now */
+    rehearsal_free(rehearsal);
     group->has_assignment = true;
     chronicle_progress(state, group);
     state_update_group(state, group, group->members_count);
@@ -162,10 +165,7 @@ void apply_assignment(struct apply *apply, const void *body)
     } else if (facts->is_changed) {
         apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
     } else if (!facts->has_assignment) {
-        struct arena chunks;
-        arena_init(&chunks, SIZE_MAX);
-        assign(state, state_edit_group(state, slot), record, &chunks);
-        arena_close(&chunks);
+        assign(state, state_edit_group(state, slot), record);
     }
     state_drop_staged(state, facts->id);
 }

@@ -3,17 +3,25 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/facts/rehearsal.h"
 
 static bool is_of(const struct staged *staged, int32_t generation, enum record_type type)
 {
     return staged->generation == generation && staged->type == type;
 }
 
-struct staged_bodies apply_staged_bodies(const struct state *state,
-                                         struct arena *arena,
-                                         uint64_t group,
-                                         int32_t generation,
-                                         enum record_type type)
+struct staged_bodies {
+    const void **bodies;
+    int count;
+};
+
+/* Decodes the chunks of this type that are staged for a generation of the group. The bodies borrow
+ * from the chunks. */
+static struct staged_bodies bodies_of(const struct state *state,
+                                      struct arena *arena,
+                                      uint64_t group,
+                                      int32_t generation,
+                                      enum record_type type)
 {
     struct staged_bodies found = {NULL, 0};
     size_t count = 0;
@@ -30,6 +38,35 @@ struct staged_bodies apply_staged_bodies(const struct state *state,
         }
     }
     return found;
+}
+
+static struct staged *first_of(const struct state *state, uint64_t group)
+{
+    struct staged *staged = state->staged;
+    while (staged != NULL && staged->group != group) {
+        staged = staged->next;
+    }
+    return staged;
+}
+
+struct rehearsal *apply_staged_rehearsal(struct state *state,
+                                         const struct group *group,
+                                         int32_t generation,
+                                         enum record_type type)
+{
+    struct staged *first = first_of(state, group->id);
+    if (first != NULL && is_of(first, generation, type) &&
+        rehearsal_holds(first->rehearsal, group)) {
+        struct rehearsal *ready = first->rehearsal;
+        first->rehearsal = NULL;
+        return ready;
+    }
+    struct rehearsal *rehearsal = rehearsal_new(group, type);
+    struct staged_bodies chunks = bodies_of(state, &state->arena, group->id, generation, type);
+    for (int i = 0; i < chunks.count; i++) {
+        apply_rehearse(state, group, rehearsal, type, chunks.bodies[i]);
+    }
+    return rehearsal;
 }
 
 static void stage(struct apply *apply, uint64_t group, int32_t generation, enum record_type type)
@@ -52,6 +89,23 @@ static void stage(struct apply *apply, uint64_t group, int32_t generation, enum 
     state_stage(state, &facts, apply->bytes);
 }
 
+static void stage_and_rehearse(struct apply *apply,
+                               const struct group *group,
+                               int32_t generation,
+                               enum record_type type,
+                               const void *body)
+{
+    struct state *state = apply->state;
+    stage(apply, group->id, generation, type);
+    struct staged *first = first_of(state, group->id);
+    if (first->next == NULL) { /* it is this chunk, since that stands last */
+        first->rehearsal = rehearsal_new(group, type);
+    }
+    if (rehearsal_holds(first->rehearsal, group)) {
+        apply_rehearse(state, group, first->rehearsal, type, body);
+    }
+}
+
 void apply_members_staged(struct apply *apply, const void *body)
 {
     const struct record_members_staged *record = body;
@@ -64,7 +118,7 @@ void apply_members_staged(struct apply *apply, const void *body)
     } else if (record->generation <= slot->facts->generation) {
         apply->verdict.error = KAFKA_ILLEGAL_GENERATION;
     } else {
-        stage(apply, slot->facts->id, record->generation, RECORD_MEMBERS_STAGED);
+        stage_and_rehearse(apply, slot->facts, record->generation, RECORD_MEMBERS_STAGED, body);
     }
 }
 
@@ -82,7 +136,7 @@ void apply_assignments_staged(struct apply *apply, const void *body)
                group->is_changed || group->has_assignment) {
         apply->verdict.error = KAFKA_ILLEGAL_GENERATION;
     } else {
-        stage(apply, group->id, record->generation, RECORD_ASSIGNMENTS_STAGED);
+        stage_and_rehearse(apply, group, record->generation, RECORD_ASSIGNMENTS_STAGED, body);
     }
 }
 
@@ -102,7 +156,7 @@ void apply_part(struct apply *apply, const void *body)
     if (!record->is_last) {
         return;
     }
-    struct staged_bodies parts = apply_staged_bodies(state, &state->arena, group, 0, RECORD_PART);
+    struct staged_bodies parts = bodies_of(state, &state->arena, group, 0, RECORD_PART);
     for (int i = 0; i < parts.count; i++) {
         const struct record_part *part = parts.bodies[i];
         buf_append(&apply->whole, part->bytes.data, part->bytes.len);

@@ -82,6 +82,7 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
+    struct backlog *backlog;                  /* live/backlog.c */
     struct holds *holds;                      /* consumer/hold.c */
     struct departed *departed;                /* worker/departed.c; NULL: no worker has left */
     struct throttle *throttle;                /* live/throttle.c */

@@ -47,6 +47,9 @@ void join_answer_current(struct coordinator *c,
                          const struct group_slot *slot,
                          const struct member *member,
                          struct call *call);
+/* The same for the leader of a large group, whose list of members is made in slices. If the members
+ * change meanwhile, it gets REBALANCE_IN_PROGRESS. */
+void join_answer_in_slices(struct coordinator *c, const struct group *group, struct call *call);
 /* Answers with an error and this member id; SPAN_EMPTY: none. */
 void join_refuse(struct coordinator *c, struct call *call, int16_t error, struct span member_id);
 

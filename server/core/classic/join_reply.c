@@ -53,6 +53,63 @@ void join_answer_current(struct coordinator *c,
     join_answer(c, call, &answer);
 }
 
+/* Finds the group, which may have changed during a pause. NULL: it has lost a member, or the
+ * generation is over. */
+static const struct group *find_unchanged(const struct coordinator *c,
+                                          uint64_t id,
+                                          int32_t generation)
+{
+    const struct group_slot *slot = state_group_by_id(c->state, id);
+    const struct group *group = slot == NULL ? NULL : slot->facts;
+    bool is_unchanged = group != NULL && group->generation == generation && !group->is_changed &&
+                        group->consumer == NULL && group->leader != 0;
+    return is_unchanged ? group : NULL;
+}
+
+/* What the leader's call has waited for. */
+struct awaited {
+    uint64_t group;
+    int32_t generation;
+};
+
+static const void *make_for_leader(struct coordinator *c, struct call *call)
+{
+    const struct awaited *awaited = call->response;
+    struct join_group_response *response = reply_new(call, join_group_response_schema());
+    const struct group *group = find_unchanged(c, awaited->group, awaited->generation);
+    if (group != NULL) {
+        response->generation_id = group->generation;
+        response->protocol_type = arena_copy(call->arena, group->protocol_type);
+        response->protocol_name = arena_copy(call->arena, group->protocol_name);
+        response->leader =
+            arena_copy(call->arena, group_member_by_id(group, group->leader)->member_id);
+        response->member_id = response->leader;
+        response->members_count = group->members_count;
+        response->members =
+            reply_elements(call, join_group_response_member_schema(), group->members_count);
+        group = find_unchanged(c, awaited->group, awaited->generation);
+    }
+    for (int32_t i = 0; group != NULL && i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        struct join_group_response_member *listed = &response->members[i];
+        listed->member_id = arena_copy(call->arena, member->member_id);
+        listed->group_instance_id = arena_copy(call->arena, member->instance_id);
+        listed->metadata = arena_copy(call->arena, group_member_metadata(group, member));
+        if (pace_step(call->pace, member->bytes)) {
+            group = find_unchanged(c, awaited->group, awaited->generation);
+        }
+    }
+    return group != NULL ? response : call->kind->error(call, KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+void join_answer_in_slices(struct coordinator *c, const struct group *group, struct call *call)
+{
+    struct awaited *awaited = arena_alloc(call->arena, sizeof *awaited);
+    *awaited = (struct awaited){group->id, group->generation};
+    call->response = awaited;
+    reply_make(c, call, make_for_leader);
+}
+
 void join_refuse(struct coordinator *c, struct call *call, int16_t error, struct span member_id)
 {
     struct join_group_response *response = reply_new(call, join_group_response_schema());

@@ -13,8 +13,8 @@
 #include "server/core/live/live.h"
 #include "server/core/live/seat_view.h"
 
-/* The log names so many of those in one call that are no members. */
-enum { LOGGED_STRANGERS = 10 };
+/* The log names so many of the members that leave with one call, and of those that are none. */
+enum { LOGGED_MEMBERS = 100, LOGGED_STRANGERS = 10 };
 
 /* A member that is to leave, as a call of any version names it. */
 struct departure {
@@ -52,31 +52,28 @@ static struct seat *find_leaving(struct coordinator *c,
     struct live_group *live = slot->live;
     *error = KAFKA_NONE;
     struct span member_id = departure->member_id;
-    const struct seat *named = seat_find(live, member_id);
-    if (!span_is_null(departure->instance_id) && (named == NULL || named->kind != SEAT_PENDING)) {
+    struct seat *seat = seat_find(live, member_id);
+    if (!span_is_null(departure->instance_id) && (seat == NULL || seat->kind != SEAT_PENDING)) {
         if (member_id.len > 0) {
             *error = seat_check_instance(c, slot, departure->instance_id, member_id);
         } else {
             const struct member *holder =
                 group_member_by_instance(slot->facts, departure->instance_id);
             struct seat *candidate = seat_find_candidate(live, departure->instance_id);
-            member_id = holder != NULL      ? holder->member_id
-                        : candidate != NULL ? seat_id(candidate)
-                                            : SPAN_EMPTY;
+            seat = holder != NULL ? seat_find(live, holder->member_id) : candidate;
         }
     }
-    struct seat *seat = *error == KAFKA_NONE ? seat_find(live, member_id) : NULL;
     if (seat == NULL && *error == KAFKA_NONE) {
         *error = KAFKA_UNKNOWN_MEMBER_ID;
     }
-    return seat;
+    return *error == KAFKA_NONE ? seat : NULL;
 }
 
 /* True: one of the members is being removed already, and the call waits for that (R6, removal in
  * flight). */
 static bool must_wait(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
-    for (int32_t i = 0; i < departures_count(call); i++) {
+    for (int32_t i = 0; slot->live->removals != NULL && i < departures_count(call); i++) {
         struct departure departure = departure_at(call, i);
         const struct seat *seat = seat_find(slot->live, departure.member_id);
         const struct member *holder =
@@ -143,7 +140,8 @@ static void log_refused(struct coordinator *c,
 static bool dismiss(struct coordinator *c,
                     struct seat *seat,
                     const struct call *call,
-                    const struct departure *departure)
+                    const struct departure *departure,
+                    int32_t *dismissed)
 {
     const struct member *member = seat_member(seat);
     if (member != NULL && consumer_is_dismissed(member)) {
@@ -154,7 +152,9 @@ static bool dismiss(struct coordinator *c,
         departure->member_id.len == 0 ||
         (member != NULL && member->consumer != NULL && !member->consumer->is_classic);
     enum rebalance_cause cause = is_operator ? CAUSE_OPERATOR : CAUSE_LEAVE;
-    log_left(c, seat, call, departure->reason);
+    if ((*dismissed)++ < LOGGED_MEMBERS) {
+        log_left(c, seat, call, departure->reason);
+    }
     if (seat->kind == SEAT_CANDIDATE) {
         bool is_fact = seat->was_pending;
         seat_reject(c, seat, KAFKA_UNKNOWN_MEMBER_ID, cause);
@@ -171,6 +171,7 @@ static bool dismiss_all(struct coordinator *c,
                         struct leave_group_response *response)
 {
     bool is_deferred = false;
+    int32_t dismissed = 0;
     int32_t strangers = 0;
     int32_t count = departures_count(call);
     if (call->api_version >= 3) {
@@ -184,7 +185,7 @@ static bool dismiss_all(struct coordinator *c,
         if (seat != NULL && seat->removal != CAUSE_NONE) {
             error = KAFKA_UNKNOWN_MEMBER_ID; /* the call names it twice */
         } else if (seat != NULL) {
-            is_deferred = dismiss(c, seat, call, &departure) || is_deferred;
+            is_deferred = dismiss(c, seat, call, &departure, &dismissed) || is_deferred;
         } else if (strangers++ < LOGGED_STRANGERS) {
             log_refused(c, slot, call, &departure, error);
         }
@@ -195,6 +196,12 @@ static bool dismiss_all(struct coordinator *c,
         response->members[i].member_id = departure.member_id;
         response->members[i].group_instance_id = departure.instance_id;
         response->members[i].error_code = error;
+    }
+    if (dismissed > LOGGED_MEMBERS) {
+        effects_log(&c->effects, EFFECT_INFO, "members_left group=%s more=%d by=%s host=%s",
+                    effect_text(&c->effects, slot->facts->name), dismissed - LOGGED_MEMBERS,
+                    effect_text(&c->effects, call->client_id),
+                    effect_text(&c->effects, call->client_host));
     }
     return is_deferred;
 }

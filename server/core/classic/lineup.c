@@ -1,7 +1,9 @@
 #include "server/core/classic/lineup.h"
 
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
 #include "server/core/live/brake.h"
-#include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/seat_view.h"
@@ -73,35 +75,43 @@ static struct record_member record_of(const struct seat_view *view)
     return record;
 }
 
-void lineup_write(struct coordinator *c,
-                  struct live_group *live,
-                  const struct lineup *lineup,
-                  struct record_generation *record)
+struct lineup_writer *lineup_writer_new(const struct lineup *lineup,
+                                        int32_t generation,
+                                        struct span protocol_name)
 {
-    struct record_member *members =
-        arena_alloc(&c->effects.arena, (size_t)lineup->count * sizeof *members);
-    size_t bytes = 0;
-    record->members = members;
+    struct lineup_writer *writer =
+        malloc(sizeof *writer + (size_t)lineup->count * sizeof(struct seat *) + protocol_name.len);
+    ensure(writer != NULL);
+    void *name = memcpy(writer->seats + lineup->count, protocol_name.data, protocol_name.len);
+    writer->generation = generation;
+    writer->leader = lineup->leader;
+    writer->written = 0;
+    writer->count = lineup->count;
+    writer->protocol_name = span_of(name, protocol_name.len);
     for (int32_t i = 0; i < lineup->count; i++) {
-        members[i] = record_of(&lineup->views[i]);
-        size_t more = bytes_of(&members[i]);
-        bool is_full = bytes > 0 && bytes + more > LIMIT_CHUNK_BYTES;
-        if (is_full) {
-            struct record_members_staged staged = {
-                .group = record->group,
-                .generation = record->generation,
-                .members = record->members,
-                .members_count = record->members_count,
-            };
-            struct buf records = BUF_EMPTY;
-            record_append(&records, RECORD_MEMBERS_STAGED, &staged);
-            gate_propose(c, live, &records, NULL, NULL);
-            live->generation_tried = record->generation;
-            record->members += record->members_count;
-            record->members_count = 0;
-            bytes = 0;
-        }
-        bytes += more;
-        record->members_count++;
+        writer->seats[i] = lineup->views[i].seat;
     }
+    return writer;
+}
+
+struct record_member *lineup_write(struct coordinator *c,
+                                   struct lineup_writer *writer,
+                                   int32_t *count)
+{
+    int32_t most = writer->count - writer->written;
+    most = most < LIMIT_CHUNK_MEMBERS ? most : LIMIT_CHUNK_MEMBERS;
+    struct record_member *members =
+        arena_alloc_raw(&c->effects.arena, (size_t)most * sizeof *members);
+    size_t bytes = 0;
+    for (*count = 0; *count < most; ++*count, writer->written++) {
+        struct seat *seat = writer->seats[writer->written];
+        struct seat_view view = seat_view(seat, seat_member(seat));
+        members[*count] = record_of(&view);
+        bytes += bytes_of(&members[*count]);
+        bool is_full = *count > 0 && bytes > LIMIT_CHUNK_BYTES;
+        if (is_full) {
+            break;
+        }
+    }
+    return members;
 }

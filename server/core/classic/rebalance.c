@@ -117,8 +117,14 @@ static void sync_due(void *ctx, struct deadline *deadline)
 
 void rebalance_arm_sync(struct coordinator *c, struct live_group *live)
 {
+    const struct group *group = live->slot->facts;
+    int32_t longest_ms = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        int32_t timeout_ms = group->members[i]->rebalance_timeout_ms;
+        longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+    }
     live->sync_due.fire = sync_due;
-    deadline_set(&c->deadlines, &live->sync_due, c->now_ms + rebalance_timeout_ms(c, live));
+    deadline_set(&c->deadlines, &live->sync_due, c->now_ms + longest_ms);
 }
 
 bool rebalance_is_churn(const struct live_group *live, const struct member *member)

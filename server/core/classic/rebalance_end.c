@@ -8,6 +8,7 @@
 #include "server/core/classic/join.h"
 #include "server/core/classic/lineup.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
@@ -30,6 +31,8 @@ static void answer_joins(struct coordinator *c,
         .protocol_name = protocol_name,
         .leader = leader,
     };
+    const struct group *group = live->slot->facts;
+    bool is_large = backlog_is_needed(group);
     /* The leader is answered first, since its list of members borrows from the other JoinGroups. */
     for (int32_t n = 0; n < lineup->count; n++) {
         int32_t i = n == 0 ? lineup->leader : n <= lineup->leader ? n - 1 : n;
@@ -41,7 +44,13 @@ static void answer_joins(struct coordinator *c,
         answer.member_id = view->member_id;
         answer.members = i == lineup->leader ? lineup->views : NULL;
         answer.members_count = lineup->count;
-        join_answer(c, join, &answer);
+        if (!is_large) {
+            join_answer(c, join, &answer);
+        } else if (i == lineup->leader) {
+            join_answer_in_slices(c, group, join);
+        } else {
+            backlog_add(c, group, view->member, join, join_answer_current);
+        }
         bool never_learns =
             join->gone && join_request_is_without_id(join) && view->seat->kind == SEAT_MEMBER;
         if (never_learns) {
@@ -55,6 +64,9 @@ static void answer_joins(struct coordinator *c,
 static void dismiss_absent(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
+    if ((int32_t)live->by_id.count - live->pending == group->members_count) {
+        return; /* each member has a seat, so no other is left */
+    }
     for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
         next = seat->next;
         if (seat->kind == SEAT_PENDING || group_find_member(group, seat_id(seat)) != NULL) {
@@ -73,21 +85,27 @@ static void dismiss_absent(struct coordinator *c, struct live_group *live)
     }
 }
 
-/* Gives the members of the new generation their seats. */
-static void seat_members(struct coordinator *c, struct live_group *live)
+/* Gives the members of the new generation their seats, and returns them. */
+static struct lineup seat_members(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
+    struct lineup lineup = {.count = group->members_count};
+    lineup.views = arena_alloc_raw(&c->effects.arena, (size_t)lineup.count * sizeof *lineup.views);
     live->vote_is_known = false;
+    struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
-        struct seat *seat = seat_find(live, member->member_id);
+        seat = seat_find_behind(live, seat, member->member_id);
         ensure(seat != NULL);
         bool was_here = seat->kind == SEAT_CANDIDATE || seat->join != NULL;
         if (was_here) {
             seat_become_member(c, seat, member);
         }
         seat->has_synced = false;
+        lineup.views[i] = seat_view(seat, member);
+        lineup.leader = member->id == group->leader ? i : lineup.leader;
     }
+    return lineup;
 }
 
 static void log_begun(struct coordinator *c, const struct live_group *live)
@@ -114,7 +132,7 @@ static void generation_done(struct coordinator *c,
     c->counters.generations++;
     durations_add(&c->counters.join_phases, (c->now_ms - live->started_ms) * 1000);
     dismiss_absent(c, live);
-    seat_members(c, live);
+    struct lineup lineup = seat_members(c, live);
     live->stage = REBALANCE_IDLE;
     if (group->members_count == 0) {
         cause_log_empty(c, live);
@@ -123,11 +141,6 @@ static void generation_done(struct coordinator *c,
     log_begun(c, live);
     cause_forgive(live);
     rebalance_arm_sync(c, live);
-    struct lineup lineup = {.leader = 0};
-    lineup.views = seat_views(c, live, &lineup.count);
-    for (int32_t i = 0; i < lineup.count; i++) {
-        lineup.leader = lineup.views[i].member->id == group->leader ? i : lineup.leader;
-    }
     answer_joins(c, live, &lineup, group->generation, lineup.views[lineup.leader].member_id,
                  group->protocol_name);
 }
@@ -138,6 +151,7 @@ static void generation_given_up(struct coordinator *c,
                                 struct live_group *live,
                                 const struct decision *decision)
 {
+    live_forget_lineup(live);
     for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
         next = seat->next;
         if (decision->is_void && seat->kind == SEAT_CANDIDATE) {
@@ -154,29 +168,77 @@ static void generation_given_up(struct coordinator *c,
 
 /* ---- The decision ---- */
 
-static void propose(struct coordinator *c, struct live_group *live, const struct lineup *lineup)
+static void propose_next(struct coordinator *c, struct live_group *live);
+
+static void chunk_done(struct coordinator *c,
+                       struct live_group *live,
+                       const struct decision *decision)
 {
-    const struct group *group = live->slot->facts;
-    bool is_empty = lineup->count == 0;
+    (void)decision;
+    if (live->lineup != NULL) {
+        propose_next(c, live);
+    } else { /* the chunk has taken too long, and the JoinGroups were answered */
+        struct decision ended = {.error = KAFKA_COORDINATOR_NOT_AVAILABLE, .is_void = true};
+        generation_given_up(c, live, &ended);
+    }
+}
+
+/* The next chunk is written when this one has been applied. So no turn writes much, and the
+ * proposals of other groups need not wait for all chunks. */
+static void propose_chunk(struct coordinator *c,
+                          struct live_group *live,
+                          const struct record_generation *record)
+{
+    struct record_members_staged staged = {
+        .group = record->group,
+        .generation = record->generation,
+        .members = record->members,
+        .members_count = record->members_count,
+    };
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_MEMBERS_STAGED, &staged);
+    live->generation_tried = record->generation;
+    gate_propose(c, live, &records, chunk_done, generation_given_up);
+}
+
+/* Proposes the generation, or its next chunk (R8, large decisions). */
+static void propose_next(struct coordinator *c, struct live_group *live)
+{
+    struct lineup_writer *writer = live->lineup; /* NULL: the generation has no members */
     struct record_generation record = {
-        .group = group->id,
-        .generation = live_next_generation(live),
+        .group = live->slot->facts->id,
+        .generation = writer == NULL ? live_next_generation(live) : writer->generation,
         .protocol_type = protocols_type(live),
         .cause = (int8_t)live->cause,
     };
     cause_tell(c, live, &record);
-    if (!is_empty) {
-        record.leader = lineup->views[lineup->leader].member_id;
-        record.protocol_name = protocols_elect(lineup->views, lineup->count);
-        ensure(!span_is_null(record.protocol_name)); /* protocols_accept() has let no other in */
-        lineup_write(c, live, lineup, &record);
+    if (writer != NULL) {
+        record.leader = seat_id(writer->seats[writer->leader]);
+        record.protocol_name = writer->protocol_name;
+        record.members = lineup_write(c, writer, &record.members_count);
+        if (writer->written < writer->count) {
+            propose_chunk(c, live, &record);
+            return;
+        }
     }
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GENERATION, &record);
+    gate_propose(c, live, &records, generation_done, generation_given_up);
+    live_forget_lineup(live);
+}
+
+static void propose(struct coordinator *c, struct live_group *live, const struct lineup *lineup)
+{
+    ensure(live->lineup == NULL);
+    if (lineup->count > 0) {
+        struct span protocol_name = protocols_elect(lineup->views, lineup->count);
+        ensure(!span_is_null(protocol_name)); /* protocols_accept() has let no other in */
+        live->lineup = lineup_writer_new(lineup, live_next_generation(live), protocol_name);
+    }
     live->stage = REBALANCE_GENERATING;
     live->is_overdue = false;
     deadline_clear(&c->deadlines, &live->join_due);
-    gate_propose(c, live, &records, generation_done, generation_given_up);
+    propose_next(c, live);
 }
 
 /* Only static members are left, and none of them has joined again. Then the group waits for them
@@ -204,6 +266,9 @@ static bool wait_for_static(struct coordinator *c, struct live_group *live, stru
  * but did not count when the others joined (join_check.c). */
 static void dismiss_excess(struct coordinator *c, struct live_group *live)
 {
+    if (live->slot->facts->members_count + live->candidates <= c->limits.group_size_max) {
+        return;
+    }
     int32_t count;
     struct seat_view *views = seat_views(c, live, &count);
     int64_t kept = 0;

@@ -1,6 +1,6 @@
 /* Removals from a classic group: of members that leave or whose sessions have ended, and of ids
  * that were handed out and not used. All that are flagged when the turn comes go together, so they
- * cost one record and one rebalance. */
+ * cost one rebalance, and one record for every LIMIT_REMOVED_SEATS. */
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/classic/rebalance.h"
@@ -20,7 +20,9 @@ static void removal_done(struct coordinator *c,
                          const struct decision *decision)
 {
     (void)decision;
-    for (struct seat *seat = live->removals, *next; seat != NULL; seat = next) {
+    struct seat *next = live->removals;
+    for (int32_t n = 0; next != NULL && n < LIMIT_REMOVED_SEATS; n++) {
+        struct seat *seat = next;
         next = seat->next_removal;
         if (!is_still_there(seat)) {
             seat_answer(c, seat, KAFKA_UNKNOWN_MEMBER_ID);
@@ -52,7 +54,8 @@ static bool list_removals(const struct live_group *live,
     size_t bytes = 0;
     for (const struct seat *seat = live->removals; seat != NULL; seat = seat->next_removal) {
         bytes += seat->member_id_len + 16;
-        if (bytes > LIMIT_CHUNK_BYTES) {
+        if (bytes > LIMIT_CHUNK_BYTES ||
+            members->members_count + pending->member_ids_count == LIMIT_REMOVED_SEATS) {
             return false;
         }
         if (seat->kind == SEAT_MEMBER) {
@@ -68,7 +71,8 @@ void removal_propose(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     size_t count = 0;
-    for (const struct seat *seat = live->removals; seat != NULL; seat = seat->next_removal) {
+    for (const struct seat *seat = live->removals; seat != NULL && count < LIMIT_REMOVED_SEATS;
+         seat = seat->next_removal) {
         count++;
     }
     ensure(count > 0);

@@ -26,7 +26,7 @@
 #include "server/core/facts/offsets.h"
 #include "server/core/records/record.h"
 
-/* A member with all of its texts is one allocation. */
+/* A member with its texts is one allocation. Its assignment, which comes later, is another. */
 struct member {
     uint64_t id;             /* a number that is never used again, R7 (interned ids) */
     struct span member_id;   /* the id that the client knows */
@@ -42,15 +42,16 @@ struct member {
     /* In the member's order of preference, R2 (whole generation record). */
     struct record_member_protocol *protocols;
     int32_t protocols_count;
+    uint32_t place; /* ascends in the order of the members, with gaps where members have left */
     /* null: there is none yet; empty: the leader gave nothing to this member. */
     struct span assignment;
     struct consumer_member *consumer; /* NULL in classic groups */
 
     /* Bookkeeping. */
     uint64_t hash;
-    uint32_t place; /* ascends in the order of the members, with gaps where members have left */
-    uint32_t bytes; /* of this allocation */
-    uint32_t made;  /* in which edition (copy on write) */
+    uint64_t head_hash; /* [hash] as far as it is known before the assignment */
+    uint32_t bytes;     /* of both allocations */
+    uint32_t made;      /* in which edition (copy on write) */
 };
 
 /* A member id that was handed out with MEMBER_ID_REQUIRED, and has not joined yet. */
@@ -92,7 +93,8 @@ struct group {
     uint64_t hash;  /* of the row without its offsets; a part of the state's hash */
     uint64_t parts; /* the sum of the hashes of members and pending ids, a part of [hash] */
     uint32_t made;  /* in which edition (copy on write) */
-    int64_t weight; /* weight_of_members(), as the totals have it */
+    uint32_t members_changes;  /* counts when members come, go or are replaced (rehearsal.h) */
+    int64_t weight;            /* weight_of_members(), as the totals have it */
     struct group_index *index; /* finds members and pending ids; NULL while there are few */
     size_t bytes; /* how much members, pending ids and names take, for group.max.metadata.bytes */
 };

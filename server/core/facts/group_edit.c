@@ -14,21 +14,28 @@ uint64_t pending_hash(const struct pending_member *pending, uint64_t group)
     return hash_end(hash);
 }
 
+/* Adds the member to the group's sums, or takes it away ([sign] -1). */
+static void count_member(struct group *group, const struct member *member, int sign)
+{
+    uint64_t times = (uint64_t)(int64_t)sign;
+    group->parts += times * member->hash;
+    group->bytes += times * member->bytes;
+    group->members_changes++;
+}
+
 void group_add_member(struct group *group, struct member *member)
 {
     group->members = memory_grow(group->members, group->members_count, sizeof(struct member *));
     group->members[group->members_count++] = member;
-    group->parts += member->hash;
-    group->bytes += member->bytes;
+    count_member(group, member, 1);
     group_index_add_member(group, member);
 }
 
 static void forget_member(struct editions *editions, struct group *group, struct member *member)
 {
     group_index_remove_member(group, member);
-    group->parts -= member->hash;
-    group->bytes -= member->bytes;
-    editions_drop(editions, member, member->made);
+    count_member(group, member, -1);
+    member_drop(editions, member);
 }
 
 int32_t group_position(const struct group *group, const struct member *member)
@@ -55,11 +62,29 @@ void group_replace_member(struct editions *editions,
     int32_t at = group_position(group, old);
     forget_member(editions, group, group->members[at]);
     group->members[at] = member;
-    group->parts += member->hash;
-    group->bytes += member->bytes;
+    count_member(group, member, 1);
     if (group->index != NULL) {
         group_index_add_member(group, member);
     }
+}
+
+void group_assign_member(struct group *group, struct member *member, struct member_share share)
+{
+    ensure(span_is_null(member->assignment));
+    count_member(group, member, -1);
+    member->assignment = share.assignment;
+    member->bytes += (uint32_t)share.assignment.len;
+    member->hash = share.hash;
+    count_member(group, member, 1);
+}
+
+void group_number_member(struct group *group, struct member *member, uint64_t id)
+{
+    count_member(group, member, -1);
+    member->id = id;
+    member_rehash(member, group->id);
+    count_member(group, member, 1);
+    group_index_add_id(group, member);
 }
 
 /* Moves members together. The array stays as large as it is. */
@@ -107,19 +132,33 @@ int32_t group_remove_members(struct editions *editions,
 void group_clear_members(struct editions *editions, struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
-        forget_member(editions, group, group->members[i]);
+        count_member(group, group->members[i], -1);
+        member_drop(editions, group->members[i]);
     }
+    group_index_clear_members(group);
     group->members_count = 0;
 }
 
 void group_take_members(struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
-        group_index_remove_member(group, group->members[i]);
-        group->parts -= group->members[i]->hash;
-        group->bytes -= group->members[i]->bytes;
+        count_member(group, group->members[i], -1);
     }
+    group_index_clear_members(group);
     group->members_count = 0;
+}
+
+void group_adopt_members(struct editions *editions, struct group *group, struct group *from)
+{
+    group_clear_members(editions, group);
+    free(group->members);
+    group->members = from->members;
+    group->members_count = from->members_count;
+    group->parts += from->parts;
+    group->bytes += from->bytes;
+    group->members_changes++;
+    group_index_adopt(group, from);
+    *from = (struct group){0};
 }
 
 void group_add_pending(struct editions *editions,

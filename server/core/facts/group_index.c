@@ -24,9 +24,16 @@ static int32_t place_at(const void *item)
     return (int32_t)((uintptr_t)item - 1);
 }
 
+static void put_id(struct group_index *index, struct member *member)
+{
+    if (member->id != 0) {
+        table_put(&index->by_id, key_hash_id(member->id), member);
+    }
+}
+
 static void put_member(struct group_index *index, struct member *member)
 {
-    table_put(&index->by_id, key_hash_id(member->id), member);
+    put_id(index, member);
     table_put(&index->by_member_id, key_hash(member->member_id), member);
     if (!span_is_null(member->instance_id)) {
         table_put(&index->by_instance_id, key_hash(member->instance_id), member);
@@ -74,6 +81,34 @@ void group_index_remove_member(struct group *group, const struct member *member)
     }
 }
 
+void group_index_add_id(struct group *group, struct member *member)
+{
+    if (group->index != NULL) {
+        put_id(group->index, member);
+    }
+}
+
+void group_index_clear_members(struct group *group)
+{
+    if (group->index != NULL) {
+        table_close(&group->index->by_id);
+        table_close(&group->index->by_member_id);
+        table_close(&group->index->by_instance_id);
+    }
+}
+
+void group_index_adopt(struct group *group, struct group *from)
+{
+    group_index_free(group);
+    group->index = from->index;
+    from->index = NULL;
+    if (!was_made(group) && group->index != NULL) {
+        for (int32_t i = 0; i < group->pending_count; i++) {
+            put_pending(group, i);
+        }
+    }
+}
+
 void group_index_add_pending(struct group *group, int32_t at)
 {
     if (!was_made(group) && group->index != NULL) {
@@ -93,9 +128,7 @@ void group_index_free(struct group *group)
 {
     struct group_index *index = group->index;
     if (index != NULL) {
-        table_close(&index->by_id);
-        table_close(&index->by_member_id);
-        table_close(&index->by_instance_id);
+        group_index_clear_members(group);
         table_close(&index->pending);
         free(index);
         group->index = NULL;

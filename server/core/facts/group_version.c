@@ -63,7 +63,7 @@ void group_drop(struct editions *editions, struct group *group)
         consumer_drop(editions, group);
     }
     for (int32_t i = 0; i < group->members_count; i++) {
-        editions_drop(editions, group->members[i], group->members[i]->made);
+        member_drop(editions, group->members[i]);
     }
     for (int32_t i = 0; i < group->pending_count; i++) {
         blob_drop(editions, blob_of(group->pending[i].member_id));

@@ -1,5 +1,5 @@
-/* A member's facts are one allocation that never changes. A change makes a new one, so that a
- * snapshot can still read the old one, R17 (frozen snapshots). */
+/* What a snapshot may read of a member never changes. A change makes a new member, R17 (frozen
+ * snapshots). */
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
@@ -10,7 +10,7 @@ static size_t size_of(const struct member *member)
 {
     size_t size = sizeof *member + (size_t)member->protocols_count * sizeof *member->protocols;
     size += member->member_id.len + member->instance_id.len + member->client_id.len;
-    size += member->client_host.len + member->assignment.len;
+    size += member->client_host.len;
     for (int32_t i = 0; i < member->protocols_count; i++) {
         size += member->protocols[i].name.len + member->protocols[i].metadata.len;
     }
@@ -59,7 +59,7 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
     return hash;
 }
 
-uint64_t member_hash(const struct member *member, uint64_t group)
+static uint64_t hash_head(const struct member *member, uint64_t group)
 {
     uint64_t hash = hash_begin(2);
     hash = hash_word(hash, group);
@@ -77,8 +77,37 @@ uint64_t member_hash(const struct member *member, uint64_t group)
         hash = hash_span(hash, member->protocols[i].name);
         hash = hash_span(hash, member->protocols[i].metadata);
     }
-    hash = hash_span(hash, member->assignment);
+    return hash;
+}
+
+static uint64_t hash_rest(uint64_t head, const struct member *member, struct span assignment)
+{
+    uint64_t hash = hash_span(head, assignment);
     return hash_end(member->consumer == NULL ? hash : hash_consumer(hash, member->consumer));
+}
+
+uint64_t member_hash(const struct member *member, uint64_t group)
+{
+    return hash_rest(hash_head(member, group), member, member->assignment);
+}
+
+void member_rehash(struct member *member, uint64_t group)
+{
+    member->head_hash = hash_head(member, group);
+    member->hash = hash_rest(member->head_hash, member, member->assignment);
+}
+
+static struct span copy_assignment(struct span from)
+{
+    if (from.len == 0) {
+        return span_is_null(from) ? SPAN_NULL : SPAN_EMPTY;
+    }
+    return span_of(memory_copy(from.data, from.len), from.len);
+}
+
+static void *memory_of(struct span assignment)
+{
+    return assignment.len == 0 ? NULL : (void *)(uintptr_t)assignment.data;
 }
 
 /* Copies the part for server-assigned groups, if there is one, to the place behind the member.
@@ -112,7 +141,7 @@ static void move_consumer(struct consumer_member *consumer, uint8_t **at)
 struct member *member_new(const struct member *from, uint64_t group, uint32_t made)
 {
     size_t size = size_of(from);
-    ensure(size <= UINT32_MAX);
+    ensure(size + from->assignment.len <= UINT32_MAX);
     struct member *member = malloc(size);
     ensure(member != NULL);
     *member = *from;
@@ -128,25 +157,32 @@ struct member *member_new(const struct member *from, uint64_t group, uint32_t ma
     move_span(&member->instance_id, &at);
     move_span(&member->client_id, &at);
     move_span(&member->client_host, &at);
-    move_span(&member->assignment, &at);
+    member->assignment = copy_assignment(from->assignment);
     if (member->consumer != NULL) {
         move_consumer(member->consumer, &at);
     }
     ensure((size_t)(at - (uint8_t *)member) == size);
-    member->bytes = (uint32_t)size;
+    member->bytes = (uint32_t)(size + from->assignment.len);
     member->made = made;
-    member->hash = member_hash(member, group);
+    member_rehash(member, group);
     return member;
 }
 
-struct member *member_with(const struct member *from,
-                           uint64_t group,
-                           uint32_t made,
-                           uint32_t place,
-                           struct span assignment)
+void member_drop(struct editions *editions, struct member *member)
 {
-    struct member facts = *from;
-    facts.place = place;
-    facts.assignment = assignment;
-    return member_new(&facts, group, made);
+    if (member != NULL) {
+        editions_drop(editions, memory_of(member->assignment), member->made);
+        editions_drop(editions, member, member->made);
+    }
+}
+
+struct member_share member_share_new(const struct member *member, struct span assignment)
+{
+    return (struct member_share){copy_assignment(assignment),
+                                 hash_rest(member->head_hash, member, assignment)};
+}
+
+void member_share_free(struct member_share share)
+{
+    free(memory_of(share.assignment));
 }

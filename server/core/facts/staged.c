@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
-#include "server/core/facts/state_internal.h"
+#include "server/core/facts/rehearsal.h"
 #include "server/core/facts/weight.h"
 #include "server/core/store/hash.h"
 
@@ -45,6 +45,7 @@ void state_drop_staged(struct state *state, uint64_t group)
         *link = staged->next;
         state->rows_hash -= staged->hash;
         state->totals.members_weight -= weight_of_text(staged->len);
+        rehearsal_free(staged->rehearsal);
         editions_drop(&state->editions, staged, staged->made);
     }
     state->staged_last = link;

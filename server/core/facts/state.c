@@ -9,6 +9,7 @@
 #include "rpc/limits.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/owners_change.h"
+#include "server/core/facts/rehearsal.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/timeline.h"
@@ -62,6 +63,7 @@ void state_clear(struct state *state, struct editions *editions)
     }
     for (struct staged *staged = state->staged, *next; staged != NULL; staged = next) {
         next = staged->next;
+        rehearsal_free(staged->rehearsal);
         editions_drop(editions, staged, staged->made);
     }
     acls_drop(editions, &state->acls);

@@ -23,6 +23,7 @@ struct staged {
     uint8_t version;
     uint32_t made;
     uint64_t hash;
+    struct rehearsal *rehearsal; /* rehearsal.h; no fact, and only a group's first chunk has one */
     size_t len;
     uint8_t body[];
 };
@@ -127,13 +128,18 @@ struct offsets_sums state_sum_offsets(const struct group *group);
 
 /* Makes a member with the facts of [from], whose spans may point anywhere. */
 struct member *member_new(const struct member *from, uint64_t group, uint32_t made);
-/* Makes a member with the same facts, but another place and assignment. */
-struct member *member_with(const struct member *from,
-                           uint64_t group,
-                           uint32_t made,
-                           uint32_t place,
-                           struct span assignment);
+void member_drop(struct editions *editions, struct member *member); /* NULL is fine */
 uint64_t member_hash(const struct member *member, uint64_t group);
+/* Computes the member's hashes anew. */
+void member_rehash(struct member *member, uint64_t group);
+
+/* A copy of an assignment that a member is to get, and the hash that it will have then. */
+struct member_share {
+    struct span assignment;
+    uint64_t hash;
+};
+struct member_share member_share_new(const struct member *member, struct span assignment);
+void member_share_free(struct member_share share); /* A zeroed one is fine. */
 
 /* ---- group_index.c ---- */
 
@@ -142,6 +148,11 @@ enum { GROUP_SEARCHED_MAX = 16 }; /* a group with more members and pending ids h
 /* Call these for each change, also in small groups. They make the index when it is needed. */
 void group_index_add_member(struct group *group, struct member *member);
 void group_index_remove_member(struct group *group, const struct member *member);
+/* A member that was added with the id 0 has got its id. */
+void group_index_add_id(struct group *group, struct member *member);
+void group_index_clear_members(struct group *group);
+/* The group had no members, and has now got all those of [from], which gives up its index. */
+void group_index_adopt(struct group *group, struct group *from);
 void group_index_add_pending(struct group *group, int32_t at);
 void group_index_remove_pending(struct group *group, int32_t at);
 void group_index_free(struct group *group);
@@ -165,6 +176,13 @@ void group_replace_member(struct editions *editions,
                           struct group *group,
                           const struct member *old,
                           struct member *member);
+/* Gives an assignment to a member that has none, and takes over [share]. It changes the member in
+ * place, also if a snapshot has it: that reads no assignment where the group had none. */
+void group_assign_member(struct group *group, struct member *member, struct member_share share);
+/* Gives its id to a member that was added with the id 0. */
+void group_number_member(struct group *group, struct member *member, uint64_t id);
+/* Replaces all members by those of [from], which has nothing else, and is empty afterwards. */
+void group_adopt_members(struct editions *editions, struct group *group, struct group *from);
 /* Removes the members with these ids. Returns how many there were. */
 int32_t group_remove_members(struct editions *editions,
                              struct group *group,

@@ -172,6 +172,12 @@ void live_drop_all(struct coordinator *c)
     }
 }
 
+void live_forget_lineup(struct live_group *live)
+{
+    free(live->lineup);
+    live->lineup = NULL;
+}
+
 /* ---- Turns ---- */
 
 void live_mark(struct coordinator *c, struct live_group *live)

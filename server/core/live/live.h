@@ -73,6 +73,8 @@ struct live_group {
     struct deadline grace;    /* until then members_unheard are waited for */
     int32_t generation_tried; /* chunks of this generation may be in the log, so its number cannot
                                * be used again (R8, large decisions) */
+    struct lineup_writer *lineup; /* classic/lineup.h; NULL: no generation is being written */
+    int32_t shares_written;       /* of the assignment (classic/sync_assignment.h) */
 
     /* Why the group rebalances, or will (live/cause.h). */
     enum rebalance_cause cause;
@@ -108,6 +110,10 @@ void live_orphan(struct coordinator *c, struct group_slot *slot);
 /* The node ends: answers parked calls with NOT_COORDINATOR, but not those that a decision in flight
  * is about. */
 void live_stop(struct coordinator *c, struct live_group *live);
+
+/* No further chunk of the generation is written: it is complete, or a seat or a JoinGroup that it
+ * points to has gone. */
+void live_forget_lineup(struct live_group *live);
 
 /* ---- Turns ---- */
 

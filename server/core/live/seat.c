@@ -32,6 +32,14 @@ struct seat *seat_find(const struct live_group *live, struct span member_id)
     return table_find(&live->by_id, key_hash(member_id), has_id, &member_id);
 }
 
+struct seat *seat_find_behind(const struct live_group *live,
+                              const struct seat *before,
+                              struct span member_id)
+{
+    struct seat *next = before == NULL ? live->seats : before->next;
+    return next != NULL && has_id(next, &member_id) ? next : seat_find(live, member_id);
+}
+
 struct seat *seat_find_candidate(const struct live_group *live, struct span instance_id)
 {
     return table_find(&live->by_instance, key_hash(instance_id), has_instance, &instance_id);
@@ -126,6 +134,9 @@ void seat_free(struct coordinator *c, struct seat *seat)
     live->candidates -= seat->kind == SEAT_CANDIDATE;
     live->members_unheard -= seat->is_unheard;
     live->common_is_known = false;
+    if (seat->kind != SEAT_PENDING) {
+        live_forget_lineup(live);
+    }
     free(seat);
 }
 
@@ -220,6 +231,7 @@ struct call *seat_take_join(struct seat *seat)
     live->candidates_joined -= seat->kind == SEAT_CANDIDATE;
     live->bytes -= seat->bytes;
     live->common_is_known = false;
+    live_forget_lineup(live);
     seat->bytes = 0;
     seat->join = NULL;
     call->seat = NULL;

@@ -21,11 +21,12 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
     size_t most = (size_t)group->members_count + (size_t)live->candidates;
     struct seat_view *views = arena_alloc(&c->effects.arena, most * sizeof *views);
     int32_t n = 0;
+    struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
-        struct seat *seat = seat_find(live, group->members[i]->member_id);
+        seat = seat_find_behind(live, seat, group->members[i]->member_id);
         views[n++] = seat_view(seat, group->members[i]);
     }
-    for (struct seat *seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
+    for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
         if (seat->kind == SEAT_CANDIDATE && seat->join != NULL) {
             views[n++] = seat_view(seat, NULL);
         }

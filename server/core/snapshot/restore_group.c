@@ -1,5 +1,3 @@
-#include <stdlib.h>
-
 #include "server/core/facts/timeline.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/restore.h"
@@ -126,7 +124,7 @@ bool restore_consumer_member(struct restoring *r, const void *body)
     struct member *member = r->member;
     bool is_sound = consumer_restore_member(r->state, r->group, member, body);
     r->member = NULL;
-    free(member);
+    member_drop(&r->state->editions, member);
     return is_sound;
 }
 

@@ -123,7 +123,9 @@ static void put_topic(struct encoding *e, const struct topic *topic)
     arena_reset(&e->arena, ARENA_KEPT);
 }
 
-static void put_member(struct encoding *e, const struct member *member)
+/* If the frozen group has no assignment, the loop may be giving one to the member just now
+ * (group_assign_member()). So the field must not be read then. */
+static void put_member(struct encoding *e, const struct group *group, const struct member *member)
 {
     struct snapshot_member row = {
         .id = member->id,
@@ -138,7 +140,7 @@ static void put_member(struct encoding *e, const struct member *member)
         .late_ms = member->late_ms,
         .protocols = member->protocols,
         .protocols_count = member->protocols_count,
-        .assignment = member->assignment,
+        .assignment = group->has_assignment ? member->assignment : SPAN_NULL,
     };
     put(e, SNAPSHOT_MEMBER, &row);
 }
@@ -183,7 +185,7 @@ static uint32_t put_offsets_of_topic(struct encoding *e,
 static void put_members(struct encoding *e, const struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
-        put_member(e, group->members[i]);
+        put_member(e, group, group->members[i]);
         if (group->consumer != NULL) {
             struct snapshot_consumer_member row =
                 consumer_member_row(group, group->members[i], &e->arena);

@@ -290,7 +290,7 @@ enum snapshot_quality snapshot_read(struct state *state, struct span snapshot)
     while (is_sound && !reader_is_failed(&reader) && reader_left(&reader) > 0) {
         is_sound = restore_row(&r, &reader);
     }
-    free(r.member);
+    member_drop(&r.state->editions, r.member);
     if (!is_sound || !r.has_ended) {
         return SNAPSHOT_UNSOUND;
     }

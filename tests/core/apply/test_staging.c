@@ -124,6 +124,41 @@ Test(staging, assignments_come_in_chunks_too)
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, KAFKA_ILLEGAL_GENERATION);
 }
 
+/* The node has done the work of the chunk ahead (facts/rehearsal.h). That must not count now. */
+Test(staging, a_member_that_goes_between_the_chunks_stays_away)
+{
+    uint64_t g = trial_group(&t, "g");
+    trial_generation(&t, g, 1, (const char *const[]){"a", "b", NULL});
+    uint64_t a = trial_member(&t, g, "a")->id;
+    struct record_member kept[] = {{.id = a, .is_kept = true},
+                                   {.id = trial_member(&t, g, "b")->id, .is_kept = true}};
+    trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 2, kept, 2});
+    trial_put(&t, RECORD_MEMBERS_REMOVED,
+              &(struct record_members_removed){.group = g, .members = &a, .members_count = 1});
+    stage(g, 2, "c");
+    close_generation(g, 2, "d");
+    cr_assert_eq(trial_facts(&t, g)->members_count, 3);
+    cr_assert_null(group_find_member(trial_facts(&t, g), text("a")));
+}
+
+/* Forty members have an index, which the group takes over from the chunks. */
+Test(staging, new_members_get_their_ids_at_the_close)
+{
+    uint64_t g = trial_group(&t, "g");
+    for (char name[] = "A"; name[0] < 'A' + 40; name[0]++) {
+        stage(g, 1, name);
+        stage(g, 1, name); /* only the first one counts */
+    }
+    struct record_member_pending pending = {
+        .group = g, .member_id = text("waiting"), .session_timeout_ms = 1};
+    cr_assert_eq(trial_put(&t, RECORD_MEMBER_PENDING, &pending).error, 0);
+    uint64_t before = trial_group(&t, "other");
+    cr_assert_eq(close_generation(g, 1, "last").id, before + 41);
+    const struct group *group = trial_facts(&t, g);
+    cr_assert_eq(group_member_by_id(group, before + 1), group->members[0]);
+    cr_assert_not_null(group_pending(group, text("waiting")));
+}
+
 Test(staging, is_part_of_hash_and_snapshot)
 {
     uint64_t g = trial_group(&t, "g");

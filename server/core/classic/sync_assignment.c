@@ -1,0 +1,187 @@
+#include "server/core/classic/sync_assignment.h"
+
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/call/reply.h"
+#include "server/core/call/room.h"
+#include "server/core/classic/rebalance.h"
+#include "server/core/live/backlog.h"
+#include "server/core/live/gate.h"
+
+/* ---- After apply ---- */
+
+void sync_assignment_tell(struct coordinator *c,
+                          const struct group_slot *slot,
+                          const struct member *member,
+                          struct call *call)
+{
+    const struct group *group = slot->facts;
+    struct sync_group_response *response = reply_new(call, sync_group_response_schema());
+    response->protocol_type = group->protocol_type;
+    response->protocol_name = group->protocol_name;
+    response->assignment = member->assignment;
+    reply_send(c, call, response);
+}
+
+static void answer_all(struct coordinator *c, struct live_group *live)
+{
+    const struct group *group = live->slot->facts;
+    bool is_large = backlog_is_needed(group);
+    struct seat *seat = NULL;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        seat = seat_find_behind(live, seat, member->member_id);
+        ensure(seat != NULL);
+        struct call *call = seat_take_sync(seat);
+        if (call == NULL) {
+            continue;
+        }
+        seat_touch(c, seat, member->session_timeout_ms);
+        if (is_large) {
+            backlog_add(c, group, member, call, sync_assignment_tell);
+        } else {
+            sync_assignment_tell(c, live->slot, member, call);
+        }
+    }
+}
+
+static void refuse_all(struct coordinator *c, struct live_group *live, int16_t error)
+{
+    for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
+        seat_answer_sync(c, seat, error);
+    }
+}
+
+static void assignment_done(struct coordinator *c,
+                            struct live_group *live,
+                            const struct decision *decision)
+{
+    if (decision->error != KAFKA_NONE) {
+        refuse_all(c, live, decision->error);
+        return;
+    }
+    effects_log(&c->effects, EFFECT_INFO, "group_stable group=%s generation=%d members=%d",
+                effect_text(&c->effects, live->slot->facts->name), live->slot->facts->generation,
+                live->slot->facts->members_count);
+    answer_all(c, live);
+}
+
+/* If the log had no room for all of it, chunks may have been applied. They name this generation, so
+ * the group needs another one (R8, large decisions). */
+static void assignment_given_up(struct coordinator *c,
+                                struct live_group *live,
+                                const struct decision *decision)
+{
+    refuse_all(c, live, decision->error);
+    if (decision->is_void) {
+        rebalance_begin(c, live, CAUSE_SYNC, SPAN_EMPTY, SPAN_EMPTY);
+    }
+}
+
+/* ---- The records ---- */
+
+/* Lists the next of the leader's assignments, as many as fit into a chunk. It leaves out those for
+ * strangers. Returns whether none is left. */
+static bool list_next(struct coordinator *c,
+                      struct live_group *live,
+                      const struct sync_group_request *request,
+                      struct record_assignment *record)
+{
+    int32_t most = request->assignments_count - live->shares_written;
+    most = most < LIMIT_CHUNK_MEMBERS ? most : LIMIT_CHUNK_MEMBERS;
+    record->assignments =
+        arena_alloc_raw(&c->effects.arena, (size_t)most * sizeof *record->assignments);
+    size_t bytes = 0;
+    for (; live->shares_written < request->assignments_count; live->shares_written++) {
+        const struct sync_group_request_assignment *given =
+            &request->assignments[live->shares_written];
+        const struct member *member = group_find_member(live->slot->facts, given->member_id);
+        if (member == NULL) {
+            continue;
+        }
+        bytes += 32 + given->assignment.len;
+        if (record->assignments_count == most ||
+            (record->assignments_count > 0 && bytes > LIMIT_CHUNK_BYTES)) {
+            return false;
+        }
+        record->assignments[record->assignments_count++] = (struct record_member_assignment){
+            .member = member->id, .assignment = given->assignment};
+    }
+    return true;
+}
+
+static decision_fn chunk_done;
+
+static void propose_next(struct coordinator *c, struct seat *leader)
+{
+    struct live_group *live = leader->live;
+    const struct group *group = live->slot->facts;
+    struct record_assignment record = {.group = group->id, .generation = group->generation};
+    struct buf records = BUF_EMPTY;
+    if (list_next(c, live, leader->sync->request, &record)) {
+        record_append(&records, RECORD_ASSIGNMENT, &record);
+        gate_propose(c, live, &records, assignment_done, assignment_given_up);
+        return;
+    }
+    struct record_assignments_staged staged = {
+        .group = record.group,
+        .generation = record.generation,
+        .assignments = record.assignments,
+        .assignments_count = record.assignments_count,
+    };
+    record_append(&records, RECORD_ASSIGNMENTS_STAGED, &staged);
+    gate_propose(c, live, &records, chunk_done, assignment_given_up);
+}
+
+/* The gate has been closed all the time, so no other SyncGroup can have taken the place of the
+ * leader's. But that one was answered if the chunk has taken too long. */
+static void chunk_done(struct coordinator *c,
+                       struct live_group *live,
+                       const struct decision *decision)
+{
+    (void)decision;
+    const struct group *group = live->slot->facts;
+    const struct member *leader = group_member_by_id(group, group->leader);
+    struct seat *seat = leader == NULL ? NULL : seat_find(live, leader->member_id);
+    if (seat != NULL && seat->sync != NULL) {
+        propose_next(c, seat);
+    } else {
+        struct decision ended = {.error = KAFKA_COORDINATOR_NOT_AVAILABLE, .is_void = true};
+        assignment_given_up(c, live, &ended);
+    }
+}
+
+/* Returns the bytes of all assignments; -1: they are too much. */
+static int64_t measure(const struct coordinator *c, const struct sync_group_request *request)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < request->assignments_count; i++) {
+        if (request->assignments[i].assignment.len > LIMIT_MEMBER_BYTES) {
+            return -1;
+        }
+        bytes += (int64_t)request->assignments[i].assignment.len;
+    }
+    return bytes <= c->limits.group_metadata_bytes_max ? bytes : -1;
+}
+
+void sync_assignment_propose(struct coordinator *c, struct seat *leader)
+{
+    struct live_group *live = leader->live;
+    const struct group *group = live->slot->facts;
+    int64_t bytes = measure(c, leader->sync->request);
+    if (bytes < 0) {
+        c->counters.limit_group_metadata++;
+        effects_log(&c->effects, EFFECT_WARN,
+                    "assignment_refused group=%s limit=group.max.metadata.bytes member=%s",
+                    effect_text(&c->effects, group->name),
+                    effect_text(&c->effects, seat_id(leader)));
+    }
+    if (bytes < 0 ||
+        room_take(c, leader->sync, ROOM_SHARES, group->name, bytes).error != KAFKA_NONE) {
+        reply_error(c, seat_take_sync(leader), KAFKA_UNKNOWN_SERVER_ERROR);
+        rebalance_begin(c, live, CAUSE_SYNC, seat_id(leader), SPAN_EMPTY);
+        return;
+    }
+    live->shares_written = 0;
+    propose_next(c, leader);
+}

@@ -1,0 +1,18 @@
+/* The assignment of a classic group: from its leader's SyncGroup to the log, and on to the members.
+ */
+#ifndef SERVER_CORE_SYNC_ASSIGNMENT_H
+#define SERVER_CORE_SYNC_ASSIGNMENT_H
+
+#include "server/core/live/live.h"
+
+/* Proposes what the SyncGroup that is parked with this seat assigns. All parked SyncGroups are
+ * answered when that has been applied. A large assignment goes in chunks, each when the one before
+ * has been applied: R8 (large decisions). */
+void sync_assignment_propose(struct coordinator *c, struct seat *leader);
+/* Answers a SyncGroup with what the facts assign to the member. */
+void sync_assignment_tell(struct coordinator *c,
+                          const struct group_slot *slot,
+                          const struct member *member,
+                          struct call *call);
+
+#endif

@@ -1,0 +1,36 @@
+#include "server/core/facts/rehearsal.h"
+
+#include <stdlib.h>
+
+struct rehearsal *rehearsal_new(const struct group *group, enum record_type type)
+{
+    struct rehearsal *rehearsal = memory_new(sizeof *rehearsal);
+    rehearsal->members_changes = group->members_changes;
+    rehearsal->next.id = group->id;
+    if (type == RECORD_ASSIGNMENTS_STAGED) {
+        rehearsal->shares_count = group->members_count;
+        rehearsal->shares = memory_new((size_t)group->members_count * sizeof *rehearsal->shares);
+    }
+    return rehearsal;
+}
+
+void rehearsal_free(struct rehearsal *rehearsal)
+{
+    if (rehearsal == NULL) {
+        return;
+    }
+    struct editions unfrozen = {0}; /* no snapshot has seen these members */
+    group_clear_members(&unfrozen, &rehearsal->next);
+    group_index_free(&rehearsal->next);
+    free(rehearsal->next.members);
+    for (int32_t i = 0; i < rehearsal->shares_count; i++) {
+        member_share_free(rehearsal->shares[i]);
+    }
+    free(rehearsal->shares);
+    free(rehearsal);
+}
+
+bool rehearsal_holds(const struct rehearsal *rehearsal, const struct group *group)
+{
+    return rehearsal != NULL && rehearsal->members_changes == group->members_changes;
+}

@@ -1,0 +1,122 @@
+#include "server/core/live/backlog.h"
+
+#include <stdlib.h>
+
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/call/reply.h"
+
+/* The calls of one generation of a group. */
+struct bundle {
+    struct bundle *next;
+    uint64_t group;
+    int32_t generation;
+    backlog_fn *answer;
+    int32_t answered;
+    int32_t count;
+    struct waiter {
+        struct call *call;
+        uint64_t member;
+    } waiters[LIMIT_SLICE_ANSWERS];
+};
+
+struct backlog {
+    struct bundle *first;
+    struct bundle *last;
+    struct deadline due;
+};
+
+/* Returns how many bytes of an assignment the answer has. */
+static size_t answer_first(struct coordinator *c)
+{
+    struct bundle *bundle = c->backlog->first;
+    struct waiter waiter = bundle->waiters[bundle->answered++];
+    const struct group_slot *slot = state_group_by_id(c->state, bundle->group);
+    bool is_current = slot != NULL && slot->facts->generation == bundle->generation &&
+                      slot->facts->consumer == NULL;
+    const struct member *member =
+        is_current ? group_member_by_id(slot->facts, waiter.member) : NULL;
+    if (member != NULL) {
+        bundle->answer(c, slot, member, waiter.call);
+    } else {
+        reply_error(c, waiter.call, KAFKA_REBALANCE_IN_PROGRESS);
+    }
+    if (bundle->answered == bundle->count) {
+        c->backlog->first = bundle->next;
+        free(bundle);
+    }
+    return member == NULL ? 0 : member->assignment.len;
+}
+
+static void answer_some(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    size_t bytes = 0;
+    for (int n = 0; n < LIMIT_SLICE_ANSWERS && bytes < LIMIT_SLICE_BYTES; n++) {
+        bytes += answer_first(c);
+        if (c->backlog->first == NULL) {
+            return;
+        }
+    }
+    deadline_set(&c->deadlines, deadline, c->now_ms + 1);
+}
+
+void backlog_init(struct coordinator *c)
+{
+    c->backlog = calloc(1, sizeof *c->backlog);
+    ensure(c->backlog != NULL);
+    deadline_init(&c->backlog->due, answer_some);
+}
+
+void backlog_close(struct coordinator *c)
+{
+    ensure(c->backlog->first == NULL);
+    free(c->backlog);
+}
+
+bool backlog_is_needed(const struct group *group)
+{
+    return group->members_count > LIMIT_SLICE_ANSWERS || group->bytes > LIMIT_SLICE_BYTES;
+}
+
+static struct bundle *bundle_for(struct coordinator *c,
+                                 const struct group *group,
+                                 backlog_fn *answer)
+{
+    struct backlog *backlog = c->backlog;
+    struct bundle *last = backlog->first == NULL ? NULL : backlog->last;
+    if (last != NULL && last->count < LIMIT_SLICE_ANSWERS && last->group == group->id &&
+        last->generation == group->generation && last->answer == answer) {
+        return last;
+    }
+    struct bundle *bundle = malloc(sizeof *bundle);
+    ensure(bundle != NULL);
+    *bundle =
+        (struct bundle){.group = group->id, .generation = group->generation, .answer = answer};
+    if (last == NULL) {
+        backlog->first = bundle;
+        deadline_set(&c->deadlines, &backlog->due, c->now_ms + 1);
+    } else {
+        last->next = bundle;
+    }
+    backlog->last = bundle;
+    return bundle;
+}
+
+void backlog_add(struct coordinator *c,
+                 const struct group *group,
+                 const struct member *member,
+                 struct call *call,
+                 backlog_fn *answer)
+{
+    struct bundle *bundle = bundle_for(c, group, answer);
+    bundle->waiters[bundle->count++] = (struct waiter){call, member->id};
+}
+
+void backlog_flush(struct coordinator *c)
+{
+    deadline_clear(&c->deadlines, &c->backlog->due);
+    while (c->backlog->first != NULL) {
+        answer_first(c);
+    }
+}

@@ -1,0 +1,33 @@
+/* Answers the calls that have waited for a decision about a large classic group, a few in each
+ * millisecond. Thousands of answers at once would keep the loop from all others.
+ *
+ * The decision is a fact by then, so the answer is true however late it comes. If the member or its
+ * generation has gone meanwhile, the call gets REBALANCE_IN_PROGRESS, and its client joins again.
+ */
+#ifndef SERVER_CORE_BACKLOG_H
+#define SERVER_CORE_BACKLOG_H
+
+#include "server/core/call/internal.h"
+
+/* Answers [call], which is of this member. */
+typedef void backlog_fn(struct coordinator *c,
+                        const struct group_slot *slot,
+                        const struct member *member,
+                        struct call *call);
+
+void backlog_init(struct coordinator *c);
+/* No call may be left. */
+void backlog_close(struct coordinator *c);
+
+/* Whether the answers to all members of the group are too much for one turn. */
+bool backlog_is_needed(const struct group *group);
+/* [answer] answers the call later. The call must not be parked elsewhere. */
+void backlog_add(struct coordinator *c,
+                 const struct group *group,
+                 const struct member *member,
+                 struct call *call,
+                 backlog_fn *answer);
+/* Answers all calls now, since this node leads no more. */
+void backlog_flush(struct coordinator *c);
+
+#endif

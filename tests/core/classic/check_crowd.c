@@ -1,0 +1,176 @@
+/* A classic group of thousands of members takes the loop in pieces: no input answers, writes or
+ * removes more than its limit, and the leader's list pauses while it is made. */
+#include <stdio.h>
+
+#include "rpc/api.h"
+#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "rpc/schema.h"
+#include "tests/core/rig.h"
+
+enum { MEMBERS = 2 * LIMIT_REMOVED_SEATS + 1 };
+
+static struct rig rig;
+static struct arena arena;
+static struct span ids[MEMBERS];
+static int32_t joined, listed, synced, refused, lines, pauses;
+
+static void on_reply(struct call *call, const void *response)
+{
+    if (call->api_key == API_JoinGroup) {
+        const struct join_group_response *join = response;
+        refused += join->error_code == KAFKA_REBALANCE_IN_PROGRESS;
+        listed += join->members_count;
+        if (join->error_code == KAFKA_NONE) {
+            ids[joined++] = arena_copy(&arena, join->member_id);
+        }
+    } else if (call->api_key == API_SyncGroup) {
+        const struct sync_group_request *request = call->request;
+        const struct sync_group_response *sync = response;
+        ensure(sync->error_code == KAFKA_NONE && span_equal(sync->assignment, request->member_id));
+        synced++;
+    }
+}
+
+static void on_line(const char *line)
+{
+    lines += strncmp(line, "member", strlen("member")) == 0;
+}
+
+static struct call *ask(int16_t api_key, const void *request, size_t size)
+{
+    static uint64_t number;
+    struct call *call = arena_alloc(&arena, sizeof *call);
+    *call = (struct call){.api_key = api_key,
+                          .api_version = 3,
+                          .request = memcpy(arena_alloc(&arena, size), request, size),
+                          .client_id = SPAN_LITERAL("c"),
+                          .client_host = SPAN_LITERAL("/h"),
+                          .arena = &arena,
+                          .is_sliced = true};
+    number++;
+    memcpy(call->entropy, &number, sizeof number);
+    rig_request(&rig, call);
+    return call;
+}
+
+/* Returns how many proposals it has taken. There must be only one at a time. */
+static uint64_t commit(void)
+{
+    uint64_t before = rig.index;
+    ensure(rig.waiting_count == 1);
+    rig_commit(&rig);
+    return rig.index - before;
+}
+
+/* Lets time pass until [*count] has reached its goal. */
+static void await(const int32_t *count, int32_t goal)
+{
+    while (*count < goal) {
+        int32_t expected =
+            goal - *count < LIMIT_SLICE_ANSWERS ? goal : *count + LIMIT_SLICE_ANSWERS;
+        rig_tick(&rig, rig.now_ms + 1);
+        ensure(*count == expected);
+    }
+}
+
+static uint64_t portions(int32_t most)
+{
+    return (uint64_t)((MEMBERS + most - 1) / most);
+}
+
+/* Returns the call of the leader, whose answer is still to be made. */
+static struct call *join_all(const char *group)
+{
+    static struct join_group_request_protocol protocol;
+    protocol = (struct join_group_request_protocol){SPAN_LITERAL("range"), SPAN_LITERAL("data")};
+    struct join_group_request request = {.group_id = span_from_cstr(group),
+                                         .session_timeout_ms = 1800000,
+                                         .rebalance_timeout_ms = 1800000,
+                                         .member_id = SPAN_EMPTY,
+                                         .protocol_type = SPAN_LITERAL("consumer"),
+                                         .protocols = &protocol,
+                                         .protocols_count = 1};
+    joined = listed = 0;
+    struct call *leader = ask(API_JoinGroup, &request, sizeof request);
+    rig_commit(&rig);
+    for (int32_t i = 1; i < MEMBERS; i++) {
+        ask(API_JoinGroup, &request, sizeof request);
+    }
+    rig_tick(&rig, rig.now_ms + 10000);
+    ensure(commit() == portions(LIMIT_CHUNK_MEMBERS) && joined == 0);
+    await(&joined, MEMBERS - 1);
+    return leader;
+}
+
+static void leave(const char *group, int32_t count)
+{
+    static struct leave_group_request_member members[MEMBERS];
+    for (int32_t i = 0; i < count; i++) {
+        members[i].member_id = ids[i];
+    }
+    struct leave_group_request request = {
+        .group_id = span_from_cstr(group), .members = members, .members_count = count};
+    ask(API_LeaveGroup, &request, sizeof request);
+}
+
+static void just_pause(struct pace *pace)
+{
+    pauses++;
+    pace->pause_at = pace->steps + 1000;
+}
+
+/* The first pauses come while the empty list is made. */
+static void lose_a_member(struct pace *pace)
+{
+    just_pause(pace);
+    if (pace->steps > 3 * MEMBERS) {
+        leave("shaken", 1);
+        rig_commit(&rig);
+        pace->pause_at = INT64_MAX;
+    }
+}
+
+static void make(struct call *call, void (*pause)(struct pace *pace))
+{
+    struct pace pace = {.pause = pause};
+    coordinator_made(rig.core, call, coordinator_make(rig.core, call, &pace));
+    const struct effect *effect = effects_next(coordinator_effects(rig.core));
+    on_reply(effect->call, effect->response);
+}
+
+static void sync_all(void)
+{
+    static struct sync_group_request_assignment shares[MEMBERS];
+    for (int32_t i = 0; i < MEMBERS; i++) { /* the leader was answered last */
+        shares[i] = (struct sync_group_request_assignment){ids[i], ids[i]};
+        struct sync_group_request request = {.group_id = SPAN_LITERAL("calm"),
+                                             .generation_id = 1,
+                                             .member_id = ids[i],
+                                             .assignments = shares,
+                                             .assignments_count = i == MEMBERS - 1 ? MEMBERS : 0};
+        ask(API_SyncGroup, &request, sizeof request);
+    }
+    ensure(commit() == portions(LIMIT_CHUNK_MEMBERS) && synced == 0);
+    await(&synced, MEMBERS);
+}
+
+int main(void)
+{
+    arena_init(&arena, SIZE_MAX);
+    rig_init(&rig, on_reply);
+    rig.log = on_line;
+    make(join_all("calm"), just_pause);
+    ensure(joined == MEMBERS && listed == MEMBERS && pauses > 3);
+    sync_all();
+    leave("calm", MEMBERS);
+    ensure(commit() == portions(LIMIT_REMOVED_SEATS) && lines == 100 + 1);
+    ensure(coordinator_parked_calls(rig.core) == 0);
+
+    make(join_all("shaken"), lose_a_member);
+    ensure(refused == 1 && listed == 0);
+    rig_close(&rig);
+    arena_close(&arena);
+    puts("pass");
+    return 0;
+}
