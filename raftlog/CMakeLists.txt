@@ -8,6 +8,7 @@ add_library(raftlog STATIC
     clocks.c
     closing.c
     crc32c.c
+    currency.c
     disk_space.c
     divergence.c
     era.c

@@ -99,6 +99,12 @@ struct raftlog {
     bool has_caught_up;
     raft_term told_term;  /* the leader of this term has said ... */
     raft_index told_last; /* ... that this is the last entry of its log */
+    struct currency {
+        uint64_t current_ms; /* this node has all that was acknowledged before this time, ... */
+        uint64_t asked_ms;   /* ... and before this one as soon as it has applied that entry: */
+        raft_term term;
+        raft_index last_index;
+    } currency;
 
     struct submission submission;
     struct handover handover;

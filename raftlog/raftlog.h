@@ -246,6 +246,12 @@ bool raftlog_has_caught_up(struct raftlog *log);
  * majority. The time that these messages were on their way is not in it. */
 int64_t raftlog_behind_ms(struct raftlog *log);
 
+/* Whether this node has applied everything that was acknowledged up to [since_ms], by uv_now(). If
+ * a follower does not know that, it asks its leader, so call this again a little later. A leader
+ * that was replaced may be wrong for an election timeout, and so may the nodes that still follow
+ * it. */
+bool raftlog_is_current(struct raftlog *log, uint64_t since_ms);
+
 /* Whether that node has said anything within the last five seconds. */
 bool raftlog_hears(const struct raftlog *log, uint64_t node_id);
 

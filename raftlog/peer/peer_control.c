@@ -18,6 +18,7 @@ struct peer_control_out {
     uint64_t asked_ms;
     uint64_t answered_ms; /* when the last answer came, or the connection began */
     unsigned quick_tries; /* how often to dial again quickly */
+    bool is_asking;       /* the last question has no answer yet */
 };
 
 static uint64_t now_ms(const struct peer_control *control)
@@ -60,6 +61,7 @@ static void on_out_received(struct peer_link *link, const struct peer_status *st
         return; /* it answers an older question, and nobody knows when that was asked */
     }
     out->answered_ms = now_ms(control);
+    out->is_asking = false;
     control->events->heard(control->ctx, out->node_id, status,
                            (int64_t)(out->answered_ms - out->asked_ms));
 }
@@ -94,6 +96,7 @@ static void try_quickly(struct peer_control_out *out, int error)
 static void ask(struct peer_control_out *out)
 {
     out->asked_ms = now_ms(out->control);
+    out->is_asking = true;
     send_status(out->control, out->link, PEER_STATUS_QUESTION, ++out->number);
 }
 
@@ -168,6 +171,14 @@ void peer_control_add(struct peer_control *control, uint64_t node_id)
     control->open_count++;
     out->timer.data = out;
     uv_timer_start(&out->timer, on_timer, 0, control->period_ms);
+}
+
+void peer_control_ask(struct peer_control *control, uint64_t node_id)
+{
+    struct peer_control_out *out = find_out(control, node_id);
+    if (out != NULL && out->link != NULL && !out->link->is_over && !out->is_asking) {
+        ask(out);
+    }
 }
 
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id)

@@ -57,6 +57,9 @@ void peer_control_start(struct peer_control *control);
 /* Dials this node from now on, whenever find() knows it. */
 void peer_control_add(struct peer_control *control, uint64_t node_id);
 
+/* Asks this node now, unless a question is on its way. */
+void peer_control_ask(struct peer_control *control, uint64_t node_id);
+
 /* Asks all connected nodes now, and then once in [period_ms]. */
 void peer_control_set_period(struct peer_control *control, uint64_t period_ms);
 
