@@ -14,6 +14,7 @@ add_library(local STATIC
     local/metadata.c
     local/offset_for_leader_epoch.c
     local/produce.c
+    local/sasl.c
     local/txn_offset_commit.c)
 target_link_libraries(local PUBLIC core rpc roster_options)
 
@@ -31,6 +32,7 @@ add_library(shell STATIC
     config/config_help.c
     config/config_listeners.c
     config/config_load.c
+    config/config_logins.c
     config/config_peers.c
     config/config_places.c
     config/config_reload.c
@@ -102,6 +104,7 @@ add_library(backup STATIC
     system/backup_file.c)
 target_link_libraries(backup PUBLIC shell PkgConfig::JANSSON PRIVATE PkgConfig::CRYPTO)
 
+add_subdirectory(login)
 add_subdirectory(http)
 add_subdirectory(admin)
 add_subdirectory(workers)

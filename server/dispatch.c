@@ -232,6 +232,11 @@ static void take_in(struct errand *errand, struct pace *pace)
     call->request = decoded;
     errand->error =
         codec_decode_paced(schema, call->api_version, &errand->body, call->arena, decoded, pace);
+    const struct dispatch_login *login = &errand->dispatch->login;
+    if (errand->error == CODEC_OK && call->api_key == API_AlterUserScramCredentials &&
+        login->digest != NULL) {
+        login->digest(call, pace);
+    }
     if (errand->error == CODEC_OK && local_serves(call->api_key)) {
         answer_locally(errand, pace);
     }
@@ -287,6 +292,10 @@ void dispatch_request(void *ctx, struct request *request)
         span_of(request->frame.data + FRAME_PREFIX_BYTES, request->frame.len - FRAME_PREFIX_BYTES));
     enum codec_error error = frame_read_header(&errand.body, &errand.header, &request->api);
     set_up_call(request, &errand.header);
+    const struct dispatch_login *login = &errand.dispatch->login;
+    if (request->conn->door->has_sasl && login->takes(login->ctx, request, error, errand.body)) {
+        return;
+    }
     if (error == CODEC_UNSUPPORTED_VERSION && request->api->key == API_ApiVersions) {
         request->call.api_version = 0;
         conn_reply(request, api_versions_unsupported(&request->call));

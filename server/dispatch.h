@@ -11,6 +11,7 @@
 #ifndef SERVER_DISPATCH_H
 #define SERVER_DISPATCH_H
 
+#include "rpc/codec.h"
 #include "server/driver/admission.h"
 #include "server/driver/driver.h"
 #include "server/net/request.h"
@@ -22,12 +23,23 @@ struct node;
 /* A frame of this size or more is large. */
 enum { DISPATCH_LARGE_BYTES = 4096 };
 
+/* What login/ adds. A node without it has no listener with SASL, and changes no users. */
+struct dispatch_login {
+    /* Sees each request of a listener with SASL first. [error] and [body] come from reading its
+     * header. Returns true if it will answer the request. */
+    bool (*takes)(void *ctx, struct request *request, enum codec_error error, struct reader body);
+    /* Makes a call of the coordinator of AlterUserScramCredentials. */
+    void (*digest)(struct call *call, struct pace *pace);
+    void *ctx;
+};
+
 struct dispatch {
     struct driver *driver;
     const char *cluster_id;
     uint64_t node_id;
     /* This node's card: clients are told its addresses even before the registry has them. */
     const struct node *self;
+    struct dispatch_login login;
     struct hints hints;
     struct slicer slicer;
     struct admission admission;

@@ -12,6 +12,7 @@
 #include "server/backup/schedule.h"
 #include "server/config/config.h"
 #include "server/core/store/key.h"
+#include "server/login/logins.h"
 #include "server/server.h"
 #include "server/service/service.h"
 #include "server/service/throwaway.h"
@@ -96,6 +97,7 @@ static void check_machine(const struct config *config, struct buf *errors)
     char owner[CLUSTER_ID_BYTES_MAX + 1];
     config_places_try(config, errors);
     tls_doors_try(config, errors, stderr);
+    logins_check(config, errors);
     if (!restore_find_owner(config, owner, message, sizeof message) ||
         !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {
@@ -131,6 +133,7 @@ static int run(struct config *config, struct throwaway *throwaway)
 {
     static struct server server;
     static struct admin admin;
+    static struct logins logins;
     static struct workers workers;
     static struct service service;
     static struct schedule schedule;
@@ -143,6 +146,7 @@ static int run(struct config *config, struct throwaway *throwaway)
         !restore_make_way(config, message, sizeof message) ||
         !workers_listen(&workers, config, message, sizeof message) ||
         !server_open(&server, config, message, sizeof message) ||
+        !logins_open(&logins, &server, message, sizeof message) ||
         !admin_open(&admin, &server, &workers.port, message, sizeof message)) {
         log_event(LOG_LEVEL_ERROR, "cannot_start reason=\"%s\"", message);
         close_audit_log(message);

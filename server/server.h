@@ -72,11 +72,13 @@ struct server {
     struct server_service service;
     struct server_part admin;
     struct server_part workers;
+    struct server_part login; /* its stopping() is called when the log has been closed */
+    struct logins *logins;    /* login/login.h */
     const struct config *config;
     struct datadir datadir;
     struct server_backups backups;
     struct raftlog_peer peers[CONFIG_PEERS_MAX]; /* the log reads these as long as it is open */
-    struct threads threads;                      /* for handshakes and logins */
+    struct threads threads;                      /* for handshakes */
     struct tls_doors tls;
     struct driver driver;
     struct conns conns;

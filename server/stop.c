@@ -97,6 +97,9 @@ static void on_log_closed(void *ctx)
 {
     struct server *server = ctx;
     conns_close_all(&server->conns);
+    if (server->login.stopping != NULL) {
+        server->login.stopping(server->login.ctx);
+    }
     dispatch_close(&server->dispatch);
     conns_end_turn(&server->conns);
     conns_close(&server->conns);
@@ -105,6 +108,9 @@ static void on_log_closed(void *ctx)
     }
     if (server->workers.close != NULL) {
         server->workers.close(server->workers.ctx);
+    }
+    if (server->login.close != NULL) {
+        server->login.close(server->login.ctx);
     }
     if (server->backups.alarm != NULL) {
         alarm_close(server->backups.alarm);

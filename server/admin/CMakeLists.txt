@@ -34,6 +34,7 @@ add_library(admin STATIC
     topic_change.c
     topic_page.c
     topics.c
+    users.c
     web.c)
 target_link_libraries(admin PUBLIC backup http)
 embed(admin openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)

@@ -42,6 +42,9 @@ view named_shards_put_show;
 view named_shards_delete_show;
 view shard_holders_show;
 view shard_change_show;
+view users_show;
+view users_one_show;
+view users_change_show;
 
 typedef void begin(struct exchange *exchange);
 
@@ -64,5 +67,8 @@ begin shard_split_begin;
 begin shard_merge_begin;
 begin shard_seal_begin;
 begin shard_end_begin;
+begin users_add_begin;
+begin users_password_begin;
+begin users_delete_begin;
 
 #endif

@@ -12,6 +12,16 @@
 
 #define CONFIG_DOOR_PREFIX "listener.name."
 
+/* Of SASL. */
+enum config_mechanism {
+    CONFIG_SCRAM_SHA_256,
+    CONFIG_SCRAM_SHA_512,
+    CONFIG_PLAIN,
+    CONFIG_OAUTHBEARER,
+    CONFIG_MECHANISMS /* how many; as a mechanism it is "unknown" */
+};
+const char *config_mechanism_name(enum config_mechanism mechanism);
+
 struct config_door {
     const char *name;     /* as in the key listeners, "admin" or "workers"; NULL: no such door */
     size_t index;         /* its place in config->door */
@@ -19,6 +29,7 @@ struct config_door {
     const char *protocol; /* PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL */
     bool has_tls;
     bool has_sasl;
+    unsigned mechanisms; /* of a listener with SASL: a bit for each enum config_mechanism */
     /* As in Kafka, a door with SASL takes ssl.client.auth only with its prefix. This says that the
      * plain key asks for certificates in vain. */
     bool ignores_client_auth;

@@ -21,6 +21,7 @@ add_executable(rosterctl
     main.c
     named_shards.c
     output.c
+    password.c
     plan.c
     recover.c
     restore.c
@@ -38,7 +39,8 @@ add_executable(rosterctl
     topic_seal.c
     topic_split.c
     topics.c
-    upgrade.c)
+    upgrade.c
+    user.c)
 target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CURL PkgConfig::JANSSON
     PkgConfig::CRYPTO)
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)

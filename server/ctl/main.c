@@ -41,6 +41,8 @@ enum {
     OPTION_CHILDREN,
     OPTION_WEIGHT,
     OPTION_WITHOUT,
+    OPTION_NEW_PASSWORD_FILE,
+    OPTION_GENERATE,
     OPTION_EXECUTE,
     OPTION_FORCE,
     OPTION_TIMEOUT,
@@ -59,6 +61,8 @@ static const struct option options[] = {
     {"children", required_argument, NULL, OPTION_CHILDREN},
     {"weight", required_argument, NULL, OPTION_WEIGHT},
     {"without", required_argument, NULL, OPTION_WITHOUT},
+    {"new-password-file", required_argument, NULL, OPTION_NEW_PASSWORD_FILE},
+    {"generate", no_argument, NULL, OPTION_GENERATE},
     {"execute", no_argument, NULL, OPTION_EXECUTE},
     {"force", no_argument, NULL, OPTION_FORCE},
     CREDENTIALS_OPTIONS,
@@ -94,6 +98,8 @@ static void print_help(void)
         "      --children NAME[,NAME]     names the children of a split or merge\n"
         "      --weight N                 what the shards count for in the balance; 0: none\n"
         "      --without MEMBER           plans as if this member had left\n"
+        "      --new-password-file FILE   has a user's new password; otherwise stdin has it\n"
+        "      --generate                 makes a user's new password, and prints it once\n"
         "      --execute                  makes seek and import change what they show\n"
         "      --force                    deletes a topic with the offsets of its groups;\n"
         "                                 allows a risky change of nodes, and a doubtful\n"
@@ -172,6 +178,12 @@ static bool take_option(struct line *line, int option, int index)
             return true;
         case OPTION_WITHOUT:
             line->ctl.without = optarg;
+            return true;
+        case OPTION_NEW_PASSWORD_FILE:
+            line->ctl.new_password_file = optarg;
+            return true;
+        case OPTION_GENERATE:
+            line->ctl.generates = true;
             return true;
         case OPTION_EXECUTE:
             line->ctl.executes = true;

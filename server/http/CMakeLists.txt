@@ -21,7 +21,7 @@ add_library(http STATIC
     sender.c
     shape.c
     writer.c)
-target_link_libraries(http PUBLIC shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+target_link_libraries(http PUBLIC login shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.
 function(embed target name file)

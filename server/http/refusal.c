@@ -130,11 +130,13 @@ static unsigned status_of(const struct exchange *exchange, int16_t code)
         case KAFKA_GROUP_ID_NOT_FOUND:
         case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
         case KAFKA_UNKNOWN_TOPIC_ID:
+        case KAFKA_RESOURCE_NOT_FOUND:
             return MHD_HTTP_NOT_FOUND;
         case KAFKA_NON_EMPTY_GROUP:
         case KAFKA_REASSIGNMENT_IN_PROGRESS:
         case KAFKA_UNSUPPORTED_VERSION:
         case KAFKA_TOPIC_ALREADY_EXISTS:
+        case KAFKA_DUPLICATE_RESOURCE:
             return MHD_HTTP_CONFLICT;
         case KAFKA_POLICY_VIOLATION:
             return exchange->port->options.limit_status;

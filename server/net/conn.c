@@ -74,6 +74,15 @@ struct conn *conn_accept(struct conns *conns, uv_stream_t *server, const struct 
     return conn;
 }
 
+static void drop_requests(struct conn *conn)
+{
+    conn_requests_drop(conn);
+    if (conn->session != NULL) {
+        conn->session->close(conn->session);
+        conn->session = NULL;
+    }
+}
+
 void conn_close(struct conn *conn)
 {
     if (conn->is_closed) {
@@ -85,7 +94,7 @@ void conn_close(struct conn *conn)
     delist(conns, conn);
     conn_strangers_leave(conn);
     conn_input_unpause(conn);
-    conn_requests_drop(conn);
+    drop_requests(conn);
     if (conn->is_reading) {
         intake_remove(&conn->socket);
     }
@@ -120,7 +129,7 @@ void conn_end(struct conn *conn)
     }
     conn->is_ending = true;
     conn_input_unpause(conn);
-    conn_requests_drop(conn);
+    drop_requests(conn);
     conn_input_drop(conn);
     update_reading(conn);
     conn_queue_add_dirty(conn); /* conn_flush() closes the connection */

@@ -9,6 +9,18 @@
 
 /* ---- Whether it may read ---- */
 
+/* Such a client may hold one small request at a time. */
+static bool must_log_in(const struct conn *conn)
+{
+    return conn->door->has_sasl && !conn->has_logged_in;
+}
+
+static size_t request_bytes_max(const struct conn *conn)
+{
+    return must_log_in(conn) ? (size_t)conn->door->sasl_frame_bytes_max
+                             : conn->conns->limits.request_bytes_max;
+}
+
 void conn_input_unpause(struct conn *conn)
 {
     conn->conns->paused -= conn->is_paused ? 1 : 0;
@@ -40,6 +52,9 @@ static bool may_read(struct conn *conn)
     if (conn->is_ending || conn->is_crowded || is_paused(conn) || conn->is_refusing) {
         return false;
     }
+    if (must_log_in(conn)) {
+        return conn->pending == 0 && conn->unsent < request_bytes_max(conn);
+    }
     size_t pending = conn->pending;
     return pending < conns->limits.pipeline_max && conn->unsent < conns->limits.unsent_bytes_max;
 }
@@ -50,7 +65,7 @@ static void count_stop(const struct conn *conn)
 {
     struct conns *conns = conn->conns;
     if (conn->is_ending || conn->is_refusing || conn->is_crowded || conn->is_paused ||
-        conn->is_waiting || conn->is_shut) {
+        conn->is_waiting || conn->is_shut || must_log_in(conn)) {
         return;
     }
     if (conn->unsent >= conns->limits.unsent_bytes_max) {
@@ -116,7 +131,8 @@ static void count_oversized(struct conn *conn, int32_t claim)
     struct conns *conns = conn->conns;
     conns->counters.limit_request_bytes++;
     log_limited(&conns->rates.limit_request_bytes, LOG_LEVEL_WARN,
-                "limit key=socket.request.max.bytes effect=closed client=%s claimed=%d",
+                "limit key=%s effect=closed client=%s claimed=%d",
+                must_log_in(conn) ? "sasl.server.max.receive.size" : "socket.request.max.bytes",
                 conn->client_host, claim);
 }
 
@@ -136,7 +152,7 @@ static enum frame_status take_request(struct conn *conn, struct span *chunk)
     struct conns *conns = conn->conns;
     struct request *request = request_take(&conns->requests);
     enum frame_status status =
-        inbox_next(&conn->inbox, chunk, conns->limits.request_bytes_max, &request->frame);
+        inbox_next(&conn->inbox, chunk, request_bytes_max(conn), &request->frame);
     if (status != FRAME_COMPLETE) {
         request_give(&conns->requests, request);
         return status;
@@ -172,7 +188,7 @@ bool conn_input_take(struct conn *conn, struct span chunk)
 
 bool conn_input_has_request(const struct conn *conn)
 {
-    return inbox_has_next(&conn->inbox, conn->conns->limits.request_bytes_max);
+    return inbox_has_next(&conn->inbox, request_bytes_max(conn));
 }
 
 void conn_input_drop(struct conn *conn)

@@ -7,6 +7,7 @@ void conn_requests_push(struct conn *conn, struct request *request)
 {
     request->conn = conn;
     request->conns = conn->conns;
+    request->arrived_ms = (int64_t)uv_now(conn->conns->loop);
     *conn->last = request;
     conn->last = &request->next;
     conn->pending++;

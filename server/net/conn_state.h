@@ -164,6 +164,12 @@ struct conns {
     struct buf plain; /* the same bytes, decrypted */
 };
 
+/* What keeps the state of a connection's login (login/session.h). */
+struct conn_session {
+    /* No further request begins. Those that ran are abandoned, and must still be answered. */
+    void (*close)(struct conn_session *session);
+};
+
 struct conn {
     struct intake_socket socket;
     struct conns *conns;
@@ -189,12 +195,14 @@ struct conn {
     const struct config_door *door; /* the settings of its listener */
     struct client_memo memo;
     struct address address;
-    struct principal *principal; /* who the client is */
+    struct principal *principal;  /* who the client is */
+    struct conn_session *session; /* NULL: there is none */
     char client_host[ADDRESS_TEXT_BYTES];
     uint8_t client_host_len;
 
-    bool is_members; /* has carried a call for the coordinator, so it probably is a member's */
-    bool has_spoken; /* a byte has come */
+    bool has_spoken;    /* a byte has come */
+    bool is_members;    /* has carried a call for the coordinator, so it probably is a member's */
+    bool has_logged_in; /* by SASL */
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */

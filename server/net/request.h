@@ -40,6 +40,7 @@ struct request {
     struct request *next; /* of the connection, in the order of arrival, or of the pool */
     const struct api *api;
     int32_t correlation_id;
+    int64_t arrived_ms; /* by the loop's clock */
     enum request_state state;
     bool is_refused;      /* DONE: the connection is closed after the replies to earlier requests */
     struct outbuf *reply; /* HELD and DONE; NULL: the request gets no reply */

@@ -23,7 +23,8 @@ class Conformance(Described, ask.AdminTest):
             **names):
         target = path
         for name, value in {"group": "g", "topic": "jobs", "partition": "0", "name": "a",
-                            "file": "app.js", **names}.items():
+                            "file": "app.js",
+                            "user": "jobs", **names}.items():
             target = target.replace("{%s}" % name, ask.quote(value))
         return self.check(ask.send(cluster.admin_ports[node], method, target + query, body,
                                    headers), method, path)
@@ -54,7 +55,7 @@ class Conformance(Described, ask.AdminTest):
                 self.ask(cluster, leader, method, path, self.body_for(method, path))
             if "404" in operation["responses"]:
                 self.ask(cluster, leader, method, path, self.body_for(method, path, "none"),
-                         group="none", topic="none", file="none")
+                         group="none", topic="none", file="none", user="none")
             if "307" in operation["responses"]:
                 self.ask(cluster, follower, method, path, self.body_for(method, path))
         leader = self.changes(cluster, leader, follower)
@@ -116,6 +117,8 @@ class Conformance(Described, ask.AdminTest):
     def body_for(method, path, topic="jobs"):
         if path.endswith("/start"):
             return {"at": "latest"}
+        if path.startswith("/v1/users") and method in ("POST", "PUT"):
+            return {"password": "p", **({"user": topic} if method == "POST" else {})}
         if path.endswith("/feature-level"):
             return {"level": 3 if topic == "new" else 4}
         if path.endswith("/partitions"):
@@ -144,6 +147,7 @@ class Conformance(Described, ask.AdminTest):
         cluster.create_topic("jobs", 4)
         cluster.create_topic("old", 1)
         cluster.create_topic("story", 4)
+        ask.post(cluster, cluster.wait_leader(), "/v1/users", {"user": "jobs", "password": "p"})
         members = [self.member(cluster, "g", f"m-{i}") for i in range(2)]
         groups.rebalance(members, [("jobs", p) for p in range(4)])
         members[0].commit({("jobs", 0): 5})
@@ -191,6 +195,9 @@ class Conformance(Described, ask.AdminTest):
         for method, path, status, names in (
                 ("PUT", "/v1/cluster/feature-level", 204, {}),
                 ("POST", "/v1/topics", 201, {}),
+                ("POST", "/v1/users", 201, {}),
+                ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
+                ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
                 ("POST", "/v1/groups/{group}/offsets", 204, {"group": "gone"}),
                 ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
                 ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),

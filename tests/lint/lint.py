@@ -57,6 +57,7 @@ FOLDERS = {
         ("workers/",),
         ("admin/",),
         ("backup/", "http/"),
+        ("login/",),
         ("*",),
         ("driver/", "net/", "local/", "ctl/"),
         ("tls/",),

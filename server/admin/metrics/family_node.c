@@ -5,6 +5,7 @@
 #include "server/admin/metrics/family.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/weight.h"
+#include "server/login/logins.h"
 #include "server/server.h"
 
 void family_node_info(struct exposition *out, const struct server *server)

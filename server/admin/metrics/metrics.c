@@ -7,9 +7,11 @@
 #include "server/admin/metrics/family.h"
 #include "server/admin/views.h"
 #include "server/core/coordinator.h"
+#include "server/core/facts/user.h"
 #include "server/core/facts/weight.h"
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
+#include "server/login/logins.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 

@@ -1,0 +1,85 @@
+/* rosterctl user add, user passwd, user delete and user list */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "server/ctl/client.h"
+#include "server/ctl/ctl.h"
+#include "server/ctl/list.h"
+#include "server/ctl/password.h"
+
+/* A generated password is all that stdout gets, so a script can take it from there. */
+static void report(const struct ctl *ctl, const char *user, const char *password, const char *done)
+{
+    if (!ctl->generates) {
+        ctl_print_done(ctl, "user", user, done);
+    } else if (ctl->is_json) {
+        json_t *json = json_pack("{s:s,s:b,s:s}", "user", user, done, true, "password", password);
+        ctl_print_json(json);
+        json_decref(json);
+    } else {
+        fprintf(stderr, "user %s %s; the password is not shown again\n", user, done);
+        puts(password);
+    }
+}
+
+static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_new)
+{
+    char *password = password_get(ctl, user);
+    if (password == NULL) {
+        return CTL_USAGE;
+    }
+    json_t *body = json_pack("{s:s,s:s}", "user", user, "password", password);
+    json_t *answer = NULL;
+    char *path = client_path("/v1/users/", user, "/password");
+    enum ctl_status status = CTL_USAGE;
+    if (body == NULL) {
+        ctl_complain("the name or the password is not valid UTF-8");
+    } else if (is_new) {
+        status = client_ask(ctl->client, "POST", "/v1/users", body, &answer);
+    } else {
+        json_object_del(body, "user");
+        status = client_ask(ctl->client, "PUT", path, body, &answer);
+    }
+    if (status == CTL_OK) {
+        report(ctl, user, password, is_new ? "added" : "changed");
+    }
+    json_decref(answer);
+    json_decref(body);
+    free(path);
+    free(password);
+    return status;
+}
+
+enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    return set_password(ctl, argv[0], true);
+}
+
+enum ctl_status user_passwd_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    return set_password(ctl, argv[0], false);
+}
+
+enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *answer;
+    (void)argc;
+    char *path = client_path("/v1/users/", argv[0], "");
+    enum ctl_status status = client_ask(ctl->client, "DELETE", path, NULL, &answer);
+    free(path);
+    json_decref(answer);
+    if (status == CTL_OK) {
+        ctl_print_done(ctl, "user", argv[0], "deleted");
+    }
+    return status;
+}
+
+enum ctl_status user_list_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return list_run(ctl, "/v1/users", "users", "USER SCRAM-SHA-256 SCRAM-SHA-512",
+                    "user sha_256_iterations sha_512_iterations");
+}

@@ -1,0 +1,91 @@
+#include "server/login/logins.h"
+
+#include "rpc/ensure.h"
+#include "server/login/alter_users.h"
+#include "server/login/session.h"
+#include "server/server.h"
+
+enum { THREADS = 2 };
+
+/* Each step that is left over gets a turn of its own. */
+static void on_alarm(void *ctx)
+{
+    struct logins *logins = ctx;
+    int64_t now_ms = driver_now_ms(logins->driver);
+    deadlines_run(&logins->deadlines, logins, now_ms, LOGIN_TURN_STEPS);
+    session_sweep(logins);
+    login_next(logins);
+    if (first_users_are_due(&logins->first_users, logins->driver)) {
+        first_users_propose(&logins->first_users, logins->driver);
+    }
+    int64_t next_ms = deadlines_next(&logins->deadlines);
+    alarm_ask(&logins->alarm, next_ms > now_ms ? next_ms : now_ms + 1);
+}
+
+/* The facts may have changed in this turn. */
+static void on_prepare(uv_prepare_t *prepare)
+{
+    struct logins *logins = prepare->data;
+    if (session_sweep_is_due(logins) || first_users_are_due(&logins->first_users, logins->driver)) {
+        alarm_ask(&logins->alarm, driver_now_ms(logins->driver));
+    }
+}
+
+/* Each login that waits is LOGIN_UNDECIDED. */
+static void give_up(void *ctx)
+{
+    struct logins *logins = ctx;
+    deadlines_run(&logins->deadlines, logins, INT64_MAX - 1, SIZE_MAX);
+}
+
+/* All connections are closed, so no login waits. */
+static void close_all(void *ctx)
+{
+    struct logins *logins = ctx;
+    key_source_stop(&logins->key_source);
+    threads_close(&logins->threads);
+    key_source_close(&logins->key_source);
+    uv_close((uv_handle_t *)&logins->prepare, NULL);
+    alarm_close(&logins->alarm);
+    vigils_close(&logins->vigils);
+    recall_close(&logins->recall);
+    fair_queue_close(&logins->queue);
+    fair_queue_close(&logins->keyless);
+    deadlines_close(&logins->deadlines);
+    first_users_close(&logins->first_users);
+}
+
+bool logins_open(struct logins *logins, struct server *server, char *message, size_t message_len)
+{
+    const struct config *config = server->config;
+    *logins = (struct logins){.driver = &server->driver, .config = config, .prepare.data = logins};
+    logins->key_source.threads = &logins->threads;
+    logins->key_source.config = config;
+    logins->key_source.arrived = login_keys_arrived;
+    logins->key_source.ctx = logins;
+    threads_init(&logins->threads, &server->loop, THREADS);
+    vigils_init(&logins->vigils, &server->driver, config->bootstrap_file[0] != '\0');
+    recall_init(&logins->recall);
+    fair_queue_init(&logins->queue);
+    fair_queue_init(&logins->keyless);
+    deadlines_init(&logins->deadlines);
+    TAILQ_INIT(&logins->sessions);
+    alarm_init(&logins->alarm, &server->loop, on_alarm, logins);
+    ensure(uv_prepare_init(&server->loop, &logins->prepare) == 0);
+    ensure(uv_prepare_start(&logins->prepare, on_prepare) == 0);
+    server->logins = logins;
+    server->login = (struct server_part){.close = close_all, .stopping = give_up, .ctx = logins};
+    server->dispatch.login = (struct dispatch_login){session_takes, alter_users_digest, logins};
+    return first_users_init(&logins->first_users, config, message, message_len) &&
+           key_source_open(&logins->key_source, message, message_len);
+}
+
+void logins_check(const struct config *config, struct buf *errors)
+{
+    char message[1000];
+    struct first_users first;
+    if (!first_users_init(&first, config, message, sizeof message)) {
+        config_error(errors, "%s", message);
+    }
+    first_users_close(&first);
+}

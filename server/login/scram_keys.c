@@ -1,0 +1,111 @@
+#include "server/login/scram_keys.h"
+
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
+#include "rpc/ensure.h"
+#include "server/system/entropy.h"
+
+static const EVP_MD *digest_of(int8_t mechanism)
+{
+    return mechanism == USER_SHA_256 ? EVP_sha256() : EVP_sha512();
+}
+
+void scram_keys_hmac(int8_t mechanism, struct span key, struct span text, uint8_t *digest)
+{
+    ensure(HMAC(digest_of(mechanism), key.data, (int)key.len, text.data, text.len, digest, NULL) !=
+           NULL);
+}
+
+void scram_keys_hash(int8_t mechanism, struct span text, uint8_t *digest)
+{
+    ensure(EVP_Digest(text.data, text.len, digest, NULL, digest_of(mechanism), NULL) == 1);
+}
+
+struct record_credential scram_keys_credential(const struct salted *salted)
+{
+    size_t key_bytes = user_key_bytes(salted->mechanism);
+    return (struct record_credential){
+        .mechanism = salted->mechanism,
+        .rounds = salted->rounds,
+        .salt = span_of(salted->salt, salted->salt_len),
+        .stored_key = span_of(salted->stored_key, key_bytes),
+        .server_key = span_of(salted->server_key, key_bytes),
+    };
+}
+
+struct salted scram_keys_copy(const struct record_credential *credential)
+{
+    struct salted salted = {.mechanism = credential->mechanism,
+                            .rounds = credential->rounds,
+                            .salt_len = credential->salt.len};
+    memcpy(salted.salt, credential->salt.data, credential->salt.len);
+    memcpy(salted.stored_key, credential->stored_key.data, credential->stored_key.len);
+    memcpy(salted.server_key, credential->server_key.data, credential->server_key.len);
+    return salted;
+}
+
+static struct salted with_salt(int8_t mechanism, const uint8_t random[SCRAM_SALT_BYTES])
+{
+    static const char digits[] = "0123456789abcdefghijklmnopqrstuvwxyz";
+    struct salted salted = {
+        .mechanism = mechanism, .rounds = LIMIT_ROUNDS_MIN, .salt_len = SCRAM_SALT_BYTES};
+    for (size_t i = 0; i < SCRAM_SALT_BYTES; i++) {
+        salted.salt[i] = (uint8_t)digits[random[i] % (sizeof digits - 1)];
+    }
+    return salted;
+}
+
+struct salted scram_keys_draw_salt(int8_t mechanism)
+{
+    uint8_t random[SCRAM_SALT_BYTES];
+    entropy_fill(random, sizeof random);
+    return with_salt(mechanism, random);
+}
+
+/* The oldest user's key is a secret that all nodes share. The decoy's keys are zeroes, and nobody
+ * knows a text with that hash. */
+struct salted scram_keys_decoy(const struct state *state, int8_t mechanism, struct span name)
+{
+    uint64_t at = 0;
+    const struct user *oldest = user_next(state, &at);
+    uint8_t random[USER_KEY_BYTES_MAX];
+    struct span secret = oldest != NULL ? oldest->credentials[0].server_key : SPAN_LITERAL("none");
+    uint8_t key[USER_KEY_BYTES_MAX];
+    /* A name must not be signed with the user's key itself: it could be a SCRAM transcript. */
+    scram_keys_hmac(USER_SHA_512, secret, SPAN_LITERAL("decoy"), key);
+    scram_keys_hmac(mechanism, span_of(key, sizeof key), name, random);
+    struct salted decoy = with_salt(mechanism, random);
+    decoy.rounds = oldest != NULL ? oldest->credentials[0].rounds : decoy.rounds;
+    return decoy;
+}
+
+void scram_keys_from_salted(struct salted *salted, struct span salted_password)
+{
+    int8_t mechanism = salted->mechanism;
+    uint8_t client_key[USER_KEY_BYTES_MAX];
+    scram_keys_hmac(mechanism, salted_password, SPAN_LITERAL("Client Key"), client_key);
+    scram_keys_hash(mechanism, span_of(client_key, user_key_bytes(mechanism)), salted->stored_key);
+    scram_keys_hmac(mechanism, salted_password, SPAN_LITERAL("Server Key"), salted->server_key);
+    OPENSSL_cleanse(client_key, sizeof client_key);
+}
+
+void scram_keys_from_password(struct salted *salted, struct span password)
+{
+    uint8_t bytes[USER_KEY_BYTES_MAX];
+    size_t len = user_key_bytes(salted->mechanism);
+    ensure(PKCS5_PBKDF2_HMAC((const char *)password.data, (int)password.len, salted->salt,
+                             (int)salted->salt_len, salted->rounds, digest_of(salted->mechanism),
+                             (int)len, bytes) == 1);
+    scram_keys_from_salted(salted, span_of(bytes, len));
+    OPENSSL_cleanse(bytes, sizeof bytes);
+}
+
+bool scram_keys_fit(const struct salted *salted, struct span password)
+{
+    struct salted tried = *salted;
+    scram_keys_from_password(&tried, password);
+    size_t len = user_key_bytes(salted->mechanism);
+    return CRYPTO_memcmp(tried.stored_key, salted->stored_key, len) == 0;
+}

@@ -1,0 +1,169 @@
+"""SASL and users for a wire.Connection. SCRAM is written from RFC 5802, with Python's digests.
+
+    set_user(admin_connection, "alice", "secret")       # both mechanisms; at the leader
+    login(connection, "alice", "secret")                # raises Refused; returns the lifetime
+    login(connection, "alice", "secret", PLAIN)
+    login(connection, None, token, OAUTHBEARER)         # tokens.py makes tokens
+
+A connection that the node closes raises WireError.
+"""
+
+import base64
+import hashlib
+import hmac
+import os
+import struct
+
+from wire import compact_array, compact_string, int32, string, tags, uvarint
+
+HANDSHAKE, AUTHENTICATE, DESCRIBE_USERS, ALTER_USERS = 17, 36, 50, 51
+SHA_256, SHA_512, PLAIN, OAUTHBEARER = "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"
+HASHES = {SHA_256: "sha256", SHA_512: "sha512"}
+NUMBERS = {SHA_256: 1, SHA_512: 2}
+
+
+class Refused(Exception):
+    def __init__(self, error, message=None):
+        super().__init__(f"{error}: {message}")
+        self.error, self.message = error, message
+
+
+def b64(data):
+    return base64.b64encode(data).decode()
+
+
+def handshake(connection, mechanism, version=1):
+    """Returns (error, mechanisms)."""
+    reply = connection.call(HANDSHAKE, version, string(mechanism))
+    return reply.int16(), reply.array(reply.string)
+
+
+def step_begin(connection, message):
+    message = message.encode() if isinstance(message, str) else message
+    connection.send(AUTHENTICATE, 1, int32(len(message)) + message)
+
+
+def step_end(connection):
+    """Returns the server's message and the session's lifetime."""
+    reply = connection.receive()
+    error, text, answer, lifetime = reply.int16(), reply.string(), reply.bytes(), reply.int64()
+    if error:
+        raise Refused(error, text)
+    return answer.decode(), lifetime
+
+
+def step(connection, message):
+    step_begin(connection, message)
+    return step_end(connection)
+
+
+def bare_step(connection, message):
+    """The same after SaslHandshake v0."""
+    connection.socket.sendall(int32(len(message.encode())) + message.encode())
+    return connection._read(struct.unpack(">i", connection._read(4))[0]).decode(), None
+
+
+class Scram:
+    """The client's side of one exchange. Tests may change its fields."""
+
+    def __init__(self, name, password, mechanism=SHA_256, header="n,,", nonce=None, more=""):
+        self.hash, self.password, self.header = HASHES[mechanism], password, header
+        self.nonce = b64(os.urandom(12)) if nonce is None else nonce
+        self.bare = f"n={name.replace('=', '=3D').replace(',', '=2C')},r={self.nonce}{more}"
+        self.signature = None
+
+    def first(self):
+        return self.header + self.bare
+
+    def final(self, challenge, form="c={binding},r={nonce}"):
+        fields = dict(part.split("=", 1) for part in challenge.split(","))
+        salted = hashlib.pbkdf2_hmac(self.hash, self.password.encode(),
+                                     base64.b64decode(fields["s"]), int(fields["i"]))
+        text = form.format(binding=b64(self.header.encode()), nonce=fields["r"])
+        signed = f"{self.bare},{challenge},{text}".encode()
+        key = hmac.digest(salted, b"Client Key", self.hash)
+        mask = hmac.digest(hashlib.new(self.hash, key).digest(), signed, self.hash)
+        server_key = hmac.digest(salted, b"Server Key", self.hash)
+        self.signature = "v=" + b64(hmac.digest(server_key, signed, self.hash))
+        return f"{text},p={b64(bytes(a ^ b for a, b in zip(key, mask)))}"
+
+
+def bearer(token, header="n,,"):
+    return f"{header}\x01auth=Bearer {token}\x01\x01"
+
+
+def login(connection, name, secret, mechanism=SHA_256, version=1):
+    error, _ = handshake(connection, mechanism, version)
+    if error:
+        raise Refused(error)
+    send = step if version else bare_step
+    if mechanism == PLAIN:
+        return send(connection, f"\0{name}\0{secret}")[1]
+    if mechanism == OAUTHBEARER:
+        complaint, lifetime = send(connection, bearer(secret))
+        if complaint:
+            send(connection, "\x01")
+            raise AssertionError("the node goes on after " + complaint)
+        return lifetime
+    scram = Scram(name, secret, mechanism)
+    signature, lifetime = send(connection, scram.final(send(connection, scram.first())[0]))
+    assert signature == scram.signature, "the node does not know the password"
+    return lifetime
+
+
+# Users
+
+
+def upsertion(name, password, mechanism=SHA_256, rounds=4096, salt=None, salted=None):
+    """[mechanism] may be a number that Kafka does not have."""
+    salt = os.urandom(16) if salt is None else salt
+    if salted is None:
+        salted = hashlib.pbkdf2_hmac(HASHES[mechanism], password.encode(), salt, rounds)
+    return (compact_string(name) + bytes([NUMBERS.get(mechanism, mechanism)]) + int32(rounds) +
+            uvarint(len(salt) + 1) + salt + uvarint(len(salted) + 1) + salted + tags())
+
+
+def deletion(name, mechanism=SHA_256):
+    return compact_string(name) + bytes([NUMBERS.get(mechanism, mechanism)]) + tags()
+
+
+def alter_body(upsertions=(), deletions=()):
+    return compact_array(deletions) + compact_array(upsertions) + tags()
+
+
+def alter(connection, upsertions=(), deletions=()):
+    """Returns {user: error}."""
+    connection.send(ALTER_USERS, 0, alter_body(upsertions, deletions), True)
+    reply = connection.receive(True)
+    reply.int32()
+    results = reply.compact_array(
+        lambda: (reply.compact_string(), reply.int16(), reply.compact_string(), reply.tags()))
+    return {name: error for name, error, _, _ in results}
+
+
+def set_user(connection, name, password):
+    error = alter(connection, [upsertion(name, password, each) for each in HASHES])[name]
+    if error:
+        raise Refused(error)
+
+
+def describe_body(names=None):
+    users = None if names is None else [compact_string(name) + tags() for name in names]
+    return compact_array(users) + tags()
+
+
+def describe(connection, names=None):
+    """Returns {user: error, or {mechanism's number: rounds}}."""
+    connection.send(DESCRIBE_USERS, 0, describe_body(names), True)
+    reply = connection.receive(True)
+    _, error, text = reply.int32(), reply.int16(), reply.compact_string()
+    if error:
+        raise Refused(error, text)
+
+    def result():
+        name, error, _ = reply.compact_string(), reply.int16(), reply.compact_string()
+        found = reply.compact_array(lambda: (reply.int8(), reply.int32(), reply.tags())[:2])
+        reply.tags()
+        return name, error or dict(found)
+
+    return dict(reply.compact_array(result))

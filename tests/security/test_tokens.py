@@ -1,0 +1,125 @@
+"""OAUTHBEARER on real nodes."""
+
+import hmac
+import http.server
+import pathlib
+import ssl
+import tempfile
+import threading
+import time
+
+import sasl  # sets the path
+import logins
+import tokens
+from certificates import Authority
+from logins import OAUTHBEARER
+from sasl import FAILED
+
+
+class Tokens(sasl.SaslTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.rsa = tokens.Key(cls.folder, "rsa")
+        cls.curve = tokens.Key(cls.folder, "curve", curve=True)
+        cls.path = cls.folder / "jwks.json"
+
+    def serve(self, *keys, **settings):
+        self.start(1, {"sasl.enabled.mechanisms": OAUTHBEARER, **tokens.publish(self.path, *keys),
+                       "sasl.oauthbearer.clock.skew.seconds": 0, **settings})
+
+    def tries(self, token):
+        return self.outcome(None, token, OAUTHBEARER)
+
+    def test_every_check(self):
+        rsa, weak = self.rsa, tokens.Key(self.folder, "weak", bits=1024)
+        shared = {"kty": "oct", "kid": "shared", "k": tokens.encode(bytes(32))}
+        self.serve(rsa, self.curve, weak, shared, {**rsa.jwk, "kid": "enc", "use": "enc"},
+                   **{"sasl.oauthbearer.expected.audience": "other, roster"})
+        self.wait_log(self.cluster, 1, "token_keys_loaded usable=2")
+        now = time.time()
+        for token in (rsa.token("alice"), self.curve.token("alice"), rsa.token("a", iat=None),
+                      rsa.token("a", {"alg": "PS384"}), rsa.token("a", aud=["x", "roster"]),
+                      rsa.token("a", exp=1e300, nbf=now - 1)):
+            self.assertEqual(self.tries(token), 0, token)
+
+        def with_secret(secret, kid):
+            text = rsa.unsigned("a", {"alg": "HS256", "kid": kid})
+            return text + "." + tokens.encode(hmac.digest(secret, text.encode(), "sha256"))
+
+        signature = rsa.token("alice").rpartition(".")[2]
+        for token in (
+                rsa.unsigned("a", {"alg": "none"}) + ".", rsa.unsigned("a") + ".", "x", "a.b.c",
+                rsa.unsigned("a", {"alg": None}) + "." + signature,
+                rsa.unsigned("admin") + "." + signature, self.curve.unsigned("a") + ".AAAA",
+                self.curve.unsigned("a") + "." + tokens.encode(bytes(64)),
+                with_secret(rsa.public, "rsa"), with_secret(bytes(32), "shared"),
+                rsa.token("a", {"kid": "curve"}), rsa.token("a", {"crit": ["x"]}),
+                *(rsa.token(name) for name in (None, "", 7, "ANONYMOUS", "*", "a\0", "n" * 256)),
+                *(rsa.token("a", **claim) for claim in (
+                    {"exp": now - 1}, {"exp": None}, {"exp": "9999999999"}, {"nbf": now + 600},
+                    {"iat": now + 600}, {"iss": None}, {"iss": tokens.ISSUER + "/"}, {"aud": None},
+                    {"aud": []}, {"aud": "rost"}, {"aud": ""}, {"x": "x" * 32768}))):
+            self.assertEqual(self.tries(token), FAILED, token[:300])
+        good = rsa.token("alice")
+        for message, outcome in ((logins.bearer(good, "n,a=alice,"), 0),
+                                 (logins.bearer(good, "n,a=bob,"), FAILED),
+                                 (f"n,,\x01auth=bearer {good}\x01trace=1\x01\x01", 0),
+                                 (logins.bearer(good)[:-1], FAILED), ("n,,\x01\x01", FAILED),
+                                 (logins.bearer(good).replace("Bearer", "Basic"), FAILED)):
+            client = self.connect()
+            logins.handshake(client, OAUTHBEARER)
+            self.assertEqual(self.outcome_of(lambda: logins.step(client, message)), outcome)
+        client = self.connect()
+        logins.handshake(client, OAUTHBEARER)
+        self.assertEqual(logins.step(client, logins.bearer("x"))[0], '{"status":"invalid_token"}')
+        self.assertEqual(self.outcome_of(lambda: logins.step(client, logins.bearer(good))), FAILED)
+        self.assertNotIn(signature[:20], self.log())
+
+    def test_the_end_of_a_token_ends_the_session(self):
+        self.serve(self.curve)
+        brief = self.curve.token("alice", exp=time.time() + 2)
+        renewed = self.logged_in(None, brief, OAUTHBEARER)
+        bare = self.logged_in(None, brief, OAUTHBEARER, version=0)
+        self.assertTrue(0 < renewed.lifetime_ms <= 2000)
+        long = self.curve.token("alice")
+        self.assertGreater(logins.login(renewed, None, long, OAUTHBEARER), 3_000_000)
+        self.assertEqual(self.logged_in(None, long, OAUTHBEARER, listener="BRIEF").lifetime_ms,
+                         sasl.BRIEF_MS)
+        self.wait(lambda: self.outcome_of(lambda: bare.metadata([])) == "closed", 10, "no end")
+        renewed.metadata([])
+        self.assertEqual(self.tries(brief), FAILED)
+
+    def provider(self, certificate):
+        path = self.path
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):  # pylint: disable=invalid-name
+                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" %
+                                 (path.stat().st_size, path.read_bytes()))
+
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(certificate.settings()["ssl.keystore.location"])
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler))
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        self.addCleanup(server.shutdown)
+        return f"https://127.0.0.1:{server.server_port}/keys"
+
+    def test_keys_come_by_https_and_follow_the_provider(self):
+        authority = Authority(self.folder)
+        url = {"sasl.oauthbearer.jwks.endpoint.url": self.provider(authority.node())}
+        self.serve(self.rsa, **url)
+        self.wait_log(self.cluster, 1, "token_keys_not_loaded")
+        self.serve(self.rsa, **url, **{"sasl.oauthbearer.jwks.ca.file": authority.ca,
+                                       "sasl.oauthbearer.jwks.endpoint.refresh.ms": 1000})
+        old = self.rsa.token("alice", {"kid": None})
+        self.assertEqual(self.tries(old), 0)
+        self.path.write_text('{"keys": []}'.ljust((1 << 20) + 1))
+        self.wait_log(self.cluster, 1, "more than 1048576 bytes")
+        self.assertEqual(self.tries(old), 0)
+        tokens.publish(self.path, self.curve)
+        self.assertEqual(self.tries(self.curve.token("alice")), 0)
+        self.assertEqual(self.tries(old), FAILED)
+        self.assertEqual(self.tries(self.rsa.token("alice")), FAILED)
