@@ -120,6 +120,9 @@ PER_FIELD void decode_simple(struct decoder *d,
         case KIND_i64:
             *(uint64_t *)at = reader_be64(d->reader);
             break;
+        case KIND_f64:
+            value_store(KIND_f64, at, (int64_t)reader_be64(d->reader));
+            break;
         case KIND_uvarint:
             *(uint64_t *)at = reader_uvarint(d->reader);
             break;

@@ -82,6 +82,9 @@ static void encode_simple(struct encoder *e,
         case KIND_i32:
             buf_put_be32(e->buf, *(const uint32_t *)at);
             break;
+        case KIND_f64:
+            buf_put_be64(e->buf, (uint64_t)value_load(KIND_f64, at));
+            break;
         case KIND_i64:
             buf_put_be64(e->buf, *(const uint64_t *)at);
             break;

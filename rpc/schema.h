@@ -32,6 +32,7 @@ enum kafka_kind {
     KIND_u16,
     KIND_i32,
     KIND_i64,
+    KIND_f64,     /* IEEE 754 */
     KIND_uvarint, /* LEB128, at most 64 bits; only in our own records */
     KIND_varint,  /* the same in zig-zag form */
     KIND_uuid,
@@ -77,6 +78,7 @@ struct kafka_schema {
 #define KIND_TYPE_u16 uint16_t
 #define KIND_TYPE_i32 int32_t
 #define KIND_TYPE_i64 int64_t
+#define KIND_TYPE_f64 double
 #define KIND_TYPE_uvarint uint64_t
 #define KIND_TYPE_varint int64_t
 #define KIND_TYPE_uuid struct uuid

@@ -25,6 +25,9 @@ void value_store(enum kafka_kind kind, uint8_t *at, int64_t v)
         case KIND_varint:
             *(int64_t *)(void *)at = v;
             break;
+        case KIND_f64:
+            memcpy(at, &v, sizeof v);
+            break;
         case KIND_uvarint:
             *(uint64_t *)(void *)at = (uint64_t)v;
             break;
@@ -50,6 +53,11 @@ int64_t value_load(enum kafka_kind kind, const uint8_t *at)
         case KIND_i64:
         case KIND_varint:
             return *(const int64_t *)(const void *)at;
+        case KIND_f64: {
+            int64_t bits;
+            memcpy(&bits, at, sizeof bits);
+            return bits;
+        }
         case KIND_uvarint:
             return (int64_t)(*(const uint64_t *)(const void *)at);
         default:

@@ -16,6 +16,7 @@ static inline size_t value_size(enum kafka_kind kind)
         [KIND_u16] = 2,
         [KIND_i32] = 4,
         [KIND_i64] = 8,
+        [KIND_f64] = 8,
         [KIND_uvarint] = 8,
         [KIND_varint] = 8,
         [KIND_uuid] = sizeof(struct uuid),
@@ -58,7 +59,7 @@ static inline const uint8_t *value_pointer(const struct kafka_field *f, const ui
     return *(const uint8_t *const *)(const void *)(in + f->offset);
 }
 
-/* Write and read the scalar at [at], which is the member itself. */
+/* Write and read the scalar at [at], which is the member itself. A double is its 64 bits. */
 void value_store(enum kafka_kind kind, uint8_t *at, int64_t v);
 int64_t value_load(enum kafka_kind kind, const uint8_t *at);
 

@@ -1,6 +1,7 @@
 # The APIs that any node answers by itself.
 add_library(local STATIC
     local/api_versions.c
+    local/describe_client_quotas.c
     local/describe_cluster.c
     local/describe_configs.c
     local/describe_users.c
@@ -44,6 +45,7 @@ add_library(shell STATIC
     driver/driver.c
     driver/driver_log.c
     driver/effect_log.c
+    driver/meter.c
     driver/pattern.c
     driver/pattern_syntax.c
     driver/portions.c
@@ -53,6 +55,7 @@ add_library(shell STATIC
     net/conn_input.c
     net/conn_pipeline.c
     net/conn_queue.c
+    net/conn_user.c
     net/conn_reply.c
     net/conn_requests.c
     net/conn_strangers.c

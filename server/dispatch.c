@@ -28,6 +28,15 @@ struct errand {
     struct local_reply reply;
 };
 
+/* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */
+static void bill(struct dispatch *dispatch, struct quotas_share share, int64_t began_us)
+{
+    if (share.value > 0) {
+        meter_charge(&dispatch->meter, share, clock_monotonic_us() - began_us,
+                     driver_now_ms(dispatch->driver));
+    }
+}
+
 static void decide(void *ctx, struct call *call)
 {
     struct dispatch *dispatch = ctx;
@@ -37,7 +46,10 @@ static void decide(void *ctx, struct call *call)
         return;
     }
     conn_pipeline_hold(request->conn, request->portions != NULL);
+    struct quotas_share share = request->share;
+    int64_t began_us = share.value > 0 ? clock_monotonic_us() : 0;
     driver_request(dispatch->driver, call);
+    bill(dispatch, share, began_us);
 }
 
 static uint64_t open_batch(void *ctx)
@@ -68,6 +80,7 @@ void dispatch_close(struct dispatch *dispatch)
 {
     admission_close(&dispatch->admission);
     slicer_close(&dispatch->slicer);
+    meter_close(&dispatch->meter);
 }
 
 static void refuse(struct request *request, const struct request_header *header, const char *why)
@@ -88,6 +101,7 @@ static void set_up_call(struct request *request, const struct request_header *he
     const struct conn *conn = request->conn;
     memcpy(request->client_host, conn->client_host, conn->client_host_len);
     request->portions = NULL;
+    request->share = (struct quotas_share){0};
     request->correlation_id = header->correlation_id;
     request->call = (struct call){
         .api_key = header->api_key,
@@ -137,6 +151,36 @@ static void answer_locally(struct errand *errand, struct pace *pace)
     };
     request->call.pace = pace;
     local_handle(&context, &request->call, &errand->reply);
+}
+
+/* ---- Quotas ---- */
+
+bool dispatch_admits(void *ctx, const struct conn *conn)
+{
+    struct dispatch *dispatch = ctx;
+    return meter_admits(&dispatch->meter, driver_state(dispatch->driver), conn->address.bytes,
+                        driver_now_ms(dispatch->driver));
+}
+
+/* KIP-219: a request is served whatever its client owes. The next one waits. */
+static void throttle(struct dispatch *dispatch, struct request *request)
+{
+    struct call *call = &request->call;
+    call->throttle_ms = meter_throttle_ms(&dispatch->meter, request->share, call->principal,
+                                          call->client_id, driver_now_ms(dispatch->driver));
+    if (call->throttle_ms > 0) {
+        conn_pipeline_mute(request->conn, call->throttle_ms);
+    }
+}
+
+/* Call this when a chore is done. */
+static void bill_chore(const struct errand *errand)
+{
+    struct dispatch *dispatch = errand->dispatch;
+    if (errand->request != NULL && errand->request->share.value > 0) {
+        meter_charge(&dispatch->meter, errand->request->share, slicer_used_us(&dispatch->slicer),
+                     driver_now_ms(dispatch->driver));
+    }
 }
 
 /* ---- Chores ---- */
@@ -209,6 +253,7 @@ static void followed_portion(void *data, bool is_whole)
 {
     struct errand *errand = data;
     struct request *request = errand->request;
+    bill_chore(errand);
     request->chore = NULL;
     if (!is_whole) {
         conn_reply(request, NULL);
@@ -275,6 +320,7 @@ static void take_in_slices(void *data, struct pace *pace)
 static void taken_in(void *data, bool is_whole)
 {
     struct errand *errand = data;
+    bill_chore(errand);
     errand->request->chore = NULL;
     if (is_whole) {
         conn_pipeline_hold(errand->request->conn, false);
@@ -284,9 +330,34 @@ static void taken_in(void *data, bool is_whole)
     }
 }
 
-void dispatch_request(void *ctx, struct request *request)
+static void begin(struct errand *errand)
 {
     static const struct chore_kind taking_in = {take_in_slices, charge, taken_in};
+    struct dispatch *dispatch = errand->dispatch;
+    struct request *request = errand->request;
+    struct quotas_share share =
+        quotas_of_client(driver_state(dispatch->driver), QUOTA_REQUEST_PERCENTAGE,
+                         errand->call->principal->name, errand->call->client_id);
+    int64_t began_us = 0;
+    if (share.value > 0) {
+        began_us = clock_monotonic_us() - METER_REQUEST_US;
+        request->share = share;
+        throttle(dispatch, request);
+    }
+    if (request->call.is_large || request->api->key == API_Metadata ||
+        request->api->key == API_DescribeClientQuotas) {
+        /* Of the local APIs, only these can ask for much in few bytes. */
+        conn_pipeline_hold(request->conn, true);
+        begin_chore(errand, &taking_in);
+    } else {
+        take_in(errand, NULL);
+        hand_over(errand);
+    }
+    bill(dispatch, share, began_us);
+}
+
+void dispatch_request(void *ctx, struct request *request)
+{
     struct errand errand = {.dispatch = ctx, .call = &request->call, .request = request};
     errand.body = reader_of(
         span_of(request->frame.data + FRAME_PREFIX_BYTES, request->frame.len - FRAME_PREFIX_BYTES));
@@ -301,13 +372,8 @@ void dispatch_request(void *ctx, struct request *request)
         conn_reply(request, api_versions_unsupported(&request->call));
     } else if (error != CODEC_OK) {
         refuse(request, &errand.header, codec_error_name(error));
-    } else if (request->call.is_large || request->api->key == API_Metadata) {
-        /* Of the local APIs, only Metadata can ask for much in few bytes. */
-        conn_pipeline_hold(request->conn, true);
-        begin_chore(&errand, &taking_in);
     } else {
-        take_in(&errand, NULL);
-        hand_over(&errand);
+        begin(&errand);
     }
 }
 
@@ -335,6 +401,7 @@ static void make(void *data, struct pace *pace)
 static void made(void *data, bool is_whole)
 {
     struct errand *errand = data;
+    bill_chore(errand);
     if (errand->request != NULL) {
         errand->request->chore = NULL;
     } else if (!is_whole) {
@@ -359,6 +426,9 @@ void dispatch_reply(void *ctx, struct call *call, const void *response)
     }
     struct request *request = request_of_call(call);
     audit_reply_write(request->api, call, response);
+    if (call->throttle_ms > 0 && call->kind->asked == ASKED_CONTROLLER && request->conn != NULL) {
+        conn_pipeline_mute(request->conn, call->throttle_ms); /* for controller_mutation_rate */
+    }
     if (call->is_unanswered && request->conn != NULL) {
         conn_reply_refuse(request);
     } else if (request->portions != NULL && request->conn != NULL) {

@@ -14,6 +14,7 @@
 #include "rpc/codec.h"
 #include "server/driver/admission.h"
 #include "server/driver/driver.h"
+#include "server/driver/meter.h"
 #include "server/net/request.h"
 #include "server/system/hint.h"
 #include "server/system/slicer.h"
@@ -43,6 +44,7 @@ struct dispatch {
     struct hints hints;
     struct slicer slicer;
     struct admission admission;
+    struct meter meter;
 };
 
 void dispatch_init(struct dispatch *dispatch,
@@ -52,9 +54,10 @@ void dispatch_init(struct dispatch *dispatch,
 /* Ends the calls that wait here. Their connections must be closed. */
 void dispatch_close(struct dispatch *dispatch);
 
-/* Two of the conns_events (conn_state.h). [ctx] is the dispatch. */
+/* Three of the conns_events (conn_state.h). [ctx] is the dispatch. */
 void dispatch_request(void *ctx, struct request *request);
 void dispatch_gone(void *ctx, struct request *request);
+bool dispatch_admits(void *ctx, const struct conn *conn);
 
 /* The driver_events (driver.h). The call came from dispatch_request(), or it names its own
  * receiver. */

@@ -237,6 +237,8 @@ static struct conns_limits limits_of(const struct config *config)
         .connections_per_ip_max = (size_t)per_ip,
         .strangers_max = (size_t)config->strangers_max,
         .stranger_ms = config->stranger_ms,
+        .connections_per_user_max = (size_t)config->connections_per_user_max,
+        .connection_rate_max = (size_t)config->connection_rate_max,
         .pipeline_max = (size_t)config->pipeline_max,
         .unsent_bytes_max = (size_t)config->unsent_bytes_max,
         .queued_bytes_max = (size_t)config->queued_bytes_max,
@@ -257,8 +259,10 @@ bool server_open(struct server *server,
                  char *message,
                  size_t message_len)
 {
-    static const struct conns_events events = {
-        dispatch_request, dispatch_gone, {clock_thread_cpu_us, clock_monotonic_us}};
+    static const struct conns_events events = {dispatch_request,
+                                               dispatch_gone,
+                                               {clock_thread_cpu_us, clock_monotonic_us},
+                                               dispatch_admits};
     memset(server, 0, sizeof *server);
     server->config = config;
     if (!server_has_descriptors(config, message, message_len) ||

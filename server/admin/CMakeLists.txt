@@ -27,6 +27,7 @@ add_library(admin STATIC
     named_shards.c
     openapi.c
     probes.c
+    quotas.c
     shard_change.c
     shard_holders.c
     shards.c

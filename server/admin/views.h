@@ -45,6 +45,8 @@ view shard_change_show;
 view users_show;
 view users_one_show;
 view users_change_show;
+view quotas_show;
+view quotas_change_show;
 
 typedef void begin(struct exchange *exchange);
 
@@ -70,5 +72,6 @@ begin shard_end_begin;
 begin users_add_begin;
 begin users_password_begin;
 begin users_delete_begin;
+begin quotas_change_begin;
 
 #endif

@@ -11,6 +11,8 @@
 static const char *const reloadable[] = {
     "max.connections",
     "max.connections.per.ip",
+    "max.connections.per.user",
+    "max.connection.creation.rate",
     "shutdown.timeout.ms",
     "shutdown.linger.ms",
     "metrics.max.groups",
@@ -29,6 +31,9 @@ static const char *const reloadable[] = {
     "coordinator.max.partitions",
     "coordinator.max.state.bytes",
     "http.allowed.hosts",
+    "coordinator.max.percent.per.user",
+    "coordinator.max.groups.per.user",
+    "coordinator.max.first.joins.per.user",
     "log.level",
 };
 

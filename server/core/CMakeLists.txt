@@ -7,6 +7,7 @@ add_library(core STATIC
     raise_level.c
     takeover.c
     access/change_users.c
+    access/alter_client_quotas.c
     apply/apply.c
     apply/apply_acl.c
     apply/apply_consumer.c
@@ -20,6 +21,7 @@ add_library(core STATIC
     apply/apply_group.c
     apply/apply_names.c
     apply/apply_offsets.c
+    apply/apply_quota.c
     apply/apply_shards.c
     apply/apply_shards_group.c
     apply/apply_staged.c
@@ -42,6 +44,7 @@ add_library(core STATIC
     call/principal.c
     call/promise.c
     call/proposal.c
+    call/rates.c
     call/reply.c
     call/room.c
     classic/classic_live.c
@@ -119,6 +122,8 @@ add_library(core STATIC
     facts/offsets_index.c
     facts/owners_change.c
     facts/rehearsal.c
+    facts/quota_entity.c
+    facts/quotas.c
     facts/run_set.c
     facts/runs.c
     facts/shard_labels.c
@@ -181,6 +186,7 @@ add_library(core STATIC
     snapshot/snapshot_encode.c
     snapshot/snapshot_restore.c
     snapshot/state_freeze.c
+    store/buckets.c
     store/deadline.c
     store/editions.c
     store/hash.c

@@ -5,6 +5,7 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/rates.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/consumer/consumer_compute.h"
@@ -22,6 +23,7 @@
 #include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
+#include "server/core/worker/worker_calls.h"
 
 /* The shortest record has a type, a version and one field. */
 enum { RECORD_BYTES_MIN = 3 };
@@ -99,6 +101,7 @@ void coordinator_free(struct coordinator *c)
     hold_close(c);
     free(c->departed);
     deadlines_close(&c->deadlines);
+    buckets_close(&c->buckets);
     effects_close(&c->effects);
     usage_ledger_close(&c->promises.by_creator);
     state_free(c->state);
@@ -113,6 +116,21 @@ bool coordinator_serves(int16_t api_key)
     return calls_find(api_key) != NULL;
 }
 
+static bool is_first_join(const struct call *call)
+{
+    switch (call->api_key) {
+        case API_JoinGroup:
+            return ((const struct join_group_request *)call->request)->member_id.len == 0;
+        case API_ConsumerGroupHeartbeat:
+            return ((const struct consumer_group_heartbeat_request *)call->request)->member_epoch ==
+                   0;
+        case WORKER_CALL_WorkerBeat:
+            return ((const struct worker_beat_request *)call->request)->version == 0;
+        default:
+            return false;
+    }
+}
+
 void coordinator_request(struct coordinator *c, struct call *call, int64_t now_ms)
 {
     c->now_ms = now_ms;
@@ -121,7 +139,7 @@ void coordinator_request(struct coordinator *c, struct call *call, int64_t now_m
     call_begin(c, call, calls_find(call->api_key));
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         reply_error(c, call, reply_error_of_role(c, call));
-    } else {
+    } else if (!is_first_join(call) || !rates_refuse_join(c, call)) {
         call_decide(c, call);
     }
     live_turn(c);

@@ -23,6 +23,7 @@ add_executable(rosterctl
     output.c
     password.c
     plan.c
+    quota.c
     recover.c
     restore.c
     shards.c

@@ -86,6 +86,8 @@ static const char *resource_type_of(int16_t key)
         case API_DeleteGroups:
         case API_OffsetDelete:
             return "group";
+        case API_AlterClientQuotas:
+            return "quota";
         default:
             return NULL;
     }

@@ -16,6 +16,7 @@ add_library(http STATIC
     port.c
     query.c
     quota.c
+    ration.c
     refusal.c
     route.c
     sender.c

@@ -51,6 +51,9 @@ struct caller *caller_new(struct port *port,
     struct address address = address_of(
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr);
     caller->quota = quota_add(port, address, &caller->is_excess);
+    struct server *server = port->server;
+    caller->is_too_soon = !meter_admits(&server->dispatch.meter, driver_state(&server->driver),
+                                        address.bytes, driver_now_ms(&server->driver));
     port->counters.connections++;
     port->conns_count++;
     port_watch(port, caller->fd, EPOLLRDHUP | EPOLLONESHOT, &caller->source);

@@ -19,9 +19,10 @@ struct caller {
     int fd;
     struct exchange *held; /* NULL: the connection is not suspended */
     int64_t since_ms;
-    bool is_timed;  /* it is in port.timed */
-    bool is_served; /* its request has arrived, so it does not count as silent */
-    bool is_excess; /* its address had all the connections that it may have */
+    bool is_timed;    /* it is in port.timed */
+    bool is_served;   /* its request has arrived, so it does not count as silent */
+    bool is_too_soon; /* it is beyond connection_creation_rate, and ends after one answer */
+    bool is_excess;   /* its address had all the connections that it may have */
     bool has_hung_up;
     bool is_end_untold; /* the library may not know that it has hung up */
     TAILQ_ENTRY(caller) link;

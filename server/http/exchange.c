@@ -9,6 +9,7 @@
 #include "server/http/caller.h"
 #include "server/http/limits.h"
 #include "server/http/quota.h"
+#include "server/http/ration.h"
 #include "server/http/refusal.h"
 #include "server/server.h"
 #include "server/system/disposal.h"
@@ -114,10 +115,8 @@ static void charge(void *data)
     exchange_charge(data);
 }
 
-static void shown(void *data, bool is_whole)
+static void go_on_after_chore(struct exchange *exchange)
 {
-    struct exchange *exchange = data;
-    (void)is_whole;
     if (exchange->has_backup) {
         return;
     }
@@ -125,6 +124,13 @@ static void shown(void *data, bool is_whole)
         refusal_by_stop(exchange);
     }
     exchange_resume(exchange);
+}
+
+static void shown(void *data, bool is_whole)
+{
+    (void)is_whole;
+    ration_charge_chore(data);
+    go_on_after_chore(data);
 }
 
 void exchange_show_in_slices(struct exchange *exchange,
@@ -140,6 +146,7 @@ static void prepared(void *data, bool is_whole)
 {
     struct exchange *exchange = data;
     exchange->pace = NULL;
+    ration_charge_chore(exchange);
     if (is_whole && !exchange->is_answered && exchange->server->stop_phase != STOP_CLOSING) {
         exchange->is_suspended = false;
         exchange->deferred(exchange);
@@ -147,7 +154,7 @@ static void prepared(void *data, bool is_whole)
             return;
         }
     }
-    shown(exchange, is_whole);
+    go_on_after_chore(exchange);
 }
 
 void exchange_defer(struct exchange *exchange,

@@ -18,6 +18,7 @@
 #include "rpc/arena.h"
 #include "rpc/buf.h"
 #include "server/core/call/call.h"
+#include "server/core/facts/quotas.h"
 #include "server/http/query.h"
 #include "server/http/route.h"
 #include "server/net/addresses.h"
@@ -54,7 +55,8 @@ struct exchange {
     char client_host[ADDRESS_TEXT_BYTES];
     struct principal *principal; /* who sends the request */
 
-    size_t charged_bytes; /* its part of port.queued_bytes */
+    struct quotas_share share; /* its client's request_percentage (ration.h) */
+    size_t charged_bytes;      /* its part of port.queued_bytes */
 
     /* For a view that waits for news. Each may be NULL. */
     void *context;

@@ -13,6 +13,7 @@
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 #include "server/http/percent.h"
+#include "server/http/ration.h"
 #include "server/http/refusal.h"
 #include "server/http/route.h"
 #include "server/http/sender.h"
@@ -161,14 +162,12 @@ static void read_json(struct exchange *exchange, const void *response)
     }
 }
 
-void incoming_run(struct exchange *exchange)
+static void serve(struct exchange *exchange)
 {
     const struct route *route = exchange->route;
     if (exchange->body.len > 0 && !route_has_body(route)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "A request with the method %s must not have a body here.", route->method);
-    } else if (exchange->server->driver.log == NULL) {
-        refusal_by_stop(exchange);
     } else if (route->kind == ROUTE_PROBE || route->kind == ROUTE_LOCAL ||
                route->kind == ROUTE_UPLOAD) {
         route->show(exchange, NULL);
@@ -187,4 +186,13 @@ void incoming_run(struct exchange *exchange)
         }
     }
     ensure(exchange->is_answered || exchange->is_suspended);
+}
+
+void incoming_run(struct exchange *exchange)
+{
+    if (exchange->server->driver.log == NULL) {
+        refusal_by_stop(exchange);
+    } else {
+        ration_serve(exchange, serve);
+    }
 }

@@ -1,9 +1,11 @@
 #include "server/http/outgoing.h"
 
 #include <microhttpd.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "rpc/errors.h"
 #include "server/http/audit_line.h"
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
@@ -68,10 +70,13 @@ bool outgoing_queue(struct exchange *exchange)
         MHD_add_response_header(response, "Content-Security-Policy", exchange->policy);
         MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
     }
-    if (exchange->retry_later) {
-        MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
+    if (exchange->retry_later || exchange->error == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
+        char seconds[16];
+        snprintf(seconds, sizeof seconds, "%d", exchange->call.throttle_ms / 1000 + 1);
+        MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, seconds);
     }
-    if (exchange->caller->is_excess || exchange->server->stop_phase != STOP_RUNNING) {
+    if (exchange->caller->is_excess || exchange->caller->is_too_soon ||
+        exchange->server->stop_phase != STOP_RUNNING) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
     MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");

@@ -140,6 +140,8 @@ static unsigned status_of(const struct exchange *exchange, int16_t code)
             return MHD_HTTP_CONFLICT;
         case KAFKA_POLICY_VIOLATION:
             return exchange->port->options.limit_status;
+        case KAFKA_THROTTLING_QUOTA_EXCEEDED:
+            return MHD_HTTP_TOO_MANY_REQUESTS;
         case KAFKA_UNKNOWN_SERVER_ERROR:
             return MHD_HTTP_INTERNAL_SERVER_ERROR;
         default:

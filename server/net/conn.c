@@ -12,6 +12,7 @@
 #include "server/net/conn_requests.h"
 #include "server/net/conn_strangers.h"
 #include "server/net/conn_tls.h"
+#include "server/net/conn_user.h"
 #include "server/tls/tls_record.h"
 
 enum { KEEPALIVE_SECONDS = 60 };
@@ -93,6 +94,8 @@ void conn_close(struct conn *conn)
     conns->counters.closed++;
     delist(conns, conn);
     conn_strangers_leave(conn);
+    conn_user_forget(conn);
+    deadline_clear(&conns->holds, &conn->mute);
     conn_input_unpause(conn);
     drop_requests(conn);
     if (conn->is_reading) {

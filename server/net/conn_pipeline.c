@@ -4,6 +4,7 @@
 #include "server/net/conn_queue.h"
 #include "server/net/conn_reply.h"
 #include "server/net/conn_requests.h"
+#include "server/net/conn_user.h"
 
 /* R12 (order on a connection): commits do not wait for each other. All other requests wait for
  * those before them. */
@@ -11,7 +12,7 @@ static bool may_start(struct conn *conn)
 {
     const struct request *next = conn->todo;
     if (next == NULL || conn->is_held || conn->is_crowded || conn->is_refusing ||
-        conn->unsent >= conn->conns->limits.unsent_bytes_max) {
+        deadline_is_set(&conn->mute) || conn->unsent >= conn->conns->limits.unsent_bytes_max) {
         return false;
     }
     return conn->first == next || (request_peek_key(conn->first) == API_OffsetCommit &&
@@ -56,7 +57,11 @@ static void begin(struct conn *conn)
     conn->begun++;
     conn->todo = request->next;
     request->state = REQUEST_RUNNING;
-    conns->events.request(conns->events_ctx, request);
+    if (conn_user_admits(conn)) {
+        conns->events.request(conns->events_ctx, request);
+    } else {
+        conn_reply_refuse(request);
+    }
     abandon_join(conn);
 }
 
@@ -65,6 +70,23 @@ void conn_pipeline_hold(struct conn *conn, bool is_held)
     conn->is_held = is_held;
     if (!is_held) {
         conn_queue_add_ready(conn);
+    }
+}
+
+static void on_mute_over(void *ctx, struct deadline *deadline)
+{
+    (void)ctx;
+    conn_queue_add_ready(container_of(deadline, struct conn, mute));
+}
+
+void conn_pipeline_mute(struct conn *conn, int32_t ms)
+{
+    struct conns *conns = conn->conns;
+    if (!deadline_is_set(&conn->mute)) {
+        deadline_init(&conn->mute, on_mute_over);
+    }
+    if (!conns->is_stopping) {
+        deadline_set(&conns->holds, &conn->mute, (int64_t)uv_now(conns->loop) + ms);
     }
 }
 

@@ -20,4 +20,8 @@ void conn_pipeline_run(struct conn *conn);
  * Otherwise a small commit would overtake a large one. */
 void conn_pipeline_hold(struct conn *conn, bool is_held);
 
+/* KIP-219: no further request begins for [ms]. Unlike in Kafka the connection is still read, up to
+ * its usual limits, so that its end is noticed. */
+void conn_pipeline_mute(struct conn *conn, int32_t ms);
+
 #endif

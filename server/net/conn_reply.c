@@ -41,6 +41,21 @@ static void count(const struct request *request, int16_t error)
     }
 }
 
+/* Returns [response], or a copy that tells the call's throttle if the API has a field for it. */
+static const void *with_throttle(const struct request *request, const void *response)
+{
+    const struct kafka_schema *schema = request->api->response();
+    for (unsigned i = 0; request->call.throttle_ms > 0 && i < schema->field_count; i++) {
+        if (strcmp(schema->fields[i].name, "throttle_time_ms") == 0) {
+            uint8_t *copy = arena_alloc(request->call.arena, schema->size);
+            memcpy(copy, response, schema->size);
+            memcpy(copy + schema->fields[i].offset, &request->call.throttle_ms, sizeof(int32_t));
+            return copy;
+        }
+    }
+    return response;
+}
+
 static void encode(const struct request *request,
                    const void *response,
                    struct buf *out,
@@ -49,7 +64,7 @@ static void encode(const struct request *request,
     size_t start =
         frame_begin_response(out, request->api, request->call.api_version, request->correlation_id);
     int16_t error = codec_encode_paced(request->api->response(), request->call.api_version,
-                                       response, out, pace);
+                                       with_throttle(request, response), out, pace);
     frame_end_response(out, start);
     count(request, error);
 }

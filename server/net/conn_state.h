@@ -11,6 +11,7 @@
  *   conn_tls        decrypts and encrypts
  *   conn_strangers  the connections that have not authenticated
  *   conn_requests   the list of a connection's requests
+ *   conn_user       the connections of each user
  *   conn_queue      the connections that have work left at the end of a turn
  *   conn_account    what each connection holds of the budget */
 #ifndef SERVER_CONN_STATE_H
@@ -27,6 +28,7 @@
 #include "rpc/errors.h"
 #include "rpc/span.h"
 #include "server/config/config_door.h"
+#include "server/core/store/buckets.h"
 #include "server/core/store/deadline.h"
 #include "server/core/store/table.h"
 #include "server/net/addresses.h"
@@ -47,6 +49,8 @@ struct conns_limits {
     size_t connections_per_ip_max;
     size_t strangers_max;
     int64_t stranger_ms;
+    size_t connections_per_user_max; /* 0: no limit, here and in the next */
+    size_t connection_rate_max;
     size_t pipeline_max;
     size_t unsent_bytes_max;
     size_t queued_bytes_max;
@@ -62,6 +66,8 @@ struct conns_limits {
     X(accept_failed, "connections that the operating system would not hand over, or poll")  \
     X(limit_connections, "max.connections: connections refused")                            \
     X(limit_per_ip, "max.connections.per.ip: connections refused")                          \
+    X(limit_per_user, "max.connections.per.user: connections closed")                       \
+    X(limit_accept_rate, "max.connection.creation.rate: times a listener waited")           \
     X(limit_strangers, "max.connections.unauthenticated: connections closed for newcomers") \
     X(limit_stranger_ms, "connections.max.unauthenticated.ms: connections closed")          \
     X(limit_descriptors, "open files: connections refused because few are left")            \
@@ -104,6 +110,8 @@ struct conns_events {
     /* The connection of a running request is gone. The receiver must still answer the request. */
     void (*gone)(void *ctx, struct request *request);
     struct turn_clocks clocks;
+    /* Whether a new connection may stay. NULL: each one may. */
+    bool (*admits)(void *ctx, const struct conn *conn);
 };
 
 enum { CONNS_READ_BYTES = 65536, CONNS_LISTENERS_MAX = 64 };
@@ -138,6 +146,8 @@ struct conns {
     size_t count;
     struct addresses addresses;
     struct conns_strangers strangers;
+    struct addresses users;
+    struct buckets accepts; /* one, for max.connection.creation.rate */
     struct budget budget;
     struct conn_queue ready;   /* conn_resume() is called for these at the end of the turn */
     struct conn_queue dirty;   /* conn_flush() is called for these: they have replies to send */
@@ -152,7 +162,7 @@ struct conns {
 
     struct request_pool requests;
     struct outbox_pool outbufs;
-    struct deadlines holds; /* deadlines of held replies */
+    struct deadlines holds; /* deadlines of held replies and of muted connections */
     struct alarm hold_alarm;
     struct alarm sweep_alarm;
 
@@ -193,6 +203,7 @@ struct conn {
 
     int64_t active_ms;              /* when the last byte passed in either direction */
     const struct config_door *door; /* the settings of its listener */
+    struct deadline mute;           /* conn_pipeline_mute() */
     struct client_memo memo;
     struct address address;
     struct principal *principal;  /* who the client is */
@@ -203,6 +214,7 @@ struct conn {
     bool has_spoken;    /* a byte has come */
     bool is_members;    /* has carried a call for the coordinator, so it probably is a member's */
     bool has_logged_in; /* by SASL */
+    bool is_counted;    /* in conns->users */
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */

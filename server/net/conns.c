@@ -114,6 +114,8 @@ void conns_close(struct conns *conns)
     outbox_pool_close(&conns->outbufs);
     deadlines_close(&conns->holds);
     addresses_close(&conns->addresses);
+    addresses_close(&conns->users);
+    buckets_close(&conns->accepts);
 }
 
 /* ---- Accepting ---- */
@@ -142,9 +144,24 @@ static const char *find_limit(struct conns *conns, const struct conn *conn, stru
     return NULL;
 }
 
+/* Counts a connection for max.connection.creation.rate. Returns false if it has to wait. */
+static bool is_within_rate(struct conns *conns)
+{
+    size_t rate = conns->limits.connection_rate_max;
+    int64_t wait_ms =
+        rate == 0 ? 0 : buckets_take(&conns->accepts, 1, now_of(conns), (double)rate, 1000);
+    if (wait_ms > 0 && conns->turn_alarm.at_ms > now_of(conns) + wait_ms) {
+        conns->counters.limit_accept_rate++;
+        log_limited(&conns->rates.limit_accept_rate, LOG_LEVEL_WARN,
+                    "limit key=max.connection.creation.rate effect=waits rate=%zu", rate);
+        alarm_ask(&conns->turn_alarm, now_of(conns) + wait_ms);
+    }
+    return wait_ms == 0;
+}
+
 void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_door *door)
 {
-    if (!turn_has_time(&conns->turn, TURN_ACCEPT)) {
+    if (!turn_has_time(&conns->turn, TURN_ACCEPT) || !is_within_rate(conns)) {
         ensure(conns->unaccepted_count < CONNS_LISTENERS_MAX);
         conns->unaccepted[conns->unaccepted_count++] = (struct conns_unaccepted){server, door};
         return;
@@ -162,6 +179,10 @@ void conns_accept(struct conns *conns, uv_stream_t *server, const struct config_
     if (limit != NULL) {
         log_limited(rate, LOG_LEVEL_WARN, "limit key=%s effect=refused client=%s connections=%zu",
                     limit, conn->client_host, conns->count - 1);
+        conn_close(conn);
+        return;
+    }
+    if (conns->events.admits != NULL && !conns->events.admits(conns->events_ctx, conn)) {
         conn_close(conn);
         return;
     }

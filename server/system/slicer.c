@@ -15,6 +15,7 @@ struct chore {
     TAILQ_ENTRY(chore) link;
     enum lane lane;
     bool is_cancelled;
+    int64_t used_us;
     const struct chore_kind *kind;
     void *data;
     void *stack; /* NULL: the chore has not begun */
@@ -69,11 +70,12 @@ static void end(struct slicer *slicer, struct chore *chore)
     free(chore);
 }
 
-static void advance(struct slicer *slicer, struct chore *chore)
+/* Returns whether the chore still exists. */
+static bool advance(struct slicer *slicer, struct chore *chore)
 {
     if (chore->is_cancelled || !run_slice(slicer, chore)) {
         end(slicer, chore);
-        return;
+        return false;
     }
     slicer->pauses++;
     enum lane lane = chore->pace.steps < SLICER_SHORT_STEPS ? LANE_SHORT : LANE_LONG;
@@ -81,6 +83,7 @@ static void advance(struct slicer *slicer, struct chore *chore)
         move(slicer, chore, lane);
         chore->kind->waits(chore->data);
     }
+    return true;
 }
 
 /* ---- All chores ---- */
@@ -136,6 +139,11 @@ void slicer_cancel(struct slicer *slicer, struct chore *chore)
     move(slicer, chore, LANE_NEW); /* so that its memory is soon free */
 }
 
+int64_t slicer_used_us(const struct slicer *slicer)
+{
+    return slicer->monotonic_us() - slicer->began_us;
+}
+
 void slicer_turn(struct slicer *slicer)
 {
     if (slicer->count == 0) {
@@ -143,8 +151,15 @@ void slicer_turn(struct slicer *slicer)
         uv_idle_stop(&slicer->idle);
         return;
     }
-    int64_t end_us = slicer->monotonic_us() + SLICER_TURN_US;
-    do {
-        advance(slicer, next_chore(slicer));
-    } while (slicer->count > 0 && slicer->monotonic_us() < end_us);
+    int64_t now_us = slicer->monotonic_us();
+    int64_t end_us = now_us + SLICER_TURN_US;
+    while (slicer->count > 0 && now_us < end_us) {
+        struct chore *chore = next_chore(slicer);
+        slicer->began_us = now_us - chore->used_us;
+        bool goes_on = advance(slicer, chore);
+        now_us = slicer->count > 0 ? slicer->monotonic_us() : now_us;
+        if (goes_on) {
+            chore->used_us = now_us - slicer->began_us;
+        }
+    }
 }

@@ -39,6 +39,7 @@ struct slicer {
     int64_t (*monotonic_us)(void);
     uv_idle_t idle;    /* keeps the loop from waiting for events while there are chores */
     void *spare_stack; /* of a chore that is over; NULL: none */
+    int64_t began_us;  /* when the running chore would have begun, had it never paused */
     uint64_t pauses;   /* of all chores so far */
 };
 
@@ -50,6 +51,9 @@ void slicer_close(struct slicer *slicer);
  * called. */
 struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, void *data);
 void slicer_cancel(struct slicer *slicer, struct chore *chore);
+
+/* The time that a chore has taken in all its slices. Only its done() may ask. */
+int64_t slicer_used_us(const struct slicer *slicer);
 
 /* Runs some slices. Call this once in each turn of the loop. */
 void slicer_turn(struct slicer *slicer);

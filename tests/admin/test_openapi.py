@@ -37,6 +37,7 @@ class Conformance(Described, ask.AdminTest):
         self.fill(cluster)
         self.successes(cluster, leader)
         self.names(cluster, leader)
+        self.ask(cluster, leader, "GET", "/v1/quotas")
         for method, path, operation, _ in list(operations(self.api)):
             if "400" in operation["responses"]:
                 query = "?limit=0" if operation.get("parameters") else "?x=1"
@@ -74,9 +75,10 @@ class Conformance(Described, ask.AdminTest):
                      for status in o["responses"]}
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
-    # (method, path, status) that a test cannot cause with this cluster. test_backup.py and
-    # test_metrics.py cause them.
+    # (method, path, status) that a test cannot cause with this cluster. test_backup.py,
+    # test_metrics.py and the tests of tests/security cause them.
     NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503), ("GET", "/metrics", 503),
+                         ("POST", "/v1/quotas", 409),
                          *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
 
     def changes(self, cluster, leader, follower):
@@ -135,6 +137,8 @@ class Conformance(Described, ask.AdminTest):
             return {"topic": topic, "partitions": 2}
         if path.endswith("/shards"):
             return {"delete": ["a"]}
+        if path.endswith("/quotas"):
+            return {"client_id": "c", "request_percentage": 2.5}
         if path.endswith("/plan"):
             return {}
         if path.endswith("/merge"):

@@ -17,6 +17,7 @@ import time
 
 import consumers
 import groups
+import quotas
 from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets
 from groups import data, int64
 from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
@@ -105,6 +106,10 @@ REQUESTS = (
      lambda e: array(b"\2" + string(f"t{i:05}") + int32(-1) for i in scattered(e)) + b"\1\1"),
     ("CreatePartitions", "131,000 names", 37, 0, False, True,
      lambda e: many(e, string("") + int32(2) + int32(-1)) + int32(0) + b"\0"),
+    ("DescribeClientQuotas", "131,000 components", 48, 0, False, True,
+     lambda e: many(e, string("user") + b"\2" + string(None)) + b"\0"),
+    ("AlterClientQuotas", "131,000 entries", 49, 0, False, True,
+     lambda e: many(e, int32(0) + int32(0)) + b"\0"),
     ("DeleteGroups", "131,000 names", 42, 0, False, True, lambda e: many(e, string("x"))),
     ("OffsetDelete", "1,000 topics, of a group with 9,000 members", 47, 0, False, False,
      lambda e: string("crowd") + array(string(t) + array([int32(0)]) for t in e.topics[:CHANGES])),
@@ -129,6 +134,29 @@ def _(e, measured):
     body = array(string(f"{LONGEST}{i}") for i in range(e.part(3000)))
     with measured():
         e.send(3, 1, [body])
+
+
+def change_quotas(e, value):
+    """Returns the requests that give [value] to as many entities as there may be."""
+    entries = [({"user": f"{i:0256}", "client-id": "c" * 256}, {"request_percentage": value})
+               for i in range(e.part(10_000))]
+    return [quotas.alter_body(entries[at:at + CHANGES]) for at in range(0, len(entries), CHANGES)]
+
+
+@attack("AlterClientQuotas", "10,000 entities with the longest names")
+def _(e, measured):
+    bodies = change_quotas(e, 1), change_quotas(e, None)
+    with measured():
+        e.send(quotas.ALTER, 0, bodies[0])
+        e.send(quotas.ALTER, 0, bodies[1])
+
+
+@attack("DescribeClientQuotas", "10,000 entities with the longest names")
+def _(e, measured):
+    e.send(quotas.ALTER, 0, change_quotas(e, 1))
+    with measured():
+        e.send(quotas.DESCRIBE, 0, [quotas.describe_body()] * AT_ONCE)
+    e.send(quotas.ALTER, 0, change_quotas(e, None))
 
 
 @attack("Metadata", "all topics, for clients that reset their connections")
@@ -357,6 +385,8 @@ ROUTES = (
     ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 3}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
+    ("GET", "/v1/quotas", "", "?limit=500", None),
+    ("POST", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),

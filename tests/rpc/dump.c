@@ -36,6 +36,10 @@ static void dump_simple(enum kafka_kind kind, const uint8_t *at, struct buf *tex
         put(text, "\"");
     } else if (value_is_span(kind)) {
         put_hex(text, span->data, span->len);
+    } else if (kind == KIND_f64) {
+        char number[32];
+        snprintf(number, sizeof number, "%.17g", *(const double *)(const void *)at);
+        put(text, number);
     } else if (kind == KIND_bool) {
         put(text, value_load(kind, at) != 0 ? "true" : "false");
     } else {

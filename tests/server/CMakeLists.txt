@@ -4,6 +4,7 @@ add_executable(test_shell
     test_admission.c
     test_api_versions.c
     test_audit.c
+    test_buckets.c
     test_compute.c
     test_config.c
     test_config_check.c

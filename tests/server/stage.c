@@ -110,7 +110,7 @@ void stage_set_up(void)
 
 void stage_begin(void)
 {
-    static const struct conns_events events = {on_request, on_gone, {cpu_us, cpu_us}};
+    static const struct conns_events events = {on_request, on_gone, {cpu_us, cpu_us}, NULL};
     struct sockaddr_in address;
     int len = sizeof address;
     log_set_level(LOG_LEVEL_ERROR);

@@ -102,7 +102,7 @@ void family_node_limits(struct exposition *out,
         const char *key;
         int64_t max;
         uint64_t used;
-        int64_t most; /* of one address; -1: not counted */
+        int64_t most; /* of one creator's quota, in millionths; -1: not counted */
     } limits[] = {
         {"coordinator.max.groups", config->groups_max, totals->groups, survey->most_groups},
         {"coordinator.max.topics", config->topics_max, totals->topics, survey->most_topics},
@@ -124,14 +124,15 @@ void family_node_limits(struct exposition *out,
         {"workers.queued.max.bytes", config->workers_queued_bytes_max, admin->workers->queued_bytes,
          -1},
     };
+    bool has_quotas = config->percent_per_ip_max < 100 || config->percent_per_user_max < 100 ||
+                      config->groups_per_user_max > 0;
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);
-        int64_t quota = limits_percent(limits[i].max, config->percent_per_ip_max);
         if (column != FAMILY_QUOTA) {
             exposition_whole(out, labels,
                              column == FAMILY_MAX ? (uint64_t)limits[i].max : limits[i].used);
-        } else if (survey->is_made && limits[i].most >= 0 && quota < limits[i].max) {
-            exposition_value(out, labels, limits[i].most * 1000000 / quota, EXPOSITION_MICRO);
+        } else if (survey->is_made && limits[i].most >= 0 && has_quotas) {
+            exposition_value(out, labels, limits[i].most, EXPOSITION_MICRO);
         }
     }
 }

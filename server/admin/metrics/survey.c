@@ -2,6 +2,7 @@
 
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/lowest.h"
+#include "server/core/call/room.h"
 #include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
@@ -19,6 +20,7 @@ __extension__ typedef __int128 lag_sum;
 struct surveyor {
     struct survey *survey;
     const struct state *state;
+    const struct coordinator_limits *limits;
     struct arena *arena;
     struct pace *pace;
     int64_t wall_ms;
@@ -37,6 +39,11 @@ static int64_t clamped(lag_sum sum)
     return sum > INT64_MAX ? INT64_MAX : (int64_t)(sum < 0 ? 0 : sum);
 }
 
+static void note_use(int64_t *most, int64_t used, int64_t quota)
+{
+    *most = higher(*most, quota == 0 ? 0 : used * 1000000 / quota);
+}
+
 static void note_creator(struct surveyor *s, uint64_t creator)
 {
     if (creator == s->creator) {
@@ -45,10 +52,11 @@ static void note_creator(struct surveyor *s, uint64_t creator)
     struct survey *survey = s->survey;
     struct usage usage = state_usage(s->state, creator);
     s->creator = creator;
-    survey->most_groups = higher(survey->most_groups, usage.groups);
-    survey->most_topics = higher(survey->most_topics, usage.topics);
-    survey->most_partitions = higher(survey->most_partitions, usage.partitions);
-    survey->most_bytes = higher(survey->most_bytes, usage.stored_weight + usage.members_weight);
+    struct usage quota = room_quota(s->limits, creator);
+    note_use(&survey->most_groups, usage.groups, quota.groups);
+    note_use(&survey->most_topics, usage.topics, quota.topics);
+    note_use(&survey->most_partitions, usage.partitions, quota.partitions);
+    note_use(&survey->most_bytes, usage.stored_weight + usage.members_weight, quota.stored_weight);
 }
 
 /* ---- One group ---- */
@@ -186,6 +194,7 @@ const struct survey *survey_make(struct exchange *exchange)
     const struct config *config = exchange->server->config;
     struct surveyor s = {
         .survey = arena_alloc(&exchange->arena, sizeof *s.survey),
+        .limits = driver_limits(&exchange->server->driver),
         .state = exchange_state(exchange),
         .arena = &exchange->arena,
         .pace = exchange->pace,

@@ -30,7 +30,7 @@ struct survey {
     struct survey_partition *partitions;
     int32_t groups_count, partitions_count;
     int64_t omitted_groups, omitted_lag, omitted_partitions;
-    /* The most that any one address has created. */
+    /* The most that any creator has used of its quota, in millionths. */
     int64_t most_groups, most_topics, most_partitions, most_bytes;
 };
 

@@ -35,7 +35,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_patterns, apply_consumer_ended, apply_consumer_uneven, apply_forward_only;
 
 apply_fn apply_part;
-apply_fn apply_acl, apply_user;
+apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
     apply_shards_succeeded;
 apply_fn apply_worker_beat, apply_worker_seek;

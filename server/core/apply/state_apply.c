@@ -30,6 +30,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_TOPIC_DELETED] = apply_topic_deleted,
     [RECORD_NODE] = apply_node,
     [RECORD_ACL] = apply_acl,
+    [RECORD_QUOTA] = apply_quota,
     [RECORD_FEATURE_LEVEL] = apply_feature_level,
     [RECORD_FORWARD_ONLY] = apply_forward_only,
     [RECORD_SHARDS_SEALED] = apply_shards_sealed,

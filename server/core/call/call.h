@@ -62,6 +62,7 @@ struct call {
     bool is_hurried;         /* it waits for no news: coordinator_hurry() */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
     bool is_audited;         /* the audit log is told of its changes (audit.h) */
+    int32_t throttle_ms;     /* for the reply: how long its client is to rest (rates.h) */
     int32_t attempts;        /* how often records were proposed for it */
     int32_t epoch;           /* the group epoch that its join made */
     call_maker *make;        /* since EFFECT_MAKE */

@@ -11,6 +11,7 @@
 #include "server/core/call/proposal.h"
 #include "server/core/facts/state.h"
 #include "server/core/limits.h"
+#include "server/core/store/buckets.h"
 #include "server/core/store/deadline.h"
 
 /* coordinator.h explains the roles. */
@@ -77,6 +78,7 @@ struct coordinator {
     int64_t frozen_ms;     /* since when time stands still for the groups; -1: it does not */
 
     /* What these files remember. */
+    struct buckets buckets; /* call/rates.c */
     struct sweep *sweep;    /* offsets/expiry.c */
     struct past *past;      /* offsets/past.c */
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */

@@ -37,6 +37,11 @@ struct principal {
 
 /* Copies both arguments. The caller is the first holder. */
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES]);
+/* Whether it has logged in or shown a certificate. [principal] may be NULL. */
+static inline bool principal_is_user(const struct principal *principal)
+{
+    return principal != NULL && !span_equal(principal->name, SPAN_LITERAL(PRINCIPAL_ANONYMOUS));
+}
 /* Adds a holder, and returns [principal]. */
 struct principal *principal_hold(struct principal *principal);
 /* Frees the principal when its last holder lets go. [principal] may be NULL. */

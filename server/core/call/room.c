@@ -58,63 +58,95 @@ static struct refusal check_state(struct coordinator *c,
 
 /* ---- Quotas ---- */
 
-static bool has_quotas(const struct coordinator *c)
-{
-    return c->limits.percent_per_ip_max < 100;
-}
-
 uint64_t room_creator(const struct coordinator *c, const struct call *call)
 {
-    return call != NULL && has_quotas(c) ? hash_of_span(call->client_host) | 1 : 0;
+    if (call != NULL && principal_is_user(call->principal)) {
+        return hash_of_span(call->principal->name) << 2 | 2;
+    }
+    bool is_counted = call != NULL && c->limits.percent_per_ip_max < 100;
+    return is_counted ? hash_of_span(call->client_host) | 1 : 0;
 }
 
-static int64_t quota_of(const struct coordinator *c, int64_t limit)
+static bool is_user(uint64_t creator)
 {
-    return limits_percent(limit, c->limits.percent_per_ip_max);
+    return creator != 0 && creator % 2 == 0;
+}
+
+struct usage room_quota(const struct coordinator_limits *limits, uint64_t creator)
+{
+    int64_t percent = is_user(creator) ? limits->percent_per_user_max : limits->percent_per_ip_max;
+    struct usage quota = {0};
+    if (creator != 0 && percent < 100) {
+        quota.groups = (int32_t)limits_percent(limits->groups_max, percent);
+        quota.topics = (int32_t)limits_percent(limits->topics_max, percent);
+        quota.partitions = limits_percent(limits->partitions_max, percent);
+        quota.stored_weight = limits_percent(limits->state_bytes_max, percent);
+    }
+    if (is_user(creator) && limits->groups_per_user_max > 0) {
+        quota.groups = limits->groups_per_user_max;
+    }
+    return quota;
 }
 
 /* Returns the limit of which the creator would get more than its quota; NULL: there is none. */
 static const char *find_excess(const struct coordinator *c, const struct claim *claim)
 {
     const struct usage *more = &claim->more;
+    struct usage quota = room_quota(&c->limits, claim->creator);
     struct usage used = state_usage(c->state, claim->creator);
     struct usage asked = usage_ledger_find(&c->promises.by_creator, claim->caller);
     usage_add(&asked, *more, 1);
-    if (more->groups > 0 && used.groups + asked.groups > quota_of(c, c->limits.groups_max)) {
+    if (more->groups > 0 && quota.groups > 0 && used.groups + asked.groups > quota.groups) {
         return "coordinator.max.groups";
     }
-    if (more->topics > 0 && used.topics + asked.topics > quota_of(c, c->limits.topics_max)) {
+    if (more->topics > 0 && quota.topics > 0 && used.topics + asked.topics > quota.topics) {
         return "coordinator.max.topics";
     }
-    if (more->partitions > 0 &&
-        used.partitions + asked.partitions > quota_of(c, c->limits.partitions_max)) {
+    if (more->partitions > 0 && quota.partitions > 0 &&
+        used.partitions + asked.partitions > quota.partitions) {
         return "coordinator.max.partitions";
     }
-    int64_t bytes = quota_of(c, c->limits.state_bytes_max);
+    int64_t bytes = quota.stored_weight;
     int64_t taken = taken_from(bytes, claim->use, used.stored_weight, used.members_weight);
-    bool fits = taken + asked.stored_weight <= ceiling_of(bytes, claim->use);
+    bool fits = bytes == 0 || taken + asked.stored_weight <= ceiling_of(bytes, claim->use);
     return fits ? NULL : "coordinator.max.state.bytes";
 }
+
+#define EXCESS(creator, key)                               \
+    {                                                      \
+        key, "The groups and topics that one " creator     \
+             " has created may take only a part of "       \
+             "the cluster: delete some, or raise " key "." \
+    }
 
 static struct refusal check_quota(struct coordinator *c,
                                   const struct call *call,
                                   const struct claim *claim)
 {
-    const char *limit = has_quotas(c) && claim->creator != 0 ? find_excess(c, claim) : NULL;
+    static const struct excess {
+        const char *key;
+        const char *text;
+    } of_address = EXCESS("address", "coordinator.max.percent.per.ip"),
+      of_user = EXCESS("user", "coordinator.max.percent.per.user"),
+      of_groups = EXCESS("user", "coordinator.max.groups.per.user");
+    const char *limit = claim->creator != 0 ? find_excess(c, claim) : NULL;
     if (limit == NULL) {
         return REFUSAL_NONE;
     }
-    c->counters.limit_per_ip++;
-    effects_log(&c->effects, EFFECT_WARN,
-                "quota_used_up limit=coordinator.max.percent.per.ip of=%s name=%s client_id=%s "
-                "host=%s",
-                limit, effect_text(&c->effects, claim->name),
-                call == NULL ? "-" : effect_text(&c->effects, call->client_id),
-                call == NULL ? "-" : effect_text(&c->effects, call->client_host));
-    return (struct refusal){
-        KAFKA_POLICY_VIOLATION,
-        SPAN_LITERAL("The groups and topics that one address has created may take only a part of "
-                     "the cluster: delete some, or raise coordinator.max.percent.per.ip.")};
+    bool is_groups =
+        c->limits.groups_per_user_max > 0 && strcmp(limit, "coordinator.max.groups") == 0;
+    const struct excess *excess = !is_user(claim->creator) ? &of_address
+                                  : is_groups              ? &of_groups
+                                                           : &of_user;
+    ++*(is_user(claim->creator) ? &c->counters.limit_per_user : &c->counters.limit_per_ip);
+    bool has_user = call != NULL && principal_is_user(call->principal);
+    effects_log(
+        &c->effects, EFFECT_WARN, "quota_used_up limit=%s of=%s name=%s client_id=%s host=%s%s%s",
+        excess->key, limit, effect_text(&c->effects, claim->name),
+        call == NULL ? "-" : effect_text(&c->effects, call->client_id),
+        call == NULL ? "-" : effect_text(&c->effects, call->client_host), has_user ? " user=" : "",
+        has_user ? effect_text(&c->effects, call->principal->name) : "");
+    return (struct refusal){KAFKA_POLICY_VIOLATION, span_from_cstr(excess->text)};
 }
 
 /* ---- Taking ---- */

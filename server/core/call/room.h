@@ -7,14 +7,16 @@
  * A full cluster must go on serving the groups that it has. So each use below may go further than
  * the one before it, by a reserve that the earlier ones cannot take (LIMIT_STATE_RESERVE_PART).
  *
- * One client must not fill the cluster for all others. So what one address has created
- * (facts/usage.h) may take only coordinator.max.percent.per.ip of the groups, topics, partitions
- * and bytes that the cluster may have, and as much of each reserve. */
+ * One client must not fill the cluster for all others. So what one user has created
+ * (facts/usage.h) may take only coordinator.max.percent.per.user of the groups, topics, partitions
+ * and bytes that the cluster may have, and as much of each reserve. A client that has not logged in
+ * counts for its address instead, with coordinator.max.percent.per.ip. */
 #ifndef SERVER_CORE_ROOM_H
 #define SERVER_CORE_ROOM_H
 
 #include "server/core/call/reply.h"
 #include "server/core/facts/weight.h"
+#include "server/core/limits.h"
 
 enum room_use {
     ROOM_NEW,      /* topics, partitions, groups and offsets: up to the limit */
@@ -44,5 +46,7 @@ void room_keep(struct coordinator *c, struct promise *promise, int64_t weight);
 
 /* The creator of a group or topic that the call creates; 0: there are no quotas. */
 uint64_t room_creator(const struct coordinator *c, const struct call *call);
+/* What a creator may have; stored_weight is for all its bytes. 0 stands for no quota. */
+struct usage room_quota(const struct coordinator_limits *limits, uint64_t creator);
 
 #endif

@@ -67,6 +67,7 @@ void state_clear(struct state *state, struct editions *editions)
         editions_drop(editions, staged, staged->made);
     }
     acls_drop(editions, &state->acls);
+    quotas_drop(editions, &state->quotas);
     usage_ledger_close(&state->usage);
     roll_close(&state->topics);
     roll_close(&state->nodes);

@@ -102,6 +102,7 @@ void state_check(const struct state *state)
     check_topics(state, &found, &hash);
     check_rest(state, &found, &hash);
     hash += user_check(state, &found.stored_weight);
+    quotas_check(state, &found.stored_weight, &hash);
     check_usage(state);
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);

@@ -5,6 +5,7 @@
 
 #include "rpc/arena.h"
 #include "server/core/facts/acls.h"
+#include "server/core/facts/quotas.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 #include "server/core/store/deadline.h"
@@ -51,6 +52,7 @@ struct state {
     struct staged *staged;
     struct staged **staged_last;
     struct acls acls;
+    struct quotas quotas;
     struct remains *remains;    /* for state_sweep_offsets() */
     struct deadlines timelines; /* the one with the oldest rebalance comes first */
 

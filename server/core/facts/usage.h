@@ -1,8 +1,9 @@
 /* How much of the state each client has created, for its quota (call/room.h).
  *
  * A group or topic counts for its creator with all that it has, whoever has added that later. A
- * creator is a number that stands for a client's address; 0 stands for nobody, and is not counted.
- * Creators only guide the leader's decisions, so they are no part of the state's hash. */
+ * creator is a number that stands for a user if it is even, and for an address if it is odd; 0
+ * stands for nobody, and is not counted. Creators only guide the leader's decisions, so they are no
+ * part of the state's hash. */
 #ifndef SERVER_CORE_FACTS_USAGE_H
 #define SERVER_CORE_FACTS_USAGE_H
 

@@ -16,6 +16,7 @@ enum {
     WEIGHT_LABELS = 1280,  /* what a named topic weighs more, ... */
     WEIGHT_LABEL = 48,     /* ... and each of its partitions */
     WEIGHT_ACL = 160,
+    WEIGHT_QUOTA = 192, /* an entity with its quotas */
     WEIGHT_GROUP = 384,
     WEIGHT_OFFSET = 64,
     WEIGHT_TEXT = 48,     /* an offset's metadata, a regular expression or a staged chunk */

@@ -49,6 +49,7 @@ enum snapshot_quality snapshot_read(struct state *state, struct span snapshot);
 int32_t snapshot_feature_level(struct span snapshot);
 
 struct acl_row;
+struct quotas_row;
 struct staged;
 
 /* The facts that state_freeze() keeps. Only state_encode() reads them, perhaps in another thread.
@@ -67,6 +68,8 @@ struct frozen {
     size_t staged_count;
     const struct acl_row **acls;
     int32_t acls_count;
+    const struct quotas_row **quotas;
+    size_t quotas_count;
 };
 
 #endif

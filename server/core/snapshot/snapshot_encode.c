@@ -272,6 +272,15 @@ static void put_staged(struct encoding *e, const struct staged *staged)
     put(e, SNAPSHOT_STAGED, &row);
 }
 
+static void put_quota(struct encoding *e, struct quotas_row quota)
+{
+    struct snapshot_quota row = {.id = quota.id,
+                                 QUOTA_ENTITY_FIELDS(&quota.entity),
+                                 .values = quota.values,
+                                 .values_count = QUOTA_KEYS};
+    put(e, SNAPSHOT_QUOTA, &row);
+}
+
 void state_encode(void *frozen, struct buf *out)
 {
     const struct frozen *facts = frozen;
@@ -297,6 +306,9 @@ void state_encode(void *frozen, struct buf *out)
     }
     for (int32_t i = 0; i < facts->acls_count; i++) {
         put(&e, SNAPSHOT_ACL, &(struct snapshot_acl){ACL_FIELDS(&facts->acls[i]->acl)});
+    }
+    for (size_t i = 0; i < facts->quotas_count; i++) {
+        put_quota(&e, *facts->quotas[i]);
     }
     struct snapshot_end end = {
         .rows = e.rows,

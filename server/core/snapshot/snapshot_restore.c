@@ -183,6 +183,22 @@ static bool restore_acl(struct restoring *r, const void *body)
     return true;
 }
 
+static bool restore_quota(struct restoring *r, const void *body)
+{
+    const struct snapshot_quota *row = body;
+    struct quotas_row quota = {.id = row->id, .entity = QUOTA_ENTITY_OF(row)};
+    if (!restore_has_new_id(r, row->id) || row->values_count != QUOTA_KEYS) {
+        return false;
+    }
+    memcpy(quota.values, row->values, sizeof quota.values);
+    if (!quotas_row_is_sound(&quota) || quotas_row_is_empty(&quota) ||
+        quotas_count(r->state) >= LIMIT_QUOTAS || quotas_find(r->state, &quota.entity) != NULL) {
+        return false;
+    }
+    quotas_put(r->state, &quota);
+    return true;
+}
+
 static bool restore_end(struct restoring *r, const void *body)
 {
     const struct snapshot_end *row = body;
@@ -210,7 +226,8 @@ static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
     [SNAPSHOT_OFFSETS] = 10,
     [SNAPSHOT_STAGED] = 11,
     [SNAPSHOT_ACL] = 12,
-    [SNAPSHOT_END] = 13,
+    [SNAPSHOT_QUOTA] = 13,
+    [SNAPSHOT_END] = 14,
 };
 
 static bool is_of_group(unsigned row)
@@ -246,6 +263,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_OFFSETS] = restore_offsets,
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_ACL] = restore_acl,
+        [SNAPSHOT_QUOTA] = restore_quota,
         [SNAPSHOT_END] = restore_end,
         [SNAPSHOT_CONSUMER_GROUP] = restore_consumer_group,
         [SNAPSHOT_CONSUMER_PATTERN] = restore_consumer_pattern,

@@ -42,6 +42,12 @@ void *state_freeze(struct state *state)
     }
     frozen->acls_count = state->acls.count;
     frozen->acls = memory_copy(state->acls.rows, (size_t)state->acls.count * sizeof *frozen->acls);
+    frozen->quotas = new_array(state->quotas.rows.count);
+    for (size_t i = 0; i < state->quotas.rows.used; i++) {
+        if (state->quotas.rows.entries[i].item != NULL) {
+            frozen->quotas[frozen->quotas_count++] = state->quotas.rows.entries[i].item;
+        }
+    }
     editions_freeze(&state->editions);
     return frozen;
 }
@@ -57,5 +63,6 @@ void state_release(struct state *state, void *frozen)
     free(held->groups.pages);
     free(held->staged);
     free(held->acls);
+    free(held->quotas);
     free(held);
 }

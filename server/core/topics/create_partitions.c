@@ -3,6 +3,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/call/permit.h"
+#include "server/core/call/rates.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
@@ -53,17 +54,22 @@ static struct refusal check_topic(struct coordinator *c,
         refusal = check_count(call, topic, asked);
     }
     if (refusal.error == KAFKA_NONE) {
+        refusal = rates_check_mutation(c, call, 3);
+    }
+    if (refusal.error == KAFKA_NONE) {
         refusal = topics_take_room(c, call, topic->name, asked->count - topic->partitions_count, 0);
     }
     return refusal;
 }
 
 static void grow(struct coordinator *c,
+                 struct call *call,
                  struct audit *audit,
                  int32_t item,
                  const struct create_partitions_request_topic *asked)
 {
     const struct topic *topic = state_topic(c->state, asked->name);
+    rates_charge_mutation(c, call, asked->count - topic->partitions_count);
     struct record_topic_grown record = {.topic = topic->id, .partitions = asked->count};
     audit_add(audit, item, RECORD_TOPIC_GROWN, &record, "topic_grown topic=%s from=%d to=%d",
               effect_text(&c->effects, topic->name), topic->partitions_count, asked->count);
@@ -98,7 +104,7 @@ void create_partitions_handle(struct coordinator *c, struct call *call)
             is_repeated[i] ? topics_refuse_repeated() : check_topic(c, call, &request->topics[i]);
         set_result(&response->results[i], refusal);
         if (refusal.error == KAFKA_NONE && !request->validate_only) {
-            grow(c, audit, i, &request->topics[i]);
+            grow(c, call, audit, i, &request->topics[i]);
         }
     }
     audit_propose_items(c, audit, call, refuse_item);

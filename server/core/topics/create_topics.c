@@ -1,12 +1,13 @@
 /* CreateTopics (19), v0-7: PROTOCOL.md, "Topics without data".
  *
- * Version notes: v1 texts for errors, and validate_only; v5 the reply describes the topic; v7 topic
- * ids. */
+ * Version notes: v1 texts for errors, and validate_only; v5 the reply describes the topic; v6
+ * THROTTLING_QUOTA_EXCEEDED; v7 topic ids. */
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/call/permit.h"
+#include "server/core/call/rates.h"
 #include "server/core/call/room.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
@@ -65,6 +66,7 @@ static struct refusal check_topic(struct coordinator *c,
     struct refusal refusal = permit_topic_or_cluster(c, call, ACL_CREATE, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : topics_check_new(c, call, asked->name);
     refusal = refusal.error != KAFKA_NONE ? refusal : check_shape(c, call, asked);
+    refusal = refusal.error != KAFKA_NONE ? refusal : rates_check_mutation(c, call, 6);
     refusal = refusal.error != KAFKA_NONE ? refusal
                                           : topics_take_room(c, call, asked->name, partitions, 0);
     if (refusal.error == KAFKA_NONE) {
@@ -81,6 +83,7 @@ static void create(struct coordinator *c,
                    int32_t item,
                    struct create_topics_response_topic *result)
 {
+    rates_charge_mutation(c, call, result->num_partitions);
     result->topic_id = topics_make_uuid(call, item);
     struct record_topic_created record = {
         .name = result->name,

@@ -6,6 +6,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
 #include "server/core/call/permit.h"
+#include "server/core/call/rates.h"
 #include "server/core/calls.h"
 #include "server/core/store/repeated.h"
 #include "server/core/topics/topics.h"
@@ -127,6 +128,10 @@ void delete_topics_handle(struct coordinator *c, struct call *call)
     refuse_repeated(call, response, topics);
     for (int32_t i = 0; i < response->responses_count; i++) {
         if (topics[i] != NULL) {
+            set_error(&response->responses[i], rates_check_mutation(c, call, 5));
+        }
+        if (topics[i] != NULL && response->responses[i].error_code == KAFKA_NONE) {
+            rates_charge_mutation(c, call, topics[i]->partitions_count);
             struct record_topic_deleted record = {.topic = topics[i]->id};
             audit_add(audit, i, RECORD_TOPIC_DELETED, &record,
                       "topic_deleted topic=%s partitions=%d reason=operator",

@@ -1,0 +1,145 @@
+/* AlterClientQuotas (49), v0-1. Each entry succeeds or fails as a whole.
+ *
+ * Quotas ask for no room in the state: LIMIT_QUOTAS bounds them, and they are most needed when a
+ * client has filled the cluster. */
+#include <stdio.h>
+
+#include "rpc/errors.h"
+#include "server/core/call/audit.h"
+#include "server/core/call/internal.h"
+#include "server/core/call/reply.h"
+#include "server/core/calls.h"
+#include "server/core/facts/quotas.h"
+#include "server/core/records/feature_level.h"
+
+#define KEPT (-1.0)
+
+struct change {
+    struct quota_entity entity;
+    double values[QUOTA_KEYS]; /* as in the record */
+};
+
+static const char *read_op(const struct alter_client_quotas_request_op *op, struct change *change)
+{
+    int key = quota_entity_find_key(op->key);
+    if (key < 0) {
+        return "The quotas are request_percentage, controller_mutation_rate, producer_byte_rate, "
+               "consumer_byte_rate and connection_creation_rate.";
+    }
+    if (change->values[key] >= 0) {
+        return "An entry names each quota only once.";
+    }
+    change->values[key] = op->remove ? 0 : op->value;
+    return quota_entity_value_fault(&change->entity, key, op->remove ? 1 : op->value);
+}
+
+/* Returns what is wrong, or NULL. */
+static const char *read_entry(struct call *call,
+                              const struct alter_client_quotas_request_entry *entry,
+                              struct change *change)
+{
+    const char *fault = NULL;
+    *change = (struct change){.values = {KEPT, KEPT, KEPT, KEPT, KEPT}};
+    for (int32_t i = 0; i < entry->entity_count && fault == NULL; i++) {
+        fault = quota_entity_add(&change->entity, entry->entity[i].entity_type,
+                                 entry->entity[i].entity_name, call->arena);
+    }
+    fault = fault != NULL ? fault : quota_entity_fault(&change->entity);
+    for (int32_t i = 0; i < entry->ops_count && fault == NULL; i++) {
+        fault = read_op(&entry->ops[i], change);
+    }
+    return fault;
+}
+
+static void add(struct coordinator *c,
+                struct audit *audit,
+                int32_t item,
+                const struct alter_client_quotas_request_entry *entry,
+                struct change *change)
+{
+    char text[AUDIT_SENTENCE_BYTES * 2] = "";
+    size_t len = 0;
+    for (int32_t i = 0; i < entry->entity_count; i++) {
+        const struct client_quota_part *part = &entry->entity[i];
+        len += (size_t)snprintf(
+            text + len, sizeof text - len, " %.*s=%s", REPLY_SPAN(part->entity_type),
+            span_is_null(part->entity_name) ? "<default>"
+                                            : effect_text(&c->effects, part->entity_name));
+    }
+    for (int key = 0; key < QUOTA_KEYS; key++) {
+        if (change->values[key] >= 0) {
+            len += (size_t)snprintf(text + len, sizeof text - len, " %s=%g", quota_entity_keys[key],
+                                    change->values[key]);
+        }
+    }
+    struct record_quota record = {QUOTA_ENTITY_FIELDS(&change->entity), .values = change->values,
+                                  .values_count = QUOTA_KEYS};
+    audit_add(audit, item, RECORD_QUOTA, &record, "quota_changed%s", text);
+}
+
+_Static_assert(LIMIT_QUOTAS == 10000 && LIMIT_CHANGES == 1000, "the texts below say so");
+
+static const char *text_of(int16_t error)
+{
+    switch (error) {
+        case KAFKA_POLICY_VIOLATION:
+            return "10000 entities have quotas already. Remove some, and give the defaults a "
+                   "quota.";
+        case KAFKA_UNSUPPORTED_VERSION:
+            return "Quotas need a higher feature level. Upgrade all nodes, then run rosterctl "
+                   "upgrade finish.";
+        case KAFKA_INVALID_REQUEST:
+            return "One request may have 1000 entries, and this one has more: nothing was done.";
+        default:
+            return NULL;
+    }
+}
+
+static void refuse_item(struct call *call, void *response, int32_t item, int16_t error)
+{
+    struct alter_client_quotas_response *answer = response;
+    (void)call;
+    answer->entries[item].error_code = error;
+    answer->entries[item].error_message = span_from_cstr(text_of(error));
+}
+
+void alter_client_quotas_handle(struct coordinator *c, struct call *call)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    if (audit_refuses(c, call, request->entries_count)) {
+        return;
+    }
+    struct alter_client_quotas_response *response = alter_client_quotas_error(call, KAFKA_NONE);
+    struct audit *audit = audit_new(c, call, response);
+    for (int32_t i = 0; i < request->entries_count; i++) {
+        struct change change;
+        const char *fault = read_entry(call, &request->entries[i], &change);
+        if (fault != NULL) {
+            response->entries[i].error_code = KAFKA_INVALID_REQUEST;
+            response->entries[i].error_message = span_from_cstr(fault);
+        } else if (state_totals(c->state)->feature_level < FEATURE_LEVEL_ACCESS) {
+            refuse_item(call, response, i, KAFKA_UNSUPPORTED_VERSION);
+        } else if (!request->validate_only) {
+            add(c, audit, i, &request->entries[i], &change);
+        }
+    }
+    audit->is_spread = true;
+    audit_propose_items(c, audit, call, refuse_item);
+}
+
+void *alter_client_quotas_error(struct call *call, int16_t error)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    struct alter_client_quotas_response *response =
+        reply_new(call, alter_client_quotas_response_schema());
+    response->entries_count = request->entries_count;
+    response->entries =
+        reply_elements(call, alter_client_quotas_response_entry_schema(), request->entries_count);
+    for (int32_t i = 0; i < request->entries_count; i++) {
+        response->entries[i].entity = request->entries[i].entity;
+        response->entries[i].entity_count = request->entries[i].entity_count;
+        refuse_item(call, response, i, error);
+        pace_steps(call->pace, 1);
+    }
+    return response;
+}

@@ -1,0 +1,63 @@
+#include "server/driver/meter.h"
+
+#include <arpa/inet.h>
+
+void meter_close(struct meter *meter)
+{
+    buckets_close(&meter->buckets);
+}
+
+static const char *print_address(char text[INET6_ADDRSTRLEN], const uint8_t *address)
+{
+    inet_ntop(AF_INET6, address, text, INET6_ADDRSTRLEN);
+    return strncmp(text, "::ffff:", 7) == 0 && strchr(text, '.') != NULL ? text + 7 : text;
+}
+
+int32_t meter_throttle_ms(struct meter *meter,
+                          struct quotas_share share,
+                          const struct principal *who,
+                          struct span client_id,
+                          int64_t now_ms)
+{
+    int64_t over_ms =
+        buckets_debt_us(&meter->buckets, share.bucket, now_ms) / 1000 - METER_WINDOW_MS;
+    if (over_ms <= 0) {
+        return 0;
+    }
+    struct log_text user, client;
+    char host[INET6_ADDRSTRLEN];
+    meter->counters.limit_request_percentage++;
+    log_limited(&meter->request_lines, LOG_LEVEL_WARN,
+                "limit key=request_percentage effect=throttled quota=%g user=\"%s\" "
+                "client_id=\"%s\" host=%s remedy=\"slow the client down, or rosterctl quota set\"",
+                share.value, log_text(&user, who->name), log_text(&client, client_id),
+                print_address(host, who->address));
+    return over_ms < METER_WINDOW_MS ? (int32_t)over_ms : METER_WINDOW_MS;
+}
+
+void meter_charge(struct meter *meter, struct quotas_share share, int64_t used_us, int64_t now_ms)
+{
+    if (share.value > 0) {
+        buckets_charge(&meter->buckets, share.bucket, now_ms, (double)used_us * 100 / share.value,
+                       METER_DEBT_MS);
+    }
+}
+
+bool meter_admits(struct meter *meter,
+                  const struct state *state,
+                  const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
+                  int64_t now_ms)
+{
+    struct quotas_share share = quotas_of_address(state, address);
+    if (share.value <= 0 ||
+        buckets_take(&meter->buckets, share.bucket, now_ms, share.value, METER_WINDOW_MS) == 0) {
+        return true;
+    }
+    char host[INET6_ADDRSTRLEN];
+    meter->counters.limit_connection_rate++;
+    log_limited(&meter->connection_lines, LOG_LEVEL_WARN,
+                "limit key=connection_creation_rate effect=refused quota=%g host=%s "
+                "remedy=\"let the client keep its connections, or rosterctl quota set\"",
+                share.value, print_address(host, address));
+    return false;
+}

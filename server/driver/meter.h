@@ -1,0 +1,57 @@
+/* Measures what clients take of this node, at all its doors together: the loop's time
+ * (request_percentage), and new connections (connection_creation_rate). Without such a quota it
+ * reads no clock and has no memory. */
+#ifndef SERVER_METER_H
+#define SERVER_METER_H
+
+#include "server/core/call/principal.h"
+#include "server/core/facts/quotas.h"
+#include "server/core/store/buckets.h"
+#include "server/system/log.h"
+
+enum {
+    /* A client may take its part of this time at once. As in Kafka, it is also the longest
+     * throttle, so that a heartbeat is late by no more. */
+    METER_WINDOW_MS = 1000,
+    METER_DEBT_MS = 11 * METER_WINDOW_MS, /* what a client has taken beyond this is forgiven */
+    METER_REQUEST_US = 15                 /* is added for reading a request and sending its reply */
+};
+
+/* X(name, help): counters for admin/metrics/. */
+#define METER_COUNTERS(X)                                                 \
+    X(limit_request_percentage, "request_percentage: requests throttled") \
+    X(limit_connection_rate, "connection_creation_rate: connections refused")
+
+struct meter_counters {
+#define X(name, help) uint64_t name;
+    METER_COUNTERS(X)
+#undef X
+};
+
+/* Zeroed, it is ready. */
+struct meter {
+    struct buckets buckets;
+    struct meter_counters counters;
+    struct log_rate request_lines;
+    struct log_rate connection_lines;
+};
+
+void meter_close(struct meter *meter);
+
+/* The time for which a client with this share of request_percentage has to rest; 0: it need not.
+ * A throttle is counted and logged. */
+int32_t meter_throttle_ms(struct meter *meter,
+                          struct quotas_share share,
+                          const struct principal *who,
+                          struct span client_id,
+                          int64_t now_ms);
+/* The client has taken so much of the loop's time. */
+void meter_charge(struct meter *meter, struct quotas_share share, int64_t used_us, int64_t now_ms);
+
+/* Counts a new connection. Returns false if its address has had too many; that is logged. */
+bool meter_admits(struct meter *meter,
+                  const struct state *state,
+                  const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
+                  int64_t now_ms);
+
+#endif

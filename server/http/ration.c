@@ -1,0 +1,68 @@
+#include "server/http/ration.h"
+
+#include <microhttpd.h>
+
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+static bool begins_with(const char *path, const char *prefix)
+{
+    return strncmp(path, prefix, strlen(prefix)) == 0;
+}
+
+/* Probes and figures are outside /v1. */
+static bool is_rationed(const struct route *route)
+{
+    return begins_with(route->path, "/v1/") && !begins_with(route->path, "/v1/quotas");
+}
+
+static bool keeps_session(const struct route *route)
+{
+    return begins_with(route->path, "/v1/beats") ||
+           begins_with(route->path, "/v1/groups/{group}/members/");
+}
+
+static void refuse(struct exchange *exchange, const char *what, enum quota_key key)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, MHD_HTTP_TOO_MANY_REQUESTS, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                 "%s than the quota %s allows. Try again in a second.", what,
+                 quota_entity_keys[key]);
+}
+
+void ration_serve(struct exchange *exchange, void (*serve)(struct exchange *exchange))
+{
+    struct meter *meter = &exchange->server->dispatch.meter;
+    int64_t now_ms = driver_now_ms(&exchange->server->driver);
+    struct span agent = span_from_cstr(exchange->agent);
+    if (is_rationed(exchange->route)) {
+        exchange->share = quotas_of_client(exchange_state(exchange), QUOTA_REQUEST_PERCENTAGE,
+                                           exchange->principal->name, agent);
+    }
+    struct quotas_share share = exchange->share;
+    if (exchange->caller->is_too_soon && is_rationed(exchange->route)) {
+        refuse(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
+    } else if (share.value <= 0) {
+        serve(exchange);
+    } else if (!keeps_session(exchange->route) &&
+               meter_throttle_ms(meter, share, exchange->principal, agent, now_ms) > 0) {
+        refuse(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
+    } else {
+        int64_t began_us = clock_monotonic_us();
+        serve(exchange);
+        meter_charge(meter, share, METER_REQUEST_US + clock_monotonic_us() - began_us, now_ms);
+    }
+}
+
+void ration_charge_chore(const struct exchange *exchange)
+{
+    struct server *server = exchange->server;
+    if (exchange->share.value > 0) {
+        meter_charge(&server->dispatch.meter, exchange->share,
+                     slicer_used_us(&server->dispatch.slicer), driver_now_ms(&server->driver));
+    }
+}

@@ -1,0 +1,70 @@
+"""What one user may have. All users come from one address, and are known by their certificates."""
+
+import time
+
+from tls_node import TlsTest
+
+COORDINATOR_NOT_AVAILABLE, POLICY_VIOLATION, MEMBER_ID_REQUIRED = 15, 44, 79
+
+
+class Caps(TlsTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.users = {name: cls.ca.context(cls.ca.client(name)) for name in ("alice", "bob")}
+
+    def begin(self, settings):
+        self.start(**{"ssl.client.auth": "required", "ssl.truststore.location": self.ca.cert,
+                      **settings})
+        return self.client(self.users["alice"]), self.client(self.users["bob"])
+
+    def hits(self, limit):
+        return self.figure("roster_limit_hits_total", limit=limit)
+
+    def test_each_user_has_a_part_of_the_state_and_the_address_keeps_its_own(self):
+        alice, bob = self.begin({
+            "coordinator.max.topics": 10, "coordinator.max.partitions": 100,
+            "coordinator.max.state.bytes": 100_000, "coordinator.max.percent.per.user": 20,
+            "coordinator.max.percent.per.ip": 10, "coordinator.max.groups.per.user": 2})
+        self.assertEqual([alice.create_topic(name, 1) for name in "abc"], [0, 0, POLICY_VIOLATION])
+        self.assertEqual([bob.create_topic("d", count) for count in (21, 20)],
+                         [POLICY_VIOLATION, 0])
+        self.assertEqual([self.plain().create_topic(name, 1) for name in "ef"],
+                         [0, POLICY_VIOLATION])
+
+        def commit(client, group, partition=0, metadata=""):
+            return client.commit(group, {("d", partition): (1, -1, metadata)})["d", partition]
+        self.assertEqual([commit(alice, group) for group in "ghi"], [0, 0, POLICY_VIOLATION])
+        self.assertEqual([commit(alice, "g", i, "x" * 4000) for i in range(1, 6)],
+                         [0, 0, 0, 0, POLICY_VIOLATION])
+        self.assertEqual(commit(bob, "i", 1, "x" * 4000), 0)
+        self.assertEqual((self.hits("core_limit_per_user"), self.hits("core_limit_per_ip")), (4, 1))
+        self.assertEqual(self.figure("roster_quota_used_ratio", limit="coordinator.max.groups"), 1)
+        self.node.wait_for("quota_used_up limit=coordinator.max.groups.per.user "
+                           "of=coordinator.max.groups name=i client_id=test host=/127.0.0.1 "
+                           'user="CN=alice"')
+        alice.delete_groups(["h"])
+        self.assertEqual(commit(alice, "j"), 0)
+
+    def test_connections(self):
+        alice, bob = self.begin({"max.connections.per.user": 2})
+        second, third = (self.client(self.users["alice"]) for _ in range(2))
+        alice.metadata()
+        second.metadata()
+        self.assertRaises(OSError, third.metadata)
+        bob.metadata()
+        self.assertEqual(self.hits("conn_limit_per_user"), 1)
+        second.socket.close()
+        self.wait_figure("roster_conn_closed_total", 2)
+        self.client(self.users["alice"]).metadata()
+
+    def test_first_joins(self):
+        alice, bob = self.begin({"coordinator.max.first.joins.per.user": 1})
+        began = time.monotonic()
+        errors = [alice.join("g").error for _ in range(40)]
+        self.assertEqual(set(errors), {MEMBER_ID_REQUIRED, COORDINATOR_NOT_AVAILABLE})
+        self.assertIn(errors.count(MEMBER_ID_REQUIRED),
+                      range(10, 11 + int(time.monotonic() - began)))
+        self.assertEqual(bob.join("g").error, MEMBER_ID_REQUIRED)
+        self.assertEqual(self.hits("core_limit_first_joins"),
+                         errors.count(COORDINATOR_NOT_AVAILABLE))
