@@ -74,7 +74,8 @@ add_library(raftlog STATIC
     peer/peer_socket.c
     peer/peer_status.c
     peer/peer_transport.c
-    peer/peers.c)
+    peer/peers.c
+    peer/terms.c)
 target_link_libraries(raftlog PUBLIC roster_options rpc PkgConfig::UV
     PRIVATE PkgConfig::RAFT PkgConfig::LZ4 PkgConfig::CRYPTO)
 # Nobody in the program calls it, so the archive's member must be asked for.

@@ -6,6 +6,7 @@
 #include "raftlog/internal.h"
 #include "raftlog/members.h"
 #include "raftlog/node.h"
+#include "rpc/ensure.h"
 
 _Static_assert((int)GUARD_CHUNK_ENTRIES_MAX == (int)PEER_MESSAGE_ENTRIES_MAX &&
                    (int)GUARD_CHUNK_BYTES_MAX == (int)PEER_MESSAGE_ENTRIES_BYTES_MAX,
@@ -25,6 +26,21 @@ static bool find_target(void *ctx, uint64_t node_id, struct dial_target *target)
     return true;
 }
 
+/* A handshake that has failed, in a few words. */
+struct reason {
+    char text[200];
+};
+
+static const char *reason_of(const struct handshake_result *result, struct reason *reason)
+{
+    if (result->error != 0) {
+        return uv_strerror(result->error);
+    }
+    snprintf(reason->text, sizeof reason->text, "%s%s%s", hello_verdict_text(result->verdict),
+             result->detail != NULL ? ": " : "", result->detail != NULL ? result->detail : "");
+    return reason->text;
+}
+
 /* ---- Connections to us ---- */
 
 static void on_accepted(void *ctx, const struct handshake_result *result)
@@ -42,14 +58,14 @@ static void on_refused(void *ctx, const char *from, const struct handshake_resul
 {
     struct raftlog *log = ctx;
     bool is_io = result->error != 0;
+    struct reason reason;
     log->peers_refused++;
     uint64_t suppressed = 0;
     if (report_limit_allows(&log->strangers, uv_now(log->loop), &suppressed)) {
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_peer_refused from=%s reason='%s' said_node=%" PRIu64
                    " more_before=%" PRIu64 ": %s",
-                   from, is_io ? uv_strerror(result->error) : hello_verdict_text(result->verdict),
-                   result->peer.node_id, suppressed,
+                   from, reason_of(result, &reason), result->peer.node_id, suppressed,
                    is_io ? "the connection ended before it said who it is"
                          : hello_verdict_cause(result->verdict));
     }
@@ -79,12 +95,13 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     if (log->is_closing) {
         return;
     }
-    if (result->tcp != NULL) {
+    if (result->socket != NULL) {
         raftlog_node_met(log, result);
         return;
     }
     struct peer *peer = raftlog_members_find(log, node_id);
     bool is_io = result->error != 0;
+    struct reason reason;
     uint64_t suppressed = 0;
     if (peer != NULL && (!is_io || era_find(&log->era, node_id) != NULL) &&
         report_limit_allows(is_io ? &peer->unreachable : &peer->refused, uv_now(log->loop),
@@ -93,8 +110,7 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
                    "%s node=%" PRIu64 " host=%s port=%u reason='%s' by=%s more_before=%" PRIu64
                    ": %s",
                    is_io ? "raftlog_peer_unreachable" : "raftlog_peer_unfit", node_id,
-                   peer->address.host, (unsigned)peer->address.port,
-                   is_io ? uv_strerror(result->error) : hello_verdict_text(result->verdict),
+                   peer->address.host, (unsigned)peer->address.port, reason_of(result, &reason),
                    is_io               ? "network"
                    : result->is_theirs ? "peer"
                                        : "us",
@@ -104,12 +120,23 @@ static void on_dialed(void *ctx, uint64_t node_id, const struct handshake_result
     }
 }
 
+/* Makes the library dial the peer anew before its next message: see send_message(). */
+static void redial(struct peer *peer)
+{
+    if (peer->connected_boot_id != 0) {
+        peer->connected_boot_id = 0;
+        peer->redials++;
+    }
+}
+
 static void on_control_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
 {
     on_dialed(ctx, node_id, result);
     struct peer *peer = raftlog_members_find(ctx, node_id);
-    if (result->tcp == NULL && peer != NULL) {
+    if (result->socket == NULL && peer != NULL) {
         peers_miss(peer);
+    } else if (peer != NULL && peer->protection != peer->connected_terms.protection) {
+        redial(peer); /* the peer has changed its offer, and closed the old connections */
     }
 }
 
@@ -126,8 +153,10 @@ static bool find_for_library(void *ctx, uint64_t node_id, struct dial_target *ta
 static void on_library_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
 {
     struct raftlog *log = ctx;
-    if (result->tcp != NULL) {
-        raftlog_members_admit(log, node_id)->connected_boot_id = result->peer.boot_id;
+    if (result->socket != NULL) {
+        struct peer *peer = raftlog_members_admit(log, node_id);
+        peer->connected_boot_id = result->peer.boot_id;
+        peer->connected_terms = result->socket->terms;
     }
     on_dialed(ctx, node_id, result);
 }
@@ -145,9 +174,8 @@ static int send_message(struct raft_io *io,
     if (peer == NULL) {
         return RAFT_NOCONNECTION;
     }
-    if (peer->connected_boot_id != 0 && peer->connected_boot_id != peer->boot_id) {
-        peer->connected_boot_id = 0;
-        peer->redials++;
+    if (peer->connected_boot_id != peer->boot_id) {
+        redial(peer);
     }
     struct raft_message copy = *message;
     copy.server_address = peer->redials % 2 != 0 ? "odd" : "even";
@@ -181,9 +209,10 @@ static const struct peer_control_events control_events = {
 
 void raftlog_network_init(struct raftlog *log)
 {
-    log->self = (struct handshake_self){.secret = log->options.secret,
+    log->self = (struct handshake_self){.security = &log->options.security,
                                         .describe = raftlog_node_describe,
                                         .judge = raftlog_node_judge,
+                                        .host_of = raftlog_node_host_of,
                                         .ctx = log};
     log->transport.loop = log->loop;
     log->transport.self = &log->self;
@@ -237,6 +266,27 @@ void raftlog_network_tell_all(struct raftlog *log)
         peer_control_add(&log->control, log->guests.items[i].id);
     }
     peer_control_set_period(&log->control, log->control.period_ms);
+}
+
+static void review_dialed(const struct raftlog *log, struct peers *peers)
+{
+    for (size_t i = 0; i < peers->count; i++) {
+        if (!terms_hold(&peers->items[i].connected_terms, &log->options.security)) {
+            redial(&peers->items[i]);
+        }
+    }
+}
+
+void raftlog_set_security(struct raftlog *log, const struct raftlog_security *security)
+{
+    log->options.security = *security;
+    ensure(options_check(&log->options) == NULL);
+    if (log->has_control && !log->is_closing) {
+        review_dialed(log, &log->peers);
+        review_dialed(log, &log->guests);
+        peer_transport_review(&log->transport);
+        peer_control_review(&log->control);
+    }
 }
 
 void raftlog_network_close(struct raftlog *log, void (*closed)(void *ctx))

@@ -156,6 +156,43 @@ enum hello_verdict raftlog_node_judge(void *ctx, const struct hello *hello)
     return boot_id == 0 || boot_id == hello->boot_id ? HELLO_OK : HELLO_ID_TAKEN;
 }
 
+/* From era 1 on a node may move, or be replaced by one at another host, and tells so itself. */
+struct span raftlog_node_host_of(void *ctx, const struct hello *hello)
+{
+    const struct raftlog *log = ctx;
+    const struct peer *peer = peers_find(&log->peers, hello->node_id);
+    bool is_fixed = log->era.number == 0 && peer != NULL && peer->address.port != 0;
+    return is_fixed ? span_from_cstr(peer->address.host) : hello->host;
+}
+
+const char *raftlog_protection_text(enum raftlog_protection protection)
+{
+    static const char *const texts[] = {[RAFTLOG_PLAIN] = "none",
+                                        [RAFTLOG_BY_SECRET] = "secret",
+                                        [RAFTLOG_BY_CERTIFICATES] = "certificates"};
+    return texts[protection];
+}
+
+static void note_protection(struct raftlog *log,
+                            struct peer *peer,
+                            const struct terms *terms,
+                            bool is_new)
+{
+    bool is_news = is_new || peer->protection != terms->protection;
+    peer->protection = terms->protection;
+    if (is_news && terms->protection != RAFTLOG_PLAIN) {
+        report_log(&log->report, RAFTLOG_INFO, "raftlog_peer_encrypted node=%" PRIu64 " by=%s",
+                   peer->id, raftlog_protection_text(terms->protection));
+    } else if (is_news && log->options.security.mode != RAFTLOG_TLS_NEVER) {
+        report_log(
+            &log->report, RAFTLOG_WARN,
+            "raftlog_peer_not_encrypted node=%" PRIu64
+            ": whoever is on the way can read and change the log, also the keys of users; %s",
+            peer->id,
+            terms->theirs.mode == RAFTLOG_TLS_NEVER ? "upgrade that node" : "set peer.tls=prefer");
+    }
+}
+
 static void note_era(struct raftlog *log, struct peer *peer, const struct hello *hello)
 {
     struct era era;
@@ -181,6 +218,7 @@ void raftlog_node_met(struct raftlog *log, const struct handshake_result *result
                    " standing=%d",
                    peer->id, hello->term, hello->last_index, (int)hello->standing);
     }
+    note_protection(log, peer, &result->socket->terms, peer->boot_id != hello->boot_id);
     peer->boot_id = hello->boot_id;
     peer->disk = hello->disk;
     peer->is_down = false;
@@ -292,7 +330,8 @@ bool raftlog_progress(const struct raftlog *log,
         return false;
     }
     *progress = (struct raftlog_progress){.may_vote = peer->standing == HELLO_VOTER,
-                                          .applied_index = peer->applied_index};
+                                          .applied_index = peer->applied_index,
+                                          .protection = peer->protection};
     return true;
 }
 

@@ -15,6 +15,7 @@ struct raftlog;
 void raftlog_node_describe(void *ctx, uint64_t peer_id, struct hello *hello);
 /* Whether a node that says this is one of ours. */
 enum hello_verdict raftlog_node_judge(void *ctx, const struct hello *hello);
+struct span raftlog_node_host_of(void *ctx, const struct hello *hello);
 /* Takes note of the hello of a peer after a good handshake. This may start the library. */
 void raftlog_node_met(struct raftlog *log, const struct handshake_result *result);
 

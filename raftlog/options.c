@@ -54,6 +54,19 @@ static const char *check_sizes(const struct raftlog_options *options)
     return NULL;
 }
 
+static const char *check_security(const struct raftlog_security *security)
+{
+    if (security->secrets_count == 0 || security->secrets_count > RAFTLOG_SECRETS_MAX) {
+        return "there must be 1 to 4 peer secrets";
+    }
+    for (size_t i = 0; i < security->secrets_count; i++) {
+        if (security->secrets[i].len < OPTIONS_SECRET_BYTES_MIN) {
+            return "a peer secret must have at least 16 bytes";
+        }
+    }
+    return security->mode != RAFTLOG_TLS_NEVER && security->tls == NULL ? "TLS is missing" : NULL;
+}
+
 const char *options_check(const struct raftlog_options *options)
 {
     const char *error = check_peers(options);
@@ -65,8 +78,9 @@ const char *options_check(const struct raftlog_options *options)
         strpbrk(options->cluster_id, "\r\n") != NULL) {
         return "the cluster id must be one line of 1 to 255 bytes";
     }
-    if (options->peers_count > 1 && options->secret.len < OPTIONS_SECRET_BYTES_MIN) {
-        return "the peer secret must have at least 16 bytes";
+    error = options->peers_count > 1 ? check_security(&options->security) : NULL;
+    if (error != NULL) {
+        return error;
     }
     if (options->card.len > HELLO_CARD_MAX) {
         return "this node's addresses and rack are too long";

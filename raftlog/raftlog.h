@@ -21,6 +21,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+#include "raftlog/security.h"
 #include "rpc/buf.h"
 #include "rpc/durations.h"
 #include "rpc/span.h"
@@ -48,8 +49,8 @@ struct raftlog_options {
     bool may_name_newcomers; /* else a member refuses [peers] with a node that never belonged */
     const char *bind_host;   /* where the other nodes connect; NULL: at any address. If it is an
                               * address, this node's own connections begin there, too */
-    struct span secret;      /* all nodes know it, and prove that to each other (peer/hello.h) */
-    struct span card;        /* bytes about this node that the others hear: see peer_card() */
+    struct raftlog_security security;
+    struct span card; /* bytes about this node that the others hear: see peer_card() */
 
     /* The cluster does not begin empty, so this node forms none before raftlog_set_origin(). The
      * cluster's id must determine this and the origin, since nodes compare nothing else. */
@@ -139,6 +140,10 @@ enum raftlog_error raftlog_open(struct raftlog **log,
                                 void *ctx,
                                 char *message,
                                 size_t message_len);
+
+/* Replaces options.security. Connections that would not be made on the same terms now are ended,
+ * and dialed anew. The others stay. */
+void raftlog_set_security(struct raftlog *log, const struct raftlog_security *security);
 
 /* The state with which a cluster begins. */
 struct raftlog_origin {
@@ -259,7 +264,8 @@ bool raftlog_hears(const struct raftlog *log, uint64_t node_id);
  * before that. */
 struct raftlog_progress {
     bool may_vote; /* false: its disk is new or was emptied, and it has not caught up yet */
-    uint64_t applied_index; /* as in struct raftlog_entry */
+    uint64_t applied_index;             /* as in struct raftlog_entry */
+    enum raftlog_protection protection; /* of the latest connection with another node */
 };
 /* False: since its start, this node has heard nothing from that one. */
 bool raftlog_progress(const struct raftlog *log,

@@ -37,6 +37,7 @@ add_library(shell STATIC
     config/config_peers.c
     config/config_places.c
     config/config_reload.c
+    config/config_secrets.c
     config/endpoint.c
     driver/admission.c
     driver/audit_reply.c
@@ -90,6 +91,7 @@ add_library(tls STATIC
     system/threads.c
     tls/tls_context.c
     tls/tls_doors.c
+    tls/tls_peers.c
     tls/tls_pipe.c
     tls/tls_policy.c
     tls/tls_rules.c
@@ -112,7 +114,8 @@ add_subdirectory(http)
 add_subdirectory(admin)
 add_subdirectory(workers)
 add_subdirectory(ctl)
-add_executable(rosterd main.c service/notify.c service/service.c service/throwaway.c)
+add_executable(rosterd main.c
+    service/exposure.c service/notify.c service/peer_security.c service/service.c service/throwaway.c)
 target_link_libraries(rosterd PRIVATE workers admin shell)
 install(TARGETS rosterd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

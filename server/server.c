@@ -103,7 +103,7 @@ static bool open_log(struct server *server, char *message, size_t message_len)
         .peers_count = config->peers_count,
         .may_name_newcomers = config->may_name_newcomers,
         .bind_host = bind_host == NULL && is_alone ? "127.0.0.1" : bind_host,
-        .secret = span_of(config->secret, config->secret_len),
+        .security = config_secrets_lend(&config->secrets), /* service/peer_security.h adds TLS */
         .card = buf_span(&server->card),
         .has_origin = config->cluster.restores > 0,
         .election_timeout_ms = (unsigned)config->election_timeout_ms,

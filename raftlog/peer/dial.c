@@ -12,13 +12,14 @@ struct dial {
     uv_getaddrinfo_t resolve;
     uv_connect_t connect;
     struct dial_target target;
+    char host[ERA_HOST_BYTES_MAX + 1]; /* a copy of the target's */
     enum hello_purpose purpose;
     const struct handshake_self *self;
     handshake_cb done;
     void *ctx;
     struct addrinfo *addresses; /* all */
     struct addrinfo *next;      /* to be tried */
-    uv_tcp_t *tcp;              /* being connected */
+    struct peer_socket *socket; /* being connected */
     struct handshake *handshake;
     int error; /* of the last address */
     bool is_resolving;
@@ -51,9 +52,9 @@ static void finish(struct dial *dial, const struct handshake_result *result)
         return;
     }
     dial->is_over = true;
-    if (dial->tcp != NULL) {
-        peer_socket_close(dial->tcp);
-        dial->tcp = NULL;
+    if (dial->socket != NULL) {
+        peer_socket_close(dial->socket);
+        dial->socket = NULL;
     }
     dial->done(dial->ctx, result);
     uv_close((uv_handle_t *)&dial->timer, on_timer_closed);
@@ -84,27 +85,27 @@ static void on_connected(uv_connect_t *connect, int status)
     uv_timer_stop(&dial->timer);
     if (status != 0) {
         dial->error = status;
-        if (dial->tcp != NULL) {
-            peer_socket_close(dial->tcp);
-            dial->tcp = NULL;
+        if (dial->socket != NULL) {
+            peer_socket_close(dial->socket);
+            dial->socket = NULL;
         }
         try_next(dial);
         return;
     }
-    uv_tcp_t *tcp = dial->tcp;
-    dial->tcp = NULL;
-    peer_socket_tune(tcp);
-    dial->handshake = handshake_start(tcp, HELLO_DIALER, dial->purpose, dial->target.node_id,
-                                      dial->self, on_shaken, dial);
+    struct peer_socket *socket = dial->socket;
+    dial->socket = NULL;
+    peer_socket_tune(socket);
+    dial->handshake = handshake_dial(socket, dial->purpose, dial->target.node_id, dial->host,
+                                     dial->self, on_shaken, dial);
 }
 
 /* The connect request then ends with UV_ECANCELED, and the next address is tried. */
 static void on_connect_timeout(uv_timer_t *timer)
 {
     struct dial *dial = timer->data;
-    if (dial->tcp != NULL) {
-        peer_socket_close(dial->tcp);
-        dial->tcp = NULL;
+    if (dial->socket != NULL) {
+        peer_socket_close(dial->socket);
+        dial->socket = NULL;
     }
 }
 
@@ -120,13 +121,13 @@ static int bind_local(const struct dial *dial, int family)
         bool is_any = v4.sin_addr.s_addr == INADDR_ANY;
         return is_any || family != AF_INET
                    ? 0
-                   : uv_tcp_bind(dial->tcp, (const struct sockaddr *)&v4, 0);
+                   : uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v4, 0);
     }
     if (uv_ip6_addr(dial->target.bind_host, 0, &v6) == 0) {
         bool is_any = IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr);
         return is_any || family != AF_INET6
                    ? 0
-                   : uv_tcp_bind(dial->tcp, (const struct sockaddr *)&v6, 0);
+                   : uv_tcp_bind(&dial->socket->tcp, (const struct sockaddr *)&v6, 0);
     }
     return 0; /* a host name: the listener resolves it, the way out is the kernel's choice */
 }
@@ -139,16 +140,16 @@ static void try_next(struct dial *dial)
         return;
     }
     dial->next = address->ai_next;
-    dial->tcp = peer_socket_new(dial->timer.loop);
+    dial->socket = peer_socket_new(dial->timer.loop);
     dial->connect.data = dial;
     int rv = bind_local(dial, address->ai_family);
     if (rv == 0) {
-        rv = uv_tcp_connect(&dial->connect, dial->tcp, address->ai_addr, on_connected);
+        rv = uv_tcp_connect(&dial->connect, &dial->socket->tcp, address->ai_addr, on_connected);
     }
     if (rv != 0) {
         dial->error = rv;
-        peer_socket_close(dial->tcp);
-        dial->tcp = NULL;
+        peer_socket_close(dial->socket);
+        dial->socket = NULL;
         try_next(dial);
         return;
     }
@@ -189,6 +190,7 @@ struct dial *dial_start(uv_loop_t *loop,
     struct dial *dial = calloc(1, sizeof *dial);
     ensure(dial != NULL);
     dial->target = *target;
+    snprintf(dial->host, sizeof dial->host, "%s", target->host);
     dial->purpose = purpose;
     dial->self = self;
     dial->done = done;

@@ -1,35 +1,44 @@
 #include "raftlog/peer/handshake.h"
 
+#include <openssl/crypto.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "raftlog/bytes.h"
-#include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
 
-enum { READ_BYTES = 4096, LENGTH_LEN = 4 };
+enum { READ_BYTES = 4096, LENGTH_LEN = 4, DETAIL_BYTES = 160 };
+
+/* What is awaited from the other side. */
+enum stage { STAGE_OPENING, STAGE_KNOCK, STAGE_TLS, STAGE_MESSAGE };
 
 struct handshake {
     uv_timer_t timer;
-    uv_tcp_t *tcp;
+    struct peer_socket *socket;
     enum hello_role role;
-    uint64_t peer_id; /* whom a dialer wants */
+    uint64_t peer_id; /* whom a dialer wants, */
+    const char *host; /* and where */
     const struct handshake_self *self;
     handshake_cb done;
     void *ctx;
     struct hello_opening ours;
     struct hello_opening theirs;
     struct hello_transcript transcript;
-    bool has_opening; /* theirs has arrived */
+    struct buf secret; /* a copy; empty until it is known which one counts */
+    enum stage stage;
     bool is_over;
-    struct buf in;
+    struct buf in; /* in STAGE_MESSAGE it is decrypted */
+    char bytes[READ_BYTES];
 };
 
 static void free_handshake(uv_handle_t *timer)
 {
     struct handshake *handshake = timer->data;
     buf_close(&handshake->in);
+    buf_close(&handshake->secret);
+    buf_close(&handshake->transcript.binding);
     buf_close(&handshake->transcript.message);
     free(handshake);
 }
@@ -40,14 +49,18 @@ static void finish(struct handshake *handshake, struct handshake_result *result)
         return;
     }
     handshake->is_over = true;
-    uv_read_stop((uv_stream_t *)handshake->tcp);
+    uv_read_stop(peer_socket_stream(handshake->socket));
     bool is_good = result->verdict == HELLO_OK && result->error == 0;
-    if (is_good) {
-        result->tcp = handshake->tcp;
-    } else {
-        peer_socket_close(handshake->tcp);
+    if (is_good && !terms_hold(&handshake->socket->terms, handshake->self->security)) {
+        result->error = UV_ECONNABORTED; /* a reload has come in between */
+        is_good = false;
     }
-    handshake->tcp = NULL;
+    if (is_good) {
+        result->socket = handshake->socket;
+    } else {
+        peer_socket_close(handshake->socket);
+    }
+    handshake->socket = NULL;
     if (handshake->done != NULL) {
         handshake->done(handshake->ctx, result);
     }
@@ -64,6 +77,19 @@ static void fail_io(struct handshake *handshake, int error)
     finish(handshake, &(struct handshake_result){.error = error});
 }
 
+static void fail_tls(struct handshake *handshake)
+{
+    const struct peer_socket *socket = handshake->socket;
+    char detail[DETAIL_BYTES];
+    snprintf(detail, sizeof detail, "%s", socket->tls->failure(socket->session));
+    finish(handshake, &(struct handshake_result){.verdict = HELLO_BAD_TLS, .detail = detail});
+}
+
+bool handshake_has_knocked(const struct handshake *handshake)
+{
+    return handshake->secret.len > 0;
+}
+
 void handshake_cancel(struct handshake *handshake)
 {
     handshake->done = NULL;
@@ -75,10 +101,13 @@ static void on_timeout(uv_timer_t *timer)
     fail_io(timer->data, UV_ETIMEDOUT);
 }
 
-/* Takes over [bytes]. If this fails, so does reading, and that ends the handshake. */
-static void send_bytes(struct handshake *handshake, struct buf bytes)
+/* ---- Sending. If it fails, so does reading, and that ends the handshake. ---- */
+
+static void send_plain(struct handshake *handshake, struct span plain)
 {
-    peer_socket_write((uv_stream_t *)handshake->tcp, bytes, NULL, NULL);
+    struct buf bytes = BUF_EMPTY;
+    buf_append(&bytes, plain.data, plain.len);
+    peer_socket_write(peer_socket_stream(handshake->socket), bytes, NULL, NULL);
 }
 
 static void send_opening(struct handshake *handshake)
@@ -86,9 +115,7 @@ static void send_opening(struct handshake *handshake)
     uint8_t *mine = handshake->role == HELLO_DIALER ? handshake->transcript.dialer
                                                     : handshake->transcript.acceptor;
     hello_encode_opening(&handshake->ours, mine);
-    struct buf bytes = BUF_EMPTY;
-    buf_append(&bytes, mine, HELLO_OPENING_LEN);
-    send_bytes(handshake, bytes);
+    send_plain(handshake, span_of(mine, HELLO_OPENING_LEN));
 }
 
 static void send_message(struct handshake *handshake, uint64_t peer_id, enum hello_verdict verdict)
@@ -99,55 +126,73 @@ static void send_message(struct handshake *handshake, uint64_t peer_id, enum hel
         hello.peer_id = peer_id;
     }
     struct buf bytes = BUF_EMPTY;
-    hello_encode(handshake->role, handshake->self->secret, &handshake->transcript, verdict, &hello,
-                 &bytes);
+    hello_encode(handshake->role, buf_span(&handshake->secret), &handshake->transcript, verdict,
+                 &hello, &bytes);
     if (handshake->role == HELLO_DIALER) {
         buf_append(&handshake->transcript.message, bytes.data + LENGTH_LEN, bytes.len - LENGTH_LEN);
     }
-    send_bytes(handshake, bytes);
+    peer_socket_write(peer_socket_stream(handshake->socket),
+                      peer_socket_encrypt(handshake->socket, bytes), NULL, NULL);
 }
 
-static void take_opening(struct handshake *handshake)
+/* ---- The messages ---- */
+
+static void choose_secret(struct handshake *handshake, struct span secret)
 {
-    bool is_dialer = handshake->role == HELLO_DIALER;
-    uint8_t *at = is_dialer ? handshake->transcript.acceptor : handshake->transcript.dialer;
-    memcpy(at, handshake->in.data, HELLO_OPENING_LEN);
-    enum hello_verdict verdict = hello_decode_opening(at, &handshake->theirs);
-    if (verdict == HELLO_OK && is_dialer && handshake->theirs.purpose != handshake->ours.purpose) {
-        verdict = HELLO_MALFORMED;
-    }
-    if (verdict != HELLO_OK) {
-        fail(handshake, verdict);
-        return;
-    }
-    handshake->has_opening = true;
-    if (is_dialer) {
-        send_message(handshake, handshake->peer_id, HELLO_OK);
-    } else {
-        handshake->ours.purpose = handshake->theirs.purpose;
-        send_opening(handshake);
-    }
+    buf_append(&handshake->secret, secret.data, secret.len);
+    terms_set_secret(&handshake->socket->terms, secret);
+}
+
+static bool is_named(const struct handshake *handshake, const struct hello *hello)
+{
+    const struct peer_socket *socket = handshake->socket;
+    struct span host = handshake->self->host_of(handshake->self->ctx, hello);
+    return socket->tls->names(socket->session, era_address_of(host, 0).host);
 }
 
 /* This node's verdict on what the other one says. */
 static enum hello_verdict judge(const struct handshake *handshake, const struct hello *hello)
 {
     enum hello_verdict verdict = handshake->self->judge(handshake->self->ctx, hello);
-    if (verdict == HELLO_OK && handshake->role == HELLO_DIALER &&
-        hello->node_id != handshake->peer_id) {
-        verdict = HELLO_WRONG_NODE;
+    if (verdict != HELLO_OK) {
+        return verdict;
     }
-    return verdict;
+    if (handshake->role == HELLO_DIALER) {
+        return hello->node_id == handshake->peer_id ? HELLO_OK : HELLO_WRONG_NODE;
+    }
+    bool has_certificate = handshake->socket->terms.protection == RAFTLOG_BY_CERTIFICATES;
+    return !has_certificate || is_named(handshake, hello) ? HELLO_OK : HELLO_WRONG_NAME;
+}
+
+/* Without a knock, only its message shows which secret the dialer has. */
+static enum hello_verdict decode(struct handshake *handshake,
+                                 struct span message,
+                                 struct hello *hello,
+                                 enum hello_verdict *said)
+{
+    enum hello_role sender = handshake->role == HELLO_DIALER ? HELLO_ACCEPTOR : HELLO_DIALER;
+    const struct hello_transcript *transcript = &handshake->transcript;
+    if (handshake->secret.len > 0) {
+        return hello_decode(sender, buf_span(&handshake->secret), transcript, message, hello, said);
+    }
+    const struct raftlog_security *security = handshake->self->security;
+    for (size_t i = 0; i < security->secrets_count; i++) {
+        enum hello_verdict verdict =
+            hello_decode(sender, security->secrets[i], transcript, message, hello, said);
+        if (verdict != HELLO_BAD_PROOF) {
+            choose_secret(handshake, security->secrets[i]);
+            return verdict;
+        }
+    }
+    return HELLO_BAD_PROOF;
 }
 
 static void take_message(struct handshake *handshake, size_t len)
 {
-    enum hello_role sender = handshake->role == HELLO_DIALER ? HELLO_ACCEPTOR : HELLO_DIALER;
     struct span message = span_of(handshake->in.data + LENGTH_LEN, len);
     struct handshake_result result = {.purpose = handshake->theirs.purpose};
     enum hello_verdict said = HELLO_OK;
-    result.verdict = hello_decode(sender, handshake->self->secret, &handshake->transcript, message,
-                                  &result.peer, &said);
+    result.verdict = decode(handshake, message, &result.peer, &said);
     if (result.verdict == HELLO_OK && said != HELLO_OK) {
         result.verdict = said;
         result.is_theirs = true;
@@ -163,20 +208,13 @@ static void take_message(struct handshake *handshake, size_t len)
     finish(handshake, &result);
 }
 
-/* Goes as far as the bytes that are there allow. */
-static void advance(struct handshake *handshake)
+static void hear_message(struct handshake *handshake, struct span bytes)
 {
-    if (!handshake->has_opening) {
-        if (handshake->in.len < HELLO_OPENING_LEN) {
-            return;
-        }
-        take_opening(handshake);
-        if (handshake->is_over) {
-            return;
-        }
-        handshake->in.len -= HELLO_OPENING_LEN;
-        memmove(handshake->in.data, handshake->in.data + HELLO_OPENING_LEN, handshake->in.len);
+    if (!peer_socket_decrypt(handshake->socket, &bytes)) {
+        fail_tls(handshake);
+        return;
     }
+    buf_append(&handshake->in, bytes.data, bytes.len);
     if (handshake->in.len < LENGTH_LEN) {
         return;
     }
@@ -188,54 +226,215 @@ static void advance(struct handshake *handshake)
     }
 }
 
+static void begin_messages(struct handshake *handshake)
+{
+    handshake->stage = STAGE_MESSAGE;
+    if (handshake->role == HELLO_DIALER) {
+        send_message(handshake, handshake->peer_id, HELLO_OK);
+    }
+    hear_message(handshake, span_of(handshake->bytes, 0));
+}
+
+/* ---- TLS ---- */
+
+static int start_reading(struct handshake *handshake);
+
+static void on_stepped(void *ctx, enum raftlog_tls_step step, struct span wire)
+{
+    struct handshake *handshake = ctx;
+    const struct peer_socket *socket = handshake->socket;
+    if (wire.len > 0) {
+        send_plain(handshake, wire);
+    }
+    int rv = start_reading(handshake);
+    if (step == RAFTLOG_TLS_FAILED) {
+        fail_tls(handshake);
+    } else if (rv != 0) {
+        fail_io(handshake, rv);
+    } else if (step == RAFTLOG_TLS_DONE) {
+        uint8_t binding[RAFTLOG_KEY_LEN];
+        socket->tls->bind(socket->session, binding);
+        buf_append(&handshake->transcript.binding, binding, sizeof binding);
+        begin_messages(handshake);
+    }
+}
+
+static void shake(struct handshake *handshake, struct span wire)
+{
+    uv_read_stop(peer_socket_stream(handshake->socket));
+    handshake->socket->tls->shake(handshake->socket->session, wire, on_stepped, handshake);
+}
+
+static void begin_tls(struct handshake *handshake)
+{
+    struct peer_socket *socket = handshake->socket;
+    if (!terms_hold(&socket->terms, handshake->self->security)) {
+        fail_io(handshake, UV_ECONNABORTED); /* a reload may have taken the certificate away */
+        return;
+    }
+    uint8_t key[RAFTLOG_KEY_LEN];
+    hello_derive(HELLO_TLS_KEY, buf_span(&handshake->secret), &handshake->transcript, key);
+    socket->tls = handshake->self->security->tls;
+    socket->session = socket->tls->open(socket->tls->ctx, handshake->host,
+                                        socket->terms.protection == RAFTLOG_BY_SECRET ? key : NULL);
+    handshake->stage = STAGE_TLS;
+    shake(handshake, buf_span(&handshake->in));
+    handshake->in.len = 0;
+}
+
+/* ---- Openings, and the knock ---- */
+
+static void drop_front(struct buf *in, size_t len)
+{
+    in->len -= len;
+    memmove(in->data, in->data + len, in->len);
+}
+
+static void take_knock(struct handshake *handshake)
+{
+    const struct raftlog_security *security = handshake->self->security;
+    for (size_t i = 0; i < security->secrets_count; i++) {
+        uint8_t knock[RAFTLOG_KEY_LEN];
+        hello_derive(HELLO_KNOCK, security->secrets[i], &handshake->transcript, knock);
+        if (CRYPTO_memcmp(knock, handshake->in.data, sizeof knock) == 0) {
+            drop_front(&handshake->in, sizeof knock);
+            choose_secret(handshake, security->secrets[i]);
+            begin_tls(handshake);
+            return;
+        }
+    }
+    fail(handshake, HELLO_BAD_PROOF);
+}
+
+static enum hello_verdict take_opening(struct handshake *handshake)
+{
+    bool is_dialer = handshake->role == HELLO_DIALER;
+    uint8_t *at = is_dialer ? handshake->transcript.acceptor : handshake->transcript.dialer;
+    memcpy(at, handshake->in.data, HELLO_OPENING_LEN);
+    drop_front(&handshake->in, HELLO_OPENING_LEN);
+    enum hello_verdict verdict = hello_decode_opening(at, &handshake->theirs);
+    if (verdict != HELLO_OK) {
+        return verdict;
+    }
+    if (!is_dialer) {
+        handshake->ours.purpose = handshake->theirs.purpose;
+        send_opening(handshake);
+    } else if (handshake->theirs.purpose != handshake->ours.purpose) {
+        return HELLO_MALFORMED;
+    }
+    struct terms *terms = &handshake->socket->terms;
+    terms->theirs = hello_offer_of(&handshake->theirs);
+    return terms_agree(hello_offer_of(&handshake->ours), terms->theirs, &terms->protection);
+}
+
+static void follow_opening(struct handshake *handshake)
+{
+    bool is_dialer = handshake->role == HELLO_DIALER;
+    if (is_dialer) {
+        choose_secret(handshake, handshake->self->security->secrets[0]);
+    }
+    if (handshake->socket->terms.protection == RAFTLOG_PLAIN) {
+        begin_messages(handshake);
+    } else if (is_dialer) {
+        uint8_t knock[RAFTLOG_KEY_LEN];
+        hello_derive(HELLO_KNOCK, buf_span(&handshake->secret), &handshake->transcript, knock);
+        send_plain(handshake, span_of(knock, sizeof knock));
+        begin_tls(handshake);
+    } else {
+        handshake->stage = STAGE_KNOCK;
+    }
+}
+
+static void hear_opening(struct handshake *handshake, struct span bytes)
+{
+    buf_append(&handshake->in, bytes.data, bytes.len);
+    if (handshake->stage == STAGE_OPENING && handshake->in.len >= HELLO_OPENING_LEN) {
+        enum hello_verdict verdict = take_opening(handshake);
+        if (verdict != HELLO_OK) {
+            fail(handshake, verdict);
+            return;
+        }
+        follow_opening(handshake);
+    }
+    if (handshake->stage == STAGE_KNOCK && handshake->in.len >= RAFTLOG_KEY_LEN) {
+        take_knock(handshake);
+    }
+}
+
+/* ---- The connection ---- */
+
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     (void)suggested;
     struct handshake *handshake = handle->data;
-    *buf = uv_buf_init((char *)buf_reserve(&handshake->in, READ_BYTES), READ_BYTES);
+    *buf = uv_buf_init(handshake->bytes, sizeof handshake->bytes);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    (void)buf;
     struct handshake *handshake = stream->data;
     if (n < 0) {
         fail_io(handshake, (int)n);
-        return;
+    } else if (handshake->stage == STAGE_MESSAGE) {
+        hear_message(handshake, span_of(buf->base, (size_t)n));
+    } else if (handshake->stage == STAGE_TLS) {
+        shake(handshake, span_of(buf->base, (size_t)n));
+    } else {
+        hear_opening(handshake, span_of(buf->base, (size_t)n));
     }
-    handshake->in.len += (size_t)n;
-    advance(handshake);
 }
 
-struct handshake *handshake_start(uv_tcp_t *tcp,
-                                  enum hello_role role,
-                                  enum hello_purpose purpose,
-                                  uint64_t peer_id,
-                                  const struct handshake_self *self,
-                                  handshake_cb done,
-                                  void *ctx)
+static int start_reading(struct handshake *handshake)
+{
+    return uv_read_start(peer_socket_stream(handshake->socket), on_alloc, on_read);
+}
+
+static struct handshake *start(struct peer_socket *socket,
+                               enum hello_role role,
+                               const struct handshake_self *self,
+                               handshake_cb done,
+                               void *ctx)
 {
     struct handshake *handshake = calloc(1, sizeof *handshake);
     ensure(handshake != NULL);
-    *handshake = (struct handshake){.tcp = tcp,
+    *handshake = (struct handshake){.socket = socket,
                                     .role = role,
-                                    .peer_id = peer_id,
                                     .self = self,
                                     .done = done,
                                     .ctx = ctx,
-                                    .ours = {.version = HELLO_VERSION, .purpose = purpose}};
+                                    .ours = {.version = HELLO_VERSION}};
     ensure(getrandom(handshake->ours.nonce, HELLO_NONCE_LEN, 0) == HELLO_NONCE_LEN);
-    hello_mark_opening(&handshake->ours);
-    ensure(uv_timer_init(tcp->loop, &handshake->timer) == 0);
+    hello_mark_opening(&handshake->ours, terms_offer(self->security));
+    ensure(uv_timer_init(socket->tcp.loop, &handshake->timer) == 0);
     handshake->timer.data = handshake;
-    tcp->data = handshake;
-    uint64_t timeout_ms = HANDSHAKE_TIMEOUT_MS;
-    if (uv_read_start((uv_stream_t *)tcp, on_alloc, on_read) != 0) {
-        timeout_ms = 0; /* fails at the next turn */
-    }
+    socket->tcp.data = handshake;
+    socket->terms.role = role;
+    /* If reading cannot begin, the handshake fails at the next turn. */
+    uint64_t timeout_ms = start_reading(handshake) == 0 ? HANDSHAKE_TIMEOUT_MS : 0;
     uv_timer_start(&handshake->timer, on_timeout, timeout_ms, 0);
-    if (role == HELLO_DIALER) {
-        send_opening(handshake);
-    }
     return handshake;
+}
+
+struct handshake *handshake_dial(struct peer_socket *socket,
+                                 enum hello_purpose purpose,
+                                 uint64_t peer_id,
+                                 const char *host,
+                                 const struct handshake_self *self,
+                                 handshake_cb done,
+                                 void *ctx)
+{
+    struct handshake *handshake = start(socket, HELLO_DIALER, self, done, ctx);
+    handshake->ours.purpose = purpose;
+    handshake->peer_id = peer_id;
+    handshake->host = host;
+    send_opening(handshake);
+    return handshake;
+}
+
+struct handshake *handshake_accept(struct peer_socket *socket,
+                                   const struct handshake_self *self,
+                                   handshake_cb done,
+                                   void *ctx)
+{
+    return start(socket, HELLO_ACCEPTOR, self, done, ctx);
 }

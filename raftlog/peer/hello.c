@@ -12,6 +12,11 @@
 static const uint32_t magic = 0x524c5031; /* "RLP1" */
 
 static const uint8_t mark[8] = {'R', 'L', 'P', ' ', 'e', 'r', 'a', 's'};
+/* A byte follows it: the mode, and OFFER_CERTIFICATE. */
+static const uint8_t offer_mark[7] = {'R', 'L', 'P', ' ', 't', 'l', 's'};
+enum { OFFER_AT = HELLO_NONCE_LEN - sizeof mark - 1, OFFER_MODE = 3, OFFER_CERTIFICATE = 4 };
+
+_Static_assert((int)HELLO_PROOF_LEN == (int)RAFTLOG_KEY_LEN, "both are an HMAC-SHA256");
 
 static const struct {
     const char *text;
@@ -20,7 +25,9 @@ static const struct {
     [HELLO_OK] = {"ok", "nothing is wrong"},
     [HELLO_MALFORMED] = {"malformed", "the other side does not speak Roster's peer protocol"},
     [HELLO_BAD_VERSION] = {"bad-version", "the releases of the two nodes do not fit together"},
-    [HELLO_BAD_PROOF] = {"bad-proof", "the files peer.secret.file of the two nodes differ"},
+    [HELLO_BAD_PROOF] = {"bad-proof",
+                         "the files peer.secret.file of the two nodes differ; each must have the "
+                         "first secret of the other"},
     [HELLO_WRONG_CLUSTER] = {"wrong-cluster", "the nodes have different values of cluster.id"},
     [HELLO_WRONG_CONFIG] = {"wrong-config", "the nodes name different ids in cluster.nodes"},
     [HELLO_UNKNOWN_NODE] = {"unknown-node", "the nodes name different ids in cluster.nodes"},
@@ -31,6 +38,21 @@ static const struct {
     [HELLO_OTHER_HISTORY] = {"other-history",
                              "the nodes belong to two clusters that were formed apart; a node that "
                              "is to join must start with an empty data directory"},
+    [HELLO_NO_TLS] = {"no-tls",
+                      "one node has peer.tls=require, and the release of the other has no TLS; "
+                      "upgrade that node, or set peer.tls=prefer"},
+    [HELLO_NO_CERTIFICATE] =
+        {"no-certificate",
+         "one node has a certificate and peer.tls=require, and the other has no certificate; set "
+         "peer.ssl.keystore.location there, or peer.tls=prefer on the first"},
+    [HELLO_BAD_TLS] = {"bad-tls",
+                       "each node's peer.ssl.keystore.location needs a certificate that is valid "
+                       "now, for servers and for clients, names the node's host of cluster.nodes, "
+                       "and is signed by a CA in the other's peer.ssl.truststore.location"},
+    [HELLO_WRONG_NAME] =
+        {"wrong-name",
+         "the certificate of the node that has called does not name its host of cluster.nodes; "
+         "give it one with that host among the subject alternative names"},
 };
 
 const char *hello_verdict_text(enum hello_verdict verdict)
@@ -43,9 +65,24 @@ const char *hello_verdict_cause(enum hello_verdict verdict)
     return verdicts[verdict].cause;
 }
 
-void hello_mark_opening(struct hello_opening *opening)
+void hello_mark_opening(struct hello_opening *opening, struct hello_offer offer)
 {
     memcpy(opening->nonce + HELLO_NONCE_LEN - sizeof mark, mark, sizeof mark);
+    if (offer.mode != RAFTLOG_TLS_NEVER) {
+        memcpy(opening->nonce + OFFER_AT - sizeof offer_mark, offer_mark, sizeof offer_mark);
+        opening->nonce[OFFER_AT] =
+            (uint8_t)((int)offer.mode | (offer.has_certificate ? OFFER_CERTIFICATE : 0));
+    }
+}
+
+struct hello_offer hello_offer_of(const struct hello_opening *opening)
+{
+    const uint8_t *at = opening->nonce + OFFER_AT;
+    if (memcmp(at - sizeof offer_mark, offer_mark, sizeof offer_mark) != 0) {
+        return (struct hello_offer){.mode = RAFTLOG_TLS_NEVER};
+    }
+    return (struct hello_offer){.mode = (enum raftlog_tls_mode)(*at & OFFER_MODE),
+                                .has_certificate = (*at & OFFER_CERTIFICATE) != 0};
 }
 
 static bool has_eras(const struct hello_transcript *transcript)
@@ -87,27 +124,49 @@ enum hello_verdict hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
     return HELLO_OK;
 }
 
+static struct buf begin_text(const char *label, const struct hello_transcript *transcript)
+{
+    struct buf text = BUF_EMPTY;
+    buf_append(&text, label, strlen(label));
+    buf_append(&text, transcript->dialer, HELLO_OPENING_LEN);
+    buf_append(&text, transcript->acceptor, HELLO_OPENING_LEN);
+    return text;
+}
+
+/* Frees [text]. */
+static void sign(struct span secret, struct buf text, uint8_t proof[HELLO_PROOF_LEN])
+{
+    unsigned len = 0;
+    ensure(HMAC(EVP_sha256(), secret.data, (int)secret.len, text.data, text.len, proof, &len) !=
+           NULL);
+    ensure(len == HELLO_PROOF_LEN);
+    buf_close(&text);
+}
+
+void hello_derive(enum hello_key which,
+                  struct span secret,
+                  const struct hello_transcript *transcript,
+                  uint8_t key[RAFTLOG_KEY_LEN])
+{
+    const char *label = which == HELLO_KNOCK ? "roster peer knock\n" : "roster peer tls key\n";
+    sign(secret, begin_text(label, transcript), key);
+}
+
 static void prove(enum hello_role role,
                   struct span secret,
                   const struct hello_transcript *transcript,
                   struct span message,
                   uint8_t proof[HELLO_PROOF_LEN])
 {
-    struct buf text = BUF_EMPTY;
     const char *label = role == HELLO_DIALER ? "roster peer dialer\n" : "roster peer acceptor\n";
-    buf_append(&text, label, strlen(label));
-    buf_append(&text, transcript->dialer, HELLO_OPENING_LEN);
-    buf_append(&text, transcript->acceptor, HELLO_OPENING_LEN);
+    struct buf text = begin_text(label, transcript);
+    buf_append(&text, transcript->binding.data, transcript->binding.len);
     if (role == HELLO_ACCEPTOR) {
         buf_put_be32(&text, (uint32_t)transcript->message.len);
         buf_append(&text, transcript->message.data, transcript->message.len);
     }
     buf_append(&text, message.data, message.len);
-    unsigned len = 0;
-    ensure(HMAC(EVP_sha256(), secret.data, (int)secret.len, text.data, text.len, proof, &len) !=
-           NULL);
-    ensure(len == HELLO_PROOF_LEN);
-    buf_close(&text);
+    sign(secret, text, proof);
 }
 
 static void put_span(struct buf *out, struct span span)

@@ -4,14 +4,22 @@
  *
  *   dialer -> acceptor   opening: magic "RLP1", u16 version, u8 purpose, u8 0, nonce (32)
  *   acceptor -> dialer   the same form
+ *   dialer -> acceptor   only if the openings call for TLS: a knock (32); then TLS begins
  *   dialer -> acceptor   u32 length, u8 0, fields, proof (32)
  *   acceptor -> dialer   u32 length, u8 verdict, fields if that is 0, proof (32)
  *
- * proof = HMAC-SHA256(secret, label of the direction, both openings, the dialer's message if this
- * is the acceptor's, what is in front of the proof). All numbers are big-endian.
+ * proof = HMAC-SHA256(secret, label of the direction, both openings, the binding if there is TLS,
+ * the dialer's message if this is the acceptor's, what is in front of the proof). All numbers are
+ * big-endian. The acceptor answers with the secret that the dialer has used.
  *
  * A release that knows eras ends its nonce with a mark. Only if both nonces have it, the fields
  * about eras follow the others. (Earlier releases close the connection at another version.)
+ *
+ * A node that has TLS puts another mark and its offer in front of that one, and terms.h says what
+ * follows from two offers. The proofs cover the openings, so nobody on the way can take an offer
+ * out. They also cover the binding, which differs from one TLS session to the next, so nobody can
+ * pass the messages on between two sessions of his own. The knock shows that the dialer knows a
+ * secret, and which. So a stranger causes no TLS handshake.
  *
  * Pure but for the digest (OpenSSL's libcrypto): time and nonces come in. */
 #ifndef RAFTLOG_HELLO_H
@@ -21,6 +29,7 @@
 #include <stdint.h>
 
 #include "raftlog/era.h"
+#include "raftlog/security.h"
 #include "rpc/buf.h"
 #include "rpc/span.h"
 
@@ -46,13 +55,17 @@ enum hello_verdict {
     HELLO_OK = 0,
     HELLO_MALFORMED, /* not our protocol, or not well-formed */
     HELLO_BAD_VERSION,
-    HELLO_BAD_PROOF,     /* another secret, or none */
-    HELLO_WRONG_CLUSTER, /* another cluster id */
-    HELLO_WRONG_CONFIG,  /* another list of voters */
-    HELLO_UNKNOWN_NODE,  /* there is no node with its id */
-    HELLO_WRONG_NODE,    /* the dialer wanted another node */
-    HELLO_ID_TAKEN,      /* another node that runs has its id */
-    HELLO_OTHER_HISTORY, /* its log is that of another cluster with this name */
+    HELLO_BAD_PROOF,      /* another secret, or none */
+    HELLO_WRONG_CLUSTER,  /* another cluster id */
+    HELLO_WRONG_CONFIG,   /* another list of voters */
+    HELLO_UNKNOWN_NODE,   /* there is no node with its id */
+    HELLO_WRONG_NODE,     /* the dialer wanted another node */
+    HELLO_ID_TAKEN,       /* another node that runs has its id */
+    HELLO_OTHER_HISTORY,  /* its log is that of another cluster with this name */
+    HELLO_NO_TLS,         /* one node requires TLS, and the other has none */
+    HELLO_NO_CERTIFICATE, /* likewise */
+    HELLO_BAD_TLS,        /* its handshake has failed */
+    HELLO_WRONG_NAME,     /* the dialer's certificate does not name its host */
     HELLO_VERDICTS
 };
 const char *hello_verdict_text(enum hello_verdict verdict);
@@ -91,14 +104,20 @@ struct hello {
     struct span era; /* its record */
 };
 
+struct hello_offer {
+    enum raftlog_tls_mode mode;
+    bool has_certificate;
+};
+
 struct hello_opening {
     uint16_t version;
     enum hello_purpose purpose;
     uint8_t nonce[HELLO_NONCE_LEN];
 };
 
-/* Puts the mark into the nonce. */
-void hello_mark_opening(struct hello_opening *opening);
+/* Puts the marks and [offer] into the nonce. */
+void hello_mark_opening(struct hello_opening *opening, struct hello_offer offer);
+struct hello_offer hello_offer_of(const struct hello_opening *opening);
 void hello_encode_opening(const struct hello_opening *opening, uint8_t out[HELLO_OPENING_LEN]);
 enum hello_verdict hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
                                         struct hello_opening *opening);
@@ -107,8 +126,16 @@ enum hello_verdict hello_decode_opening(const uint8_t in[HELLO_OPENING_LEN],
 struct hello_transcript {
     uint8_t dialer[HELLO_OPENING_LEN];
     uint8_t acceptor[HELLO_OPENING_LEN];
+    struct buf binding; /* of the TLS session; empty without one */
     struct buf message; /* the dialer's, behind its length */
 };
+
+/* What both nodes derive from the secret and the openings. */
+enum hello_key { HELLO_KNOCK, HELLO_TLS_KEY };
+void hello_derive(enum hello_key which,
+                  struct span secret,
+                  const struct hello_transcript *transcript,
+                  uint8_t key[RAFTLOG_KEY_LEN]);
 
 /* Appends the message, length included. With a [verdict] other than HELLO_OK, [hello] is not
  * used. */

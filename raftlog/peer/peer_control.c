@@ -108,10 +108,10 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
     if (!control->is_closing) {
         control->events->dialed(control->ctx, out->node_id, result);
     }
-    if (result->tcp != NULL && control->is_closing) {
-        peer_socket_close(result->tcp);
-    } else if (result->tcp != NULL) {
-        out->link = peer_link_start(result->tcp, out->node_id, result->leftover, on_out_received,
+    if (result->socket != NULL && control->is_closing) {
+        peer_socket_close(result->socket);
+    } else if (result->socket != NULL) {
+        out->link = peer_link_start(result->socket, out->node_id, result->leftover, on_out_received,
                                     on_out_ended, out);
         control->open_count++;
         out->boot_id = result->peer.boot_id;
@@ -216,7 +216,7 @@ static void on_in_ended(struct peer_link *link)
 void peer_control_accept(struct peer_control *control, const struct handshake_result *result)
 {
     if (control->is_closing) {
-        peer_socket_close(result->tcp);
+        peer_socket_close(result->socket);
         return;
     }
     for (struct peer_link *old = control->inbound; old != NULL; old = old->next) {
@@ -224,7 +224,7 @@ void peer_control_accept(struct peer_control *control, const struct handshake_re
             peer_link_stop(old);
         }
     }
-    struct peer_link *link = peer_link_start(result->tcp, result->peer.node_id, result->leftover,
+    struct peer_link *link = peer_link_start(result->socket, result->peer.node_id, result->leftover,
                                              on_in_received, on_in_ended, control);
     link->next = control->inbound;
     control->inbound = link;
@@ -252,6 +252,23 @@ void peer_control_set_period(struct peer_control *control, uint64_t period_ms)
     control->period_ms = period_ms;
     for (struct peer_control_out *out = control->outs; out != NULL; out = out->next) {
         uv_timer_start(&out->timer, on_timer, 0, period_ms);
+    }
+}
+
+static void review(const struct peer_control *control, struct peer_link *link)
+{
+    if (link != NULL && !terms_hold(&link->socket->terms, control->self->security)) {
+        peer_link_stop(link);
+    }
+}
+
+void peer_control_review(struct peer_control *control)
+{
+    for (struct peer_control_out *out = control->outs; out != NULL; out = out->next) {
+        review(control, out->link);
+    }
+    for (struct peer_link *link = control->inbound; link != NULL; link = link->next) {
+        review(control, link);
     }
 }
 

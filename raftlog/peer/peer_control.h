@@ -67,9 +67,12 @@ void peer_control_set_period(struct peer_control *control, uint64_t period_ms);
  * or it has been silent for PEER_CONTROL_FRESH_MS. */
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id);
 
-/* A peer has connected to us (HELLO_CONTROL): takes over result->tcp, and dials the peer unless
+/* A peer has connected to us (HELLO_CONTROL): takes over result->socket, and dials the peer unless
  * there is a connection to it. */
 void peer_control_accept(struct peer_control *control, const struct handshake_result *result);
+
+/* Ends the connections whose terms no longer hold. They are dialed again at once. */
+void peer_control_review(struct peer_control *control);
 
 void peer_control_close(struct peer_control *control, void (*closed)(void *ctx));
 

@@ -6,14 +6,14 @@
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
 
-enum { READ_BYTES = 4096, LENGTH_LEN = 4 };
+enum { LENGTH_LEN = 4 };
 
 static void on_closed(uv_handle_t *handle)
 {
     struct peer_link *link = handle->data;
     link->ended(link);
     buf_close(&link->in);
-    free(link->tcp);
+    peer_socket_free(link->socket);
     free(link);
 }
 
@@ -21,7 +21,7 @@ void peer_link_stop(struct peer_link *link)
 {
     if (!link->is_over) {
         link->is_over = true;
-        uv_close((uv_handle_t *)link->tcp, on_closed);
+        uv_close((uv_handle_t *)&link->socket->tcp, on_closed);
     }
 }
 
@@ -56,21 +56,21 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     (void)suggested;
     struct peer_link *link = handle->data;
-    *buf = uv_buf_init((char *)buf_reserve(&link->in, READ_BYTES), READ_BYTES);
+    *buf = uv_buf_init(link->bytes, sizeof link->bytes);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
-    (void)buf;
     struct peer_link *link = stream->data;
     if (link->is_over) {
         return;
     }
-    if (n < 0) {
+    struct span said = span_of(buf->base, n < 0 ? 0 : (size_t)n);
+    if (n < 0 || !peer_socket_decrypt(link->socket, &said)) {
         peer_link_stop(link);
         return;
     }
-    link->in.len += (size_t)n;
+    buf_append(&link->in, said.data, said.len);
     take_messages(link);
 }
 
@@ -86,16 +86,18 @@ void peer_link_send(struct peer_link *link, const struct peer_status *status)
     if (link->is_over) {
         return;
     }
-    if (uv_stream_get_write_queue_size((uv_stream_t *)link->tcp) > PEER_LINK_BEHIND_BYTES_MAX) {
+    if (uv_stream_get_write_queue_size(peer_socket_stream(link->socket)) >
+        PEER_LINK_BEHIND_BYTES_MAX) {
         peer_link_stop(link);
         return;
     }
     struct buf bytes = BUF_EMPTY;
     peer_status_encode(status, &bytes);
-    peer_socket_write((uv_stream_t *)link->tcp, bytes, on_written, link);
+    peer_socket_write(peer_socket_stream(link->socket), peer_socket_encrypt(link->socket, bytes),
+                      on_written, link);
 }
 
-struct peer_link *peer_link_start(uv_tcp_t *tcp,
+struct peer_link *peer_link_start(struct peer_socket *socket,
                                   uint64_t node_id,
                                   struct span leftover,
                                   void (*received)(struct peer_link *, const struct peer_status *),
@@ -104,15 +106,15 @@ struct peer_link *peer_link_start(uv_tcp_t *tcp,
 {
     struct peer_link *link = calloc(1, sizeof *link);
     ensure(link != NULL);
-    *link = (struct peer_link){.tcp = tcp,
+    *link = (struct peer_link){.socket = socket,
                                .node_id = node_id,
                                .received = received,
                                .ended = ended,
                                .owner = owner,
                                .in = BUF_EMPTY};
-    tcp->data = link;
+    socket->tcp.data = link;
     buf_append(&link->in, leftover.data, leftover.len); /* is taken with what is read next */
-    if (uv_read_start((uv_stream_t *)tcp, on_alloc, on_read) != 0) {
+    if (uv_read_start(peer_socket_stream(socket), on_alloc, on_read) != 0) {
         peer_link_stop(link);
     }
     return link;

@@ -4,10 +4,11 @@
 
 #include <uv.h>
 
+#include "raftlog/peer/peer_socket.h"
 #include "raftlog/peer/peer_status.h"
 
 /* If more than this waits to be written, the other node does not read, and the connection ends. */
-enum { PEER_LINK_BEHIND_BYTES_MAX = 65536 };
+enum { PEER_LINK_BEHIND_BYTES_MAX = 65536, PEER_LINK_READ_BYTES = 4096 };
 
 struct peer_link {
     struct peer_link *next; /* for the owner */
@@ -16,13 +17,14 @@ struct peer_link {
     void (*received)(struct peer_link *link, const struct peer_status *status);
     /* The connection has ended. The link frees itself after this call. */
     void (*ended)(struct peer_link *link);
-    uv_tcp_t *tcp;
+    struct peer_socket *socket;
     bool is_over;
     struct buf in;
+    char bytes[PEER_LINK_READ_BYTES];
 };
 
-/* Takes over [tcp]. Never calls [received] or [ended] itself; they are called later. */
-struct peer_link *peer_link_start(uv_tcp_t *tcp,
+/* Takes over [socket]. Never calls [received] or [ended] itself; they are called later. */
+struct peer_link *peer_link_start(struct peer_socket *socket,
                                   uint64_t node_id,
                                   struct span leftover,
                                   void (*received)(struct peer_link *, const struct peer_status *),

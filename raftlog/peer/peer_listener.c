@@ -3,6 +3,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
@@ -12,7 +13,22 @@ struct peer_listener_pending {
     struct peer_listener *listener;
     struct handshake *handshake;
     char from[INET6_ADDRSTRLEN + 8];
+    size_t host_len; /* of [from], without the port */
+    size_t kin;      /* other handshakes from the same host */
 };
+
+/* Tells the others from the same host that [pending] comes, or goes. */
+static void count_kin(struct peer_listener_pending *pending, bool comes)
+{
+    for (struct peer_listener_pending *other = pending->listener->pending; other != NULL;
+         other = other->next) {
+        if (other->host_len == pending->host_len &&
+            memcmp(other->from, pending->from, pending->host_len) == 0) {
+            other->kin = comes ? other->kin + 1 : other->kin - 1;
+            pending->kin++;
+        }
+    }
+}
 
 static void unlink_pending(struct peer_listener_pending *pending)
 {
@@ -23,6 +39,7 @@ static void unlink_pending(struct peer_listener_pending *pending)
     }
     *at = pending->next;
     listener->pending_count--;
+    count_kin(pending, false);
 }
 
 static void on_shaken(void *ctx, const struct handshake_result *result)
@@ -30,7 +47,7 @@ static void on_shaken(void *ctx, const struct handshake_result *result)
     struct peer_listener_pending *pending = ctx;
     struct peer_listener *listener = pending->listener;
     unlink_pending(pending);
-    if (result->tcp != NULL) {
+    if (result->socket != NULL) {
         listener->accepted(listener->ctx, result);
     } else {
         listener->refused(listener->ctx, pending->from, result);
@@ -38,11 +55,19 @@ static void on_shaken(void *ctx, const struct handshake_result *result)
     free(pending);
 }
 
-static void drop_oldest(struct peer_listener *listener)
+static size_t suspicion_of(const struct peer_listener_pending *pending)
+{
+    return handshake_has_knocked(pending->handshake) ? 0 : 1 + pending->kin;
+}
+
+/* Drops the oldest of the most suspect handshakes. */
+static void drop_one(struct peer_listener *listener)
 {
     struct peer_listener_pending *oldest = listener->pending;
-    while (oldest->next != NULL) {
-        oldest = oldest->next;
+    for (struct peer_listener_pending *other = oldest->next; other != NULL; other = other->next) {
+        if (suspicion_of(other) >= suspicion_of(oldest)) {
+            oldest = other;
+        }
     }
     unlink_pending(oldest);
     handshake_cancel(oldest->handshake);
@@ -77,24 +102,25 @@ static void on_connection(uv_stream_t *server, int status)
     if (status != 0) {
         return; /* out of descriptors, say: libuv has closed the connection and goes on */
     }
-    uv_tcp_t *tcp = peer_socket_new(server->loop);
-    if (uv_accept(server, (uv_stream_t *)tcp) != 0) {
-        peer_socket_close(tcp);
+    struct peer_socket *socket = peer_socket_new(server->loop);
+    if (uv_accept(server, peer_socket_stream(socket)) != 0) {
+        peer_socket_close(socket);
         return;
     }
-    peer_socket_tune(tcp);
+    peer_socket_tune(socket);
     if (listener->pending_count == PEER_LISTENER_PENDING_MAX) {
-        drop_oldest(listener);
+        drop_one(listener);
     }
     struct peer_listener_pending *pending = calloc(1, sizeof *pending);
     ensure(pending != NULL);
     pending->listener = listener;
-    describe_source(tcp, pending->from, sizeof pending->from);
+    describe_source(&socket->tcp, pending->from, sizeof pending->from);
+    pending->host_len = (size_t)(strrchr(pending->from, ':') - pending->from);
+    count_kin(pending, true);
     pending->next = listener->pending;
     listener->pending = pending;
     listener->pending_count++;
-    pending->handshake =
-        handshake_start(tcp, HELLO_ACCEPTOR, HELLO_RAFT, 0, listener->self, on_shaken, pending);
+    pending->handshake = handshake_accept(socket, listener->self, on_shaken, pending);
 }
 
 static int bind_any(uv_tcp_t *tcp, uint16_t port)

@@ -6,9 +6,9 @@
 #include "raftlog/peer/handshake.h"
 
 enum {
-    /* Handshakes that go on at the same time. When one more connection comes, the oldest of them is
-     * closed. A peer needs only a few milliseconds, so a stranger who holds connections open does
-     * not keep peers out. */
+    /* Handshakes that go on at the same time. When one more connection comes, the oldest one of the
+     * host with the most is closed, but one that has knocked (hello.h) only if all have. A peer
+     * knocks after one round trip, so strangers do not keep it out. */
     PEER_LISTENER_PENDING_MAX = 64,
     PEER_LISTENER_BACKLOG = 128
 };

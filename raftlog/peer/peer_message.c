@@ -21,8 +21,8 @@ enum { ENTRIES_AT = 40, ENTRY_LEN = 16, ENTRY_TYPE_AT = 8, ENTRY_BYTES_AT = 12 }
 enum { BARRIER_LEN = 8 }; /* of the entry itself */
 
 static const char *const error_texts[] = {
-    "ok",         "bad-type",  "bad-length",        "bad-number",
-    "bad-sender", "bad-entry", "bad-configuration", "bad-snapshot",
+    "ok",        "bad-type",          "bad-length",   "bad-number",     "bad-sender",
+    "bad-entry", "bad-configuration", "bad-snapshot", "bad-tls-record",
 };
 _Static_assert(sizeof error_texts / sizeof *error_texts == PEER_MESSAGE_ERRORS, "one text each");
 

@@ -42,6 +42,7 @@ enum peer_message_error {
     PEER_MESSAGE_BAD_ENTRY,  /* an entry's type, length, term or checksum */
     PEER_MESSAGE_BAD_CONFIGURATION, /* other voters than the configured ones */
     PEER_MESSAGE_BAD_SNAPSHOT,
+    PEER_MESSAGE_BAD_RECORD, /* of TLS: somebody has changed bytes on their way */
     PEER_MESSAGE_ERRORS
 };
 const char *peer_message_error_text(enum peer_message_error error);

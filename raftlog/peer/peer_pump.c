@@ -10,7 +10,9 @@
 
 struct peer_pump {
     uv_pipe_t near;
-    uv_tcp_t *tcp;
+    struct peer_socket *socket;
+    uv_stream_t *source; /* one of these two is [near], the other the socket */
+    uv_stream_t *sink;
     uint64_t peer_id;
     struct peer_frame_reader reader;
     peer_pump_ended_cb ended;
@@ -37,7 +39,7 @@ void peer_pump_stop(struct peer_pump *pump, const char *reason)
     }
     pump->is_over = true;
     pump->reason = reason;
-    peer_socket_close(pump->tcp);
+    peer_socket_close(pump->socket);
     uv_close((uv_handle_t *)&pump->near, on_near_closed);
 }
 
@@ -51,8 +53,8 @@ static void on_written(void *ctx, int status)
     }
     if (status != 0) {
         peer_pump_stop(pump, uv_strerror(status));
-    } else if (!pump->is_reading && uv_stream_get_write_queue_size((uv_stream_t *)&pump->near) <=
-                                        PEER_PUMP_BEHIND_BYTES_MAX / 2) {
+    } else if (!pump->is_reading &&
+               uv_stream_get_write_queue_size(pump->sink) <= PEER_PUMP_BEHIND_BYTES_MAX / 2) {
         start_reading(pump);
     }
 }
@@ -60,11 +62,10 @@ static void on_written(void *ctx, int status)
 /* Takes over [bytes]. */
 static void pass_on(struct peer_pump *pump, struct buf bytes)
 {
-    uv_stream_t *near = (uv_stream_t *)&pump->near;
-    peer_socket_write(near, bytes, on_written, pump);
-    if (!pump->is_over && uv_stream_get_write_queue_size(near) > PEER_PUMP_BEHIND_BYTES_MAX) {
+    peer_socket_write(pump->sink, bytes, on_written, pump);
+    if (!pump->is_over && uv_stream_get_write_queue_size(pump->sink) > PEER_PUMP_BEHIND_BYTES_MAX) {
         pump->is_reading = false;
-        uv_read_stop((uv_stream_t *)pump->tcp);
+        uv_read_stop(pump->source);
     }
 }
 
@@ -77,6 +78,20 @@ static void feed(struct peer_pump *pump, struct span in)
         peer_pump_stop(pump, peer_message_error_text(pump->error));
     } else if (out.len > 0) {
         pass_on(pump, out);
+    }
+}
+
+static void take(struct peer_pump *pump, struct span bytes)
+{
+    if (pump->source == (uv_stream_t *)&pump->near) {
+        struct buf plain = BUF_EMPTY;
+        buf_append(&plain, bytes.data, bytes.len);
+        pass_on(pump, peer_socket_encrypt(pump->socket, plain));
+    } else if (!peer_socket_decrypt(pump->socket, &bytes)) {
+        pump->error = PEER_MESSAGE_BAD_RECORD;
+        peer_pump_stop(pump, peer_message_error_text(pump->error));
+    } else if (bytes.len > 0) {
+        feed(pump, bytes);
     }
 }
 
@@ -96,24 +111,24 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     if (n < 0) {
         peer_pump_stop(pump, uv_strerror((int)n));
     } else if (n > 0) {
-        feed(pump, span_of(buf->base, (size_t)n));
+        take(pump, span_of(buf->base, (size_t)n));
     }
 }
 
-/* The library never writes to its end of the pair. All that can come is that it closes it. */
-static void on_near_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+/* Who gets the messages never answers. All that can come is that it closes its end. */
+static void on_sink_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     (void)buf;
     struct peer_pump *pump = stream->data;
     if (n < 0 && !pump->is_over) {
-        peer_pump_stop(pump, "the library closed it");
+        peer_pump_stop(pump, "the receiver closed it");
     }
 }
 
 static void start_reading(struct peer_pump *pump)
 {
     pump->is_reading = true;
-    int rv = uv_read_start((uv_stream_t *)pump->tcp, on_alloc, on_read);
+    int rv = uv_read_start(pump->source, on_alloc, on_read);
     if (rv != 0) {
         peer_pump_stop(pump, uv_strerror(rv));
     }
@@ -128,7 +143,7 @@ static uv_stream_t *open_far(uv_loop_t *loop, int fd)
     return (uv_stream_t *)far;
 }
 
-struct peer_pump *peer_pump_start(uv_tcp_t *tcp,
+struct peer_pump *peer_pump_start(struct peer_socket *socket,
                                   uint64_t peer_id,
                                   struct span configuration,
                                   struct span leftover,
@@ -138,24 +153,27 @@ struct peer_pump *peer_pump_start(uv_tcp_t *tcp,
 {
     uv_os_sock_t fds[2];
     if (uv_socketpair(SOCK_STREAM, 0, fds, UV_NONBLOCK_PIPE, UV_NONBLOCK_PIPE) != 0) {
-        peer_socket_close(tcp);
+        peer_socket_close(socket);
         return NULL;
     }
     struct peer_pump *pump = calloc(1, sizeof *pump);
     ensure(pump != NULL);
-    pump->tcp = tcp;
+    bool is_outbound = socket->terms.role == HELLO_DIALER;
+    pump->socket = socket;
+    pump->source = is_outbound ? (uv_stream_t *)&pump->near : peer_socket_stream(socket);
+    pump->sink = is_outbound ? peer_socket_stream(socket) : (uv_stream_t *)&pump->near;
     pump->peer_id = peer_id;
     pump->ended = ended;
     pump->ctx = ctx;
     peer_frame_reader_init(&pump->reader, peer_id, configuration);
-    ensure(uv_pipe_init(tcp->loop, &pump->near, 0) == 0);
+    ensure(uv_pipe_init(socket->tcp.loop, &pump->near, 0) == 0);
     ensure(uv_pipe_open(&pump->near, fds[0]) == 0);
     pump->near.data = pump;
-    tcp->data = pump;
-    *far = open_far(tcp->loop, fds[1]);
-    uv_read_start((uv_stream_t *)&pump->near, on_alloc, on_near_read);
+    socket->tcp.data = pump;
+    *far = open_far(socket->tcp.loop, fds[1]);
+    uv_read_start(pump->sink, on_alloc, on_sink_read);
     start_reading(pump);
-    if (leftover.len > 0 && !pump->is_over) {
+    if (!is_outbound && leftover.len > 0 && !pump->is_over) {
         feed(pump, leftover);
     }
     return pump;

@@ -3,13 +3,17 @@
  *   the peer's connection -> checks (peer_frame.h) -> a pair of sockets -> the library
  *
  * The library reads from its end of the pair as if that were the connection. The pump holds at most
- * one AppendEntries or one frame of a snapshot, and stops reading while the library is behind. */
+ * one AppendEntries or one frame of a snapshot, and stops reading while the library is behind.
+ *
+ * The library knows no TLS. So on a connection with TLS that this node has dialed, a pump works in
+ * the other direction, and encrypts what the library writes to the pair. */
 #ifndef RAFTLOG_PEER_PUMP_H
 #define RAFTLOG_PEER_PUMP_H
 
 #include <uv.h>
 
 #include "raftlog/peer/peer_frame.h"
+#include "raftlog/peer/peer_socket.h"
 
 enum { PEER_PUMP_BEHIND_BYTES_MAX = 1 << 20, PEER_PUMP_READ_BYTES = 65536 };
 
@@ -22,10 +26,10 @@ typedef void (*peer_pump_ended_cb)(void *ctx,
                                    enum peer_message_error error,
                                    const char *reason);
 
-/* Takes over [tcp]. [leftover]: what has been read from it already. [*far]: the library's end of
+/* Takes over [socket]. [leftover]: what the peer has said already. [*far]: the library's end of
  * the pair, allocated with raft_malloc(); the library closes and frees it. Returns NULL, and closes
- * [tcp], if the process has no descriptors left. */
-struct peer_pump *peer_pump_start(uv_tcp_t *tcp,
+ * [socket], if the process has no descriptors left. */
+struct peer_pump *peer_pump_start(struct peer_socket *socket,
                                   uint64_t peer_id,
                                   struct span configuration,
                                   struct span leftover,

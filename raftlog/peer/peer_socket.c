@@ -7,22 +7,60 @@
 
 #include "rpc/ensure.h"
 
-uv_tcp_t *peer_socket_new(uv_loop_t *loop)
+struct peer_socket *peer_socket_new(uv_loop_t *loop)
 {
-    uv_tcp_t *tcp = malloc(sizeof *tcp);
-    ensure(tcp != NULL);
-    ensure(uv_tcp_init(loop, tcp) == 0);
-    return tcp;
+    struct peer_socket *socket = calloc(1, sizeof *socket);
+    ensure(socket != NULL);
+    ensure(uv_tcp_init(loop, &socket->tcp) == 0);
+    return socket;
 }
 
-static void free_handle(uv_handle_t *handle)
+static void end_session(struct peer_socket *socket)
 {
-    free(handle);
+    if (socket->session != NULL) {
+        socket->tls->close(socket->session);
+        socket->session = NULL;
+    }
 }
 
-void peer_socket_close(uv_tcp_t *tcp)
+void peer_socket_free(struct peer_socket *socket)
 {
-    uv_close((uv_handle_t *)tcp, free_handle);
+    end_session(socket);
+    buf_close(&socket->plain);
+    free(socket);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    peer_socket_free((struct peer_socket *)handle);
+}
+
+void peer_socket_close(struct peer_socket *socket)
+{
+    end_session(socket); /* at once, so that no step of its handshake reports back */
+    uv_close((uv_handle_t *)&socket->tcp, on_closed);
+}
+
+bool peer_socket_decrypt(struct peer_socket *socket, struct span *bytes)
+{
+    if (socket->terms.protection == RAFTLOG_PLAIN) {
+        return true;
+    }
+    socket->plain.len = 0;
+    bool is_good = socket->tls->decrypt(socket->session, *bytes, &socket->plain);
+    *bytes = buf_span(&socket->plain);
+    return is_good;
+}
+
+struct buf peer_socket_encrypt(struct peer_socket *socket, struct buf plain)
+{
+    if (socket->terms.protection == RAFTLOG_PLAIN) {
+        return plain;
+    }
+    struct buf wire = BUF_EMPTY;
+    socket->tls->encrypt(socket->session, buf_span(&plain), &wire);
+    buf_close(&plain);
+    return wire;
 }
 
 struct write {
@@ -57,8 +95,9 @@ void peer_socket_write(uv_stream_t *stream,
     }
 }
 
-void peer_socket_tune(uv_tcp_t *tcp)
+void peer_socket_tune(struct peer_socket *socket)
 {
+    uv_tcp_t *tcp = &socket->tcp;
     uv_os_fd_t fd = -1;
     if (uv_fileno((const uv_handle_t *)tcp, &fd) != 0) {
         return;

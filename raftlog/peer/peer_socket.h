@@ -1,9 +1,10 @@
-/* Options of the connections between peers. */
+/* A connection between two nodes, with or without TLS. */
 #ifndef RAFTLOG_PEER_SOCKET_H
 #define RAFTLOG_PEER_SOCKET_H
 
 #include <uv.h>
 
+#include "raftlog/peer/terms.h"
 #include "rpc/buf.h"
 
 enum {
@@ -12,18 +13,39 @@ enum {
     PEER_SOCKET_KEEPALIVE_IDLE_S = 2
 };
 
-/* A new handle, allocated with malloc(). */
-uv_tcp_t *peer_socket_new(uv_loop_t *loop);
+/* Without a session it owns nothing, so the raft library may close and free it as a stream. */
+struct peer_socket {
+    uv_tcp_t tcp; /* the first member */
+    struct terms terms;
+    const struct raftlog_tls *tls;
+    void *session;    /* NULL: there is no TLS, or not yet */
+    struct buf plain; /* what was decrypted last */
+};
 
-/* Closes and frees a handle. */
-void peer_socket_close(uv_tcp_t *tcp);
+struct peer_socket *peer_socket_new(uv_loop_t *loop);
+
+/* Closes and frees it. */
+void peer_socket_close(struct peer_socket *socket);
+/* Frees one whose handle has been closed. */
+void peer_socket_free(struct peer_socket *socket);
+
+static inline uv_stream_t *peer_socket_stream(struct peer_socket *socket)
+{
+    return (uv_stream_t *)&socket->tcp;
+}
+
+/* Turns [*bytes], which were read, into what the peer has said. That may be nothing yet, and is
+ * valid until the next call. False: TLS has failed. */
+bool peer_socket_decrypt(struct peer_socket *socket, struct span *bytes);
+/* Takes over [plain], and returns the bytes that are to be written for it. */
+struct buf peer_socket_encrypt(struct peer_socket *socket, struct buf plain);
 
 /* Makes the kernel send small messages at once, and notice within seconds that the other machine is
  * gone. The library would not notice, since it never reads from connections that it has dialed. */
-void peer_socket_tune(uv_tcp_t *tcp);
+void peer_socket_tune(struct peer_socket *socket);
 
-/* Writes [bytes], and frees them. [written] hears the outcome, 0 or a libuv error; it may be called
- * from within this call. NULL: nobody needs to know. */
+/* Writes [bytes] as they are, and frees them. [written] hears the outcome, 0 or a libuv error; it
+ * may be called from within this call. NULL: nobody needs to know. */
 void peer_socket_write(uv_stream_t *stream,
                        struct buf bytes,
                        void (*written)(void *ctx, int status),

@@ -16,16 +16,17 @@ struct transport_dial {
     struct dial *dial;
 };
 
-struct transport_inbound {
-    struct transport_inbound *next;
+struct transport_pump {
+    struct transport_pump *next;
     struct peer_transport *transport;
     uint64_t node_id;
+    struct terms terms;
     struct peer_pump *pump;
 };
 
 static void maybe_closed(struct peer_transport *transport)
 {
-    if (transport->is_closing && transport->dials == NULL && transport->inbound == NULL &&
+    if (transport->is_closing && transport->dials == NULL && transport->pumps == NULL &&
         transport->closed != NULL) {
         raft_uv_transport_close_cb closed = transport->closed;
         transport->closed = NULL;
@@ -48,6 +49,53 @@ static int on_listen(struct raft_uv_transport *raft, raft_uv_accept_cb accept)
     return 0;
 }
 
+static void on_pump_ended(void *ctx,
+                          uint64_t peer_id,
+                          enum peer_message_error error,
+                          const char *reason)
+{
+    struct transport_pump *pump = ctx;
+    struct peer_transport *transport = pump->transport;
+    struct transport_pump **at = &transport->pumps;
+    while (*at != pump) {
+        at = &(*at)->next;
+    }
+    *at = pump->next;
+    if (!transport->is_closing) {
+        transport->ended(transport->ctx, peer_id, error, reason);
+    }
+    free(pump);
+    maybe_closed(transport);
+}
+
+/* Takes over result->socket, and ends an older pump of the same peer and direction. Returns the
+ * library's end, or NULL. */
+static uv_stream_t *start_pump(struct peer_transport *transport,
+                               const struct handshake_result *result)
+{
+    uint64_t node_id = result->peer.node_id;
+    struct terms terms = result->socket->terms;
+    for (struct transport_pump *old = transport->pumps; old != NULL; old = old->next) {
+        if (old->node_id == node_id && old->terms.role == terms.role) {
+            peer_pump_stop(old->pump, "replaced by a newer connection");
+        }
+    }
+    struct transport_pump *pump = calloc(1, sizeof *pump);
+    ensure(pump != NULL);
+    *pump = (struct transport_pump){.transport = transport, .node_id = node_id, .terms = terms};
+    uv_stream_t *far = NULL;
+    pump->pump = peer_pump_start(result->socket, node_id, transport->configuration,
+                                 result->leftover, &far, on_pump_ended, pump);
+    if (pump->pump == NULL) {
+        free(pump);
+        transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "no descriptor left");
+        return NULL;
+    }
+    pump->next = transport->pumps;
+    transport->pumps = pump;
+    return far;
+}
+
 static void on_dialed(void *ctx, const struct handshake_result *result)
 {
     struct transport_dial *dial = ctx;
@@ -59,7 +107,11 @@ static void on_dialed(void *ctx, const struct handshake_result *result)
     *at = dial->next;
     transport->dialed(transport->ctx, dial->node_id, result);
     int status = result->error == UV_ECANCELED ? RAFT_CANCELED : RAFT_NOCONNECTION;
-    uv_stream_t *stream = (uv_stream_t *)result->tcp;
+    uv_stream_t *stream = NULL;
+    if (result->socket != NULL) {
+        bool is_plain = result->socket->terms.protection == RAFTLOG_PLAIN;
+        stream = is_plain ? peer_socket_stream(result->socket) : start_pump(transport, result);
+    }
     dial->request->cb(dial->request, stream, stream != NULL ? 0 : status);
     free(dial);
     maybe_closed(transport);
@@ -87,53 +139,29 @@ static int on_connect(struct raft_uv_transport *raft,
     return 0;
 }
 
-static void on_pump_ended(void *ctx,
-                          uint64_t peer_id,
-                          enum peer_message_error error,
-                          const char *reason)
-{
-    struct transport_inbound *inbound = ctx;
-    struct peer_transport *transport = inbound->transport;
-    struct transport_inbound **at = &transport->inbound;
-    while (*at != inbound) {
-        at = &(*at)->next;
-    }
-    *at = inbound->next;
-    if (!transport->is_closing) {
-        transport->ended(transport->ctx, peer_id, error, reason);
-    }
-    free(inbound);
-    maybe_closed(transport);
-}
-
 void peer_transport_accept(struct peer_transport *transport, const struct handshake_result *result)
 {
     if (transport->is_closing || transport->accept == NULL) {
-        peer_socket_close(result->tcp); /* we have not started yet: the peer tries again */
+        peer_socket_close(result->socket); /* we have not started yet: the peer tries again */
         return;
     }
     uint64_t node_id = result->peer.node_id;
-    for (struct transport_inbound *old = transport->inbound; old != NULL; old = old->next) {
-        if (old->node_id == node_id) {
-            peer_pump_stop(old->pump, "replaced by a newer connection");
+    uv_stream_t *far = start_pump(transport, result);
+    if (far != NULL) {
+        char address[24];
+        snprintf(address, sizeof address, "%" PRIu64, node_id);
+        transport->accept(&transport->raft, node_id, address, far);
+    }
+}
+
+void peer_transport_review(struct peer_transport *transport)
+{
+    for (struct transport_pump *pump = transport->pumps; pump != NULL; pump = pump->next) {
+        if (pump->terms.role == HELLO_ACCEPTOR &&
+            !terms_hold(&pump->terms, transport->self->security)) {
+            peer_pump_stop(pump->pump, "its terms no longer hold");
         }
     }
-    struct transport_inbound *inbound = calloc(1, sizeof *inbound);
-    ensure(inbound != NULL);
-    *inbound = (struct transport_inbound){.transport = transport, .node_id = node_id};
-    uv_stream_t *far = NULL;
-    inbound->pump = peer_pump_start(result->tcp, node_id, transport->configuration,
-                                    result->leftover, &far, on_pump_ended, inbound);
-    if (inbound->pump == NULL) {
-        free(inbound);
-        transport->ended(transport->ctx, node_id, PEER_MESSAGE_OK, "no descriptor left");
-        return;
-    }
-    inbound->next = transport->inbound;
-    transport->inbound = inbound;
-    char address[24];
-    snprintf(address, sizeof address, "%" PRIu64, node_id);
-    transport->accept(&transport->raft, node_id, address, far);
 }
 
 static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb closed)
@@ -146,9 +174,8 @@ static void on_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb 
         dial_cancel(dial->dial); /* unlinks and frees it */
         dial = next;
     }
-    for (struct transport_inbound *inbound = transport->inbound; inbound != NULL;
-         inbound = inbound->next) {
-        peer_pump_stop(inbound->pump, "closing");
+    for (struct transport_pump *pump = transport->pumps; pump != NULL; pump = pump->next) {
+        peer_pump_stop(pump->pump, "closing");
     }
     maybe_closed(transport);
 }
@@ -157,7 +184,7 @@ void peer_transport_init(struct peer_transport *transport)
 {
     transport->accept = NULL;
     transport->dials = NULL;
-    transport->inbound = NULL;
+    transport->pumps = NULL;
     transport->closed = NULL;
     transport->is_closing = false;
     transport->raft = (struct raft_uv_transport){.impl = transport,

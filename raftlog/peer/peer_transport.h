@@ -11,7 +11,7 @@
 #include "raftlog/peer/peer_pump.h"
 
 struct transport_dial;
-struct transport_inbound;
+struct transport_pump;
 
 struct peer_transport {
     struct raft_uv_transport raft;
@@ -22,12 +22,12 @@ struct peer_transport {
     bool (*find)(void *ctx, uint64_t node_id, struct dial_target *target);
     /* An attempt to dial a node has ended, well or not. */
     void (*dialed)(void *ctx, uint64_t node_id, const struct handshake_result *result);
-    /* A connection that a peer had made has ended; see peer_pump_ended_cb. */
+    /* A connection with a pump has ended; see peer_pump_ended_cb. */
     void (*ended)(void *ctx, uint64_t node_id, enum peer_message_error error, const char *reason);
     void *ctx;
     raft_uv_accept_cb accept;
     struct transport_dial *dials;
-    struct transport_inbound *inbound;
+    struct transport_pump *pumps;
     raft_uv_transport_close_cb closed;
     bool is_closing;
 };
@@ -35,8 +35,11 @@ struct peer_transport {
 /* The caller must have set all fields from [loop] to [ctx]. */
 void peer_transport_init(struct peer_transport *transport);
 
-/* A peer has connected to us (HELLO_RAFT): takes over result->tcp. An older connection of the same
- * peer ends. */
+/* A peer has connected to us (HELLO_RAFT): takes over result->socket. An older connection of the
+ * same peer ends. */
 void peer_transport_accept(struct peer_transport *transport, const struct handshake_result *result);
+
+/* Ends the connections of peers whose terms no longer hold. */
+void peer_transport_review(struct peer_transport *transport);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef RAFTLOG_PEERS_H
 #define RAFTLOG_PEERS_H
 
-#include "raftlog/peer/hello.h"
+#include "raftlog/peer/terms.h"
 #include "raftlog/raftlog.h"
 #include "raftlog/report.h"
 
@@ -14,6 +14,7 @@ struct peer {
     /* Of its latest hello or status; nothing if !is_known. */
     bool is_known;
     enum hello_standing standing;
+    enum raftlog_protection protection;
     uint64_t boot_id;
     uint64_t disk;      /* 0: its release knows no eras */
     uint64_t era;       /* the latest one that this process of it has begun */
@@ -38,7 +39,8 @@ struct peer {
     uint64_t served_boot_id; /* of a guest: the process whose progress the library has */
     /* The library's connection to the peer leads to this process; 0: there is none. */
     uint64_t connected_boot_id;
-    unsigned redials;                /* how often that process was found to have ended */
+    struct terms connected_terms;
+    unsigned redials;                /* how often that connection was found to be of no more use */
     struct report_limit unreachable; /* log lines */
     struct report_limit refused;
     struct report_limit broken;

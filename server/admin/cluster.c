@@ -47,6 +47,10 @@ static json_t *show_node(const struct driver *driver, const struct node *node)
     shape_set(json, "is_up", json_boolean(is_self || driver_hears(driver, node->id)));
     shape_set(json, "may_vote", json_boolean(progress.may_vote));
     shape_set(json, "index", is_known ? shape_number(progress.applied_index) : json_null());
+    shape_set(json, "peer_tls",
+              is_self || !driver_hears(driver, node->id)
+                  ? json_null()
+                  : json_string(raftlog_protection_text(progress.protection)));
     shape_set(json, "highest_feature_level", json_integer(node->feature_level));
     shape_set(json, "listeners", listeners_of(node));
     shape_set(json, "admin", endpoint(node->admin_host, node->admin_port));
@@ -72,14 +76,30 @@ static json_t *show_nodes(const struct driver *driver, bool are_members)
     return list;
 }
 
+static json_t *show_certificates(const struct tls_doors *doors)
+{
+    json_t *list = shape_array();
+    for (const struct tls_door *door = doors->door; door < doors->door + CONFIG_DOORS_MAX; door++) {
+        if (door->context != NULL) {
+            json_t *json = shape_object();
+            shape_set(json, "door", json_string(door->config->name));
+            shape_set(json, "subject", shape_text(span_from_cstr(door->facts.subject)));
+            shape_set(json, "expires_ms", json_integer(door->facts.chain_expires_s * 1000));
+            shape_add(list, json);
+        }
+    }
+    return list;
+}
+
 /* What only the node that answers can tell of itself. */
-static json_t *show_own(const struct raftlog_stats *stats)
+static json_t *show_own(const struct server *server, const struct raftlog_stats *stats)
 {
     json_t *json = shape_object();
     shape_set(json, "version", json_string(ROSTER_VERSION));
     shape_set(json, "clock_ms", json_integer(clock_wall_ms()));
     shape_set(json, "disk_free_bytes",
               stats->free_bytes >= 0 ? json_integer(stats->free_bytes) : json_null());
+    shape_set(json, "certificates", show_certificates(&server->tls));
     return json;
 }
 
@@ -118,7 +138,7 @@ void cluster_show(struct exchange *exchange, const void *response)
     shape_set(json, "feature_level", json_integer(totals->feature_level));
     shape_set(json, "nodes", show_nodes(&server->driver, true));
     shape_set(json, "guests", show_nodes(&server->driver, false));
-    shape_set(json, "own", show_own(&stats));
+    shape_set(json, "own", show_own(server, &stats));
     shape_set(json, "totals", show_totals(totals, server->config));
     answer_json(exchange, 200, json);
 }

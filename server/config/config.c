@@ -85,7 +85,7 @@ void config_close(struct config *config)
         free(override->text);
         free(override);
     }
-    memset(config->secret, 0, sizeof config->secret);
+    memset(&config->secrets, 0, sizeof config->secrets);
 }
 
 void config_error(struct buf *errors, const char *format, ...)

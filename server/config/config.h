@@ -16,6 +16,7 @@
 #include "rpc/span.h"
 #include "server/config/cluster_id.h"
 #include "server/config/config_door.h"
+#include "server/config/config_secrets.h"
 #include "server/config/endpoint.h"
 #include "server/core/limits.h"
 #include "server/system/log.h"
@@ -25,11 +26,10 @@ enum {
     CONFIG_LISTENERS_MAX = 16,
     CONFIG_DOOR_ADMIN = CONFIG_LISTENERS_MAX, /* places in config->door, behind the listeners */
     CONFIG_DOOR_WORKERS,
+    CONFIG_DOOR_PEERS,
     CONFIG_DOORS_MAX,
     CONFIG_VALUE_BYTES = 4096,
     CONFIG_SSL_VALUE_BYTES = 65536, /* the values of ssl.* may be certificates */
-    CONFIG_SECRET_BYTES_MIN = 16,
-    CONFIG_SECRET_BYTES_MAX = 4096
 };
 
 #define CONFIG_DEFAULT_FILE "/etc/roster/roster.properties"
@@ -76,8 +76,8 @@ struct config {
     int32_t migration; /* enum limits_migration */
     bool refuses_rewinds;
     enum log_level level;
-    uint8_t secret[CONFIG_SECRET_BYTES_MAX];
-    size_t secret_len;
+    struct config_secrets secrets;
+    enum raftlog_tls_mode peer_tls_mode;
 };
 
 /* What the command line asks the program to do. */

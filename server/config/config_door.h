@@ -1,6 +1,9 @@
 /* A door is a place where others connect: a listener, the admin port or the workers' port. Each has
  * a security protocol, and its own value of every key that config.def writes as DOOR_INT or
- * DOOR_TEXT. That is the value of listener.name.<name>.<key> if that is set, or else of <key>. */
+ * DOOR_TEXT. That is the value of listener.name.<name>.<key> if that is set, or else of <key>.
+ *
+ * The port for peers is a door, too, if it has a certificate. Its values are those of peer.<key>.
+ */
 #ifndef SERVER_CONFIG_DOOR_H
 #define SERVER_CONFIG_DOOR_H
 
@@ -23,8 +26,9 @@ enum config_mechanism {
 const char *config_mechanism_name(enum config_mechanism mechanism);
 
 struct config_door {
-    const char *name;     /* as in the key listeners, "admin" or "workers"; NULL: no such door */
-    size_t index;         /* its place in config->door */
+    const char
+        *name;    /* as in the key listeners, "admin", "workers" or "peers"; NULL: no such door */
+    size_t index; /* its place in config->door */
     const char *host;     /* under which others are told to find it */
     const char *protocol; /* PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL */
     bool has_tls;

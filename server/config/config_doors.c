@@ -126,9 +126,45 @@ static void fill_key(struct config *config, struct config_door *door, const stru
     }
 }
 
+/* Peers inherit nothing: an authority that signs clients must not make them nodes. */
+static void fill_peers_key(struct config *config, const struct config_row *row)
+{
+    void *field = (char *)&config->door[CONFIG_DOOR_PEERS] + row->door_offset;
+    if (row->text == NULL) {
+        *(int64_t *)field = row->initial;
+        return;
+    }
+    *(const char **)field = row->text;
+    for (const struct config_row *own = config_rows; own < config_rows + config_rows_count; own++) {
+        if (own->key != NULL && strncmp(own->key, "peer.", 5) == 0 &&
+            strcmp(own->key + 5, row->key) == 0) {
+            *(const char **)field = *config_text(config, own);
+        }
+    }
+}
+
+static void add_peers(struct config *config)
+{
+    struct config_door *door = &config->door[CONFIG_DOOR_PEERS];
+    *door = (struct config_door){.name = "peers", .index = CONFIG_DOOR_PEERS, .host = ""};
+    set_protocol(door, SPAN_LITERAL("SSL"));
+    for (size_t i = 0; i < config->peers_count; i++) {
+        if (config->peers[i].id == (uint64_t)config->node_id) {
+            door->host = config->peers[i].at.host;
+        }
+    }
+    for (size_t k = 0; k < config_rows_count; k++) {
+        if (config_rows[k].door_offset != 0) {
+            fill_peers_key(config, &config_rows[k]);
+        }
+    }
+    door->ssl_client_auth = "required";
+    door->ssl_protocols = "TLSv1.3";
+}
+
 void config_doors_fill(struct config *config)
 {
-    for (size_t i = 0; i < CONFIG_DOORS_MAX; i++) {
+    for (size_t i = 0; i < CONFIG_DOOR_PEERS; i++) {
         for (size_t k = 0; config->door[i].name != NULL && k < config_rows_count; k++) {
             if (config_rows[k].door_offset != 0) {
                 fill_key(config, &config->door[i], &config_rows[k]);
@@ -159,6 +195,9 @@ void config_doors_check(struct config *config, struct buf *errors)
         struct config_door port = {
             .name = "workers", .index = CONFIG_DOOR_WORKERS, .host = config->workers_redirect.host};
         add_port(config, port, config->workers_protocol, errors);
+    }
+    if (config->peers_count > 1 && config->peer_ssl_keystore_location[0] != '\0') {
+        add_peers(config);
     }
     for (const struct config_override *at = config->overrides; at != NULL; at = at->next) {
         check_override(config, at, errors);

@@ -5,7 +5,7 @@
 
 #include "server/config/config.h"
 
-/* cluster.nodes, node.id and peer.secret.file. */
+/* cluster.nodes, node.id and the keys that begin with "peer.". */
 void config_peers_check(struct config *config, struct buf *errors);
 /* authorizer.class.name, super.users and allow.everyone.if.no.acl.found. */
 void config_access_check(const struct config *config, struct buf *errors);

@@ -1,13 +1,7 @@
-/* cluster.nodes, node.id and peer.secret.file. */
-#include <errno.h>
-#include <fcntl.h>
+/* cluster.nodes, node.id and the keys that begin with "peer.". */
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "server/config/config_parts.h"
-
-enum { GROUPS_MAX = 1024 };
 
 static bool is_own_peer(const struct config *config)
 {
@@ -88,74 +82,35 @@ static void check_listen(struct config *config, struct buf *errors)
     }
 }
 
-static void read_secret(struct config *config, int fd, struct buf *errors)
+static void check_secrets(struct config *config, struct buf *errors)
 {
-    uint8_t bytes[CONFIG_SECRET_BYTES_MAX + 1];
-    ssize_t got = read(fd, bytes, sizeof bytes);
-    size_t len = got < 0 ? 0 : (size_t)got;
-    if (got < 0) {
-        config_error(errors, "peer.secret.file: cannot read %s: %s", config->peer_secret_file,
-                     strerror(errno));
-        return;
-    }
-    /* Editors put a newline at the end, which is not part of the secret. */
-    while (len > 0 && (bytes[len - 1] == '\n' || bytes[len - 1] == '\r')) {
-        len--;
-    }
-    if (len < CONFIG_SECRET_BYTES_MIN || len > CONFIG_SECRET_BYTES_MAX) {
-        config_error(
-            errors,
-            "peer.secret.file: %s holds %zu bytes, but a secret has %d to %d; make one with: "
-            "head -c 32 /dev/urandom | base64 > %s",
-            config->peer_secret_file, len, CONFIG_SECRET_BYTES_MIN, CONFIG_SECRET_BYTES_MAX,
-            config->peer_secret_file);
-        return;
-    }
-    memcpy(config->secret, bytes, len);
-    config->secret_len = len;
-}
-
-/* Whether only the owner and a group of this process may read the file, and nobody else may change
- * it. Kubernetes mounts secrets so for a pod with an fsGroup: they belong to root, with mode 0440.
- */
-static bool is_for_our_group(const struct stat *status)
-{
-    gid_t groups[GROUPS_MAX];
-    int count = getgroups(GROUPS_MAX, groups);
-    bool is_ours = status->st_gid == getegid();
-    for (int i = 0; i < count; i++) {
-        is_ours = is_ours || status->st_gid == groups[i];
-    }
-    return is_ours && (status->st_mode & (S_IWGRP | S_IXGRP | S_IRWXO)) == 0;
-}
-
-static void check_secret(struct config *config, struct buf *errors)
-{
-    config->secret_len = 0;
-    if (config->peer_secret_file[0] == '\0') {
-        if (config->peers_count > 1) {
-            config_error(errors,
-                         "peer.secret.file: this key is required, because cluster.nodes names more "
-                         "than one node; give all of them the same file");
-        }
-        return;
-    }
-    int fd = open(config->peer_secret_file, O_RDONLY | O_CLOEXEC);
-    struct stat status;
-    if (fd < 0 || fstat(fd, &status) != 0) {
-        config_error(errors, "peer.secret.file: cannot open %s: %s", config->peer_secret_file,
-                     strerror(errno));
-    } else if ((status.st_mode & (S_IRWXG | S_IRWXO)) != 0 && !is_for_our_group(&status)) {
+    config->secrets.count = 0;
+    if (config->peer_secret_file[0] != '\0') {
+        config_secrets_read(&config->secrets, config->peer_secret_file, errors);
+    } else if (config->peers_count > 1) {
         config_error(errors,
-                     "peer.secret.file: users other than the owner may use %s (mode %03o); run: "
-                     "chmod 600 %s",
-                     config->peer_secret_file, (unsigned)status.st_mode & 0777U,
-                     config->peer_secret_file);
-    } else {
-        read_secret(config, fd, errors);
+                     "peer.secret.file: this key is required, because cluster.nodes names more "
+                     "than one node; give all of them the same file");
     }
-    if (fd >= 0) {
-        close(fd);
+}
+
+static void check_tls(struct config *config, struct buf *errors)
+{
+    if (strcmp(config->peer_tls, "accept") == 0) {
+        config->peer_tls_mode = RAFTLOG_TLS_ACCEPT;
+    } else if (strcmp(config->peer_tls, "prefer") == 0) {
+        config->peer_tls_mode = RAFTLOG_TLS_PREFER;
+    } else if (strcmp(config->peer_tls, "require") == 0) {
+        config->peer_tls_mode = RAFTLOG_TLS_REQUIRE;
+    } else {
+        config_error(errors, "peer.tls: must be accept, prefer or require, not \"%.100s\"",
+                     config->peer_tls);
+    }
+    if ((config->peer_ssl_keystore_location[0] == '\0') !=
+        (config->peer_ssl_truststore_location[0] == '\0')) {
+        config_error(errors,
+                     "peer.ssl.keystore.location, peer.ssl.truststore.location: set both, or "
+                     "neither for TLS with a key from peer.secret.file");
     }
 }
 
@@ -168,5 +123,6 @@ void config_peers_check(struct config *config, struct buf *errors)
     }
     check_peers(config, errors);
     check_listen(config, errors);
-    check_secret(config, errors);
+    check_secrets(config, errors);
+    check_tls(config, errors);
 }

@@ -9,6 +9,8 @@
 /* A key belongs here if the node looks at it anew for each decision, and if config_check() does not
  * compare it with a key that is missing here. */
 static const char *const reloadable[] = {
+    "peer.secret.file",
+    "peer.tls",
     "max.connections",
     "max.connections.per.ip",
     "max.connections.per.user",
@@ -60,9 +62,6 @@ static bool differs(struct config *a, struct config *b, const struct config_row 
 {
     if (row->text == NULL) {
         return *config_number(a, row) != *config_number(b, row);
-    }
-    if (config_text(a, row) == &a->peer_secret_file) {
-        return !span_equal(span_of(a->secret, a->secret_len), span_of(b->secret, b->secret_len));
     }
     return strcmp(*config_text(a, row), *config_text(b, row)) != 0;
 }
@@ -123,6 +122,17 @@ static void take_overrides(struct config *config, struct config *fresh)
     }
 }
 
+bool config_reload_take_secrets(struct config *config, const struct config_secrets *fresh)
+{
+    /* A file that now names only this node needs no secret, but the running node does. */
+    if (fresh->count == 0 || config_secrets_equal(&config->secrets, fresh)) {
+        return false;
+    }
+    config->secrets = *fresh;
+    log_event(LOG_LEVEL_INFO, "peer_secrets_changed count=%zu", fresh->count);
+    return true;
+}
+
 void config_reload_take(struct config *config, struct config *fresh)
 {
     for (size_t i = 0; i < config_rows_count; i++) {
@@ -138,6 +148,8 @@ void config_reload_take(struct config *config, struct config *fresh)
     }
     take_overrides(config, fresh);
     config_doors_fill(config);
+    config_reload_take_secrets(config, &fresh->secrets);
+    config->peer_tls_mode = fresh->peer_tls_mode;
     config->level = fresh->level;
     config->refuses_rewinds = fresh->refuses_rewinds;
 }

@@ -14,4 +14,7 @@ bool config_reload_allows(const struct config_row *row);
  * in which the two differ. config_check() must have accepted both. */
 void config_reload_take(struct config *config, struct config *fresh);
 
+/* Takes the secrets, and logs that, if they differ. Returns whether they did. */
+bool config_reload_take_secrets(struct config *config, const struct config_secrets *fresh);
+
 #endif

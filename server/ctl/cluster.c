@@ -1,5 +1,6 @@
 /* rosterctl cluster: one node's view of all, and what each node says of itself. */
 #include <stdio.h>
+#include <string.h>
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
@@ -13,6 +14,21 @@ static void endpoint(const json_t *of, char *text, size_t len)
     snprintf(text, len, "%s:%s", ctl_text(of, "host"), ctl_text(of, "port"));
 }
 
+/* The whole days that are left to the first of a node's certificates to end. */
+static void print_certificate(struct table *table, const json_t *own)
+{
+    const json_t *all = json_object_get(own, "certificates");
+    json_int_t left_ms = INT64_MAX;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_int_t ms = json_integer_value(json_object_get(json_array_get(all, i), "expires_ms")) -
+                        json_integer_value(json_object_get(own, "clock_ms"));
+        left_ms = ms < left_ms ? ms : left_ms;
+    }
+    char text[40];
+    snprintf(text, sizeof text, "%lldd", left_ms / (24LL * 3600 * 1000));
+    table_cell(table, left_ms == INT64_MAX ? "-" : left_ms < 0 ? "expired" : text);
+}
+
 static void print_own(struct table *table, const json_t *own)
 {
     const json_t *free_bytes = json_object_get(own, "disk_free_bytes");
@@ -23,6 +39,8 @@ static void print_own(struct table *table, const json_t *own)
     snprintf(text, sizeof text, "%+lldms",
              json_integer_value(json_object_get(own, "clock_ahead_ms")));
     table_cell(table, json_is_object(own) ? text : "-");
+    table_cell(table, ctl_text(own, "peer_tls"));
+    print_certificate(table, own);
     table_cell(table, ctl_text(own, "version"));
 }
 
@@ -56,7 +74,9 @@ static void print(const json_t *cluster)
            ctl_text(totals, "groups"), ctl_text(totals, "members"), ctl_text(totals, "offsets"),
            ctl_text(totals, "topics"), ctl_text(totals, "partitions"),
            ctl_text(totals, "state_bytes"), ctl_text(totals, "state_bytes_max"));
-    table_open(&table, "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK ERA DISK-FREE CLOCK VERSION");
+    table_open(&table,
+               "NODE ROLE UP VOTES INDEX CLIENTS ADMIN RACK ERA DISK-FREE CLOCK "
+               "PEER-TLS CERTIFICATE VERSION");
     for (int list = 0; list < 2; list++) {
         const json_t *nodes = json_object_get(cluster, lists[list]);
         for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -86,6 +106,17 @@ static void take_progress(void *node, json_t *said)
     }
 }
 
+/* Keeps the weakest protection that a node has with any of those that it hears. */
+static void take_weakest(void *own, json_t *other)
+{
+    json_t *next = json_object_get(other, "peer_tls");
+    const char *so_far = json_string_value(json_object_get(own, "peer_tls"));
+    if (json_is_string(next) && (so_far == NULL || strcmp(so_far, "certificates") == 0 ||
+                                 strcmp(json_string_value(next), "none") == 0)) {
+        json_object_set(own, "peer_tls", next);
+    }
+}
+
 /* Asks the node itself, and adds its "own": null if it does not answer at its admin address. */
 static void visit(void *client, json_t *node)
 {
@@ -99,6 +130,7 @@ static void visit(void *client, json_t *node)
         json_object_set_new(own, "clock_ahead_ms", json_integer(ahead_ms));
         json_object_set(own, "era", json_object_get(view, "era"));
         each_node(view, take_progress, node);
+        each_node(view, take_weakest, own);
     } else {
         own = json_null();
     }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "server/config/config_reload.h"
+#include "server/service/exposure.h"
 #include "server/system/audit_log.h"
 #include "server/system/log.h"
 
@@ -50,6 +51,7 @@ static void reload(void *ctx)
         config_reload_take(service->config, &fresh);
         server_take_limits(service->server);
         tls_doors_reload(&service->server->tls);
+        peer_security_apply(&service->peers);
         log_event(LOG_LEVEL_INFO, "reloaded");
         log_set_level(service->config->level);
     }
@@ -64,6 +66,7 @@ static void end(void *ctx)
 {
     struct service *service = ctx;
     notify_close(&service->notify);
+    peer_security_close(&service->peers);
 }
 
 void service_init(struct service *service, struct server *server, struct config *config)
@@ -72,4 +75,6 @@ void service_init(struct service *service, struct server *server, struct config 
     service->config = config;
     server->service = (struct server_service){reload, end, service};
     notify_init(&service->notify, server);
+    peer_security_init(&service->peers, server, config);
+    exposure_warn(config);
 }

@@ -5,11 +5,13 @@
 
 #include "server/server.h"
 #include "server/service/notify.h"
+#include "server/service/peer_security.h"
 
 struct service {
     struct server *server;
     struct config *config;
     struct notify notify;
+    struct peer_security peers;
 };
 
 /* Call this after server_open() with the same [config], which a reload changes. The service ends

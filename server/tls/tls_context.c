@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "rpc/ensure.h"
+#include "server/config/config.h"
 #include "server/system/clock.h"
 #include "server/tls/tls_policy.h"
 #include "server/tls/tls_rules.h"
@@ -129,7 +130,7 @@ static bool check_dates(struct making *m)
 }
 
 /* Clients look only at the alternative names, and for an address only at the addresses there. */
-static bool names_host(X509 *certificate, const char *host)
+bool tls_context_names(X509 *certificate, const char *host)
 {
     int as_address = X509_check_ip_asc(certificate, host, 0);
     return as_address == 1 ||
@@ -149,7 +150,7 @@ static void describe(struct making *m, X509 *certificate)
     for (int i = 0; i < ASN1_STRING_length(serial) && 2 * i + 2 < (int)sizeof facts->serial; i++) {
         snprintf(facts->serial + 2 * i, 3, "%02X", ASN1_STRING_get0_data(serial)[i]);
     }
-    facts->lacks_host = m->door->host != NULL && !names_host(certificate, m->door->host);
+    facts->lacks_host = m->door->host != NULL && !tls_context_names(certificate, m->door->host);
 }
 
 static bool use_own(struct making *m)
@@ -160,6 +161,12 @@ static bool use_own(struct making *m)
     }
     if ((X509_get_extended_key_usage(first) & XKU_SSL_SERVER) == 0) {
         return fail(m, "%s: the certificate is not for servers; it needs the usage serverAuth",
+                    m->own.origin);
+    }
+    if (m->door->index == CONFIG_DOOR_PEERS &&
+        (X509_get_extended_key_usage(first) & XKU_SSL_CLIENT) == 0) {
+        return fail(m,
+                    "%s: nodes also call each other, so the certificate needs the usage clientAuth",
                     m->own.origin);
     }
     ERR_clear_error();

@@ -42,4 +42,7 @@ bool tls_context_user(const SSL *ssl, struct buf *user);
 /* Writes a time of struct tls_facts as the log writes times, and returns [text]. */
 const char *tls_context_date(int64_t seconds, char text[TLS_DATE_BYTES]);
 
+/* Whether [host], a name or an address, is among the certificate's alternative names. */
+bool tls_context_names(X509 *certificate, const char *host);
+
 #endif

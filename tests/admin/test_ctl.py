@@ -135,14 +135,15 @@ class Ctl(ask.AdminTest):
                              rf"^CLUSTER roster-test  LEADER {self.leader}  TERM \d+  ")
             table = rows(done.stdout.split("\n\n")[1])
             self.assertEqual(table[0], ["NODE", "ROLE", "UP", "VOTES", "INDEX", "CLIENTS", "ADMIN",
-                                        "RACK", "ERA", "DISK-FREE", "CLOCK", "VERSION"])
+                                        "RACK", "ERA", "DISK-FREE", "CLOCK", "PEER-TLS",
+                                        "CERTIFICATE", "VERSION"])
             self.assertEqual([r[1] for r in table[1:]].count("leader"), 1)
             self.assertEqual(table[i], [str(i), "leader" if i == self.leader else "follower", "yes",
                                         "yes", table[i][4],
                                         f"127.0.0.1:{self.cluster.ports[i]}",
                                         f"127.0.0.1:{self.cluster.admin_ports[i]}", "-",
                                         *table[i][8:]])
-        self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +\d+\.\d+")
+        self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +secret +- +\d+\.\d+")
         self.assertEqual(self.json("cluster")["leader"], self.leader)
 
     def test_mistakes_of_a_new_user(self):

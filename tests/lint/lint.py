@@ -20,7 +20,7 @@ LAYERS = {
         "rpc/span.h", "rpc/ensure.h", "rpc/arena.h", "rpc/buf.h", "rpc/reader.h",
         "rpc/durations.h", "raftlog/",
     ),
-    "server/": ("rpc/", "server/", "raftlog/raftlog.h"),
+    "server/": ("rpc/", "server/", "raftlog/raftlog.h", "raftlog/security.h"),
 }
 
 # The folders within a layer, the highest first. A file may include headers of its own folder and of
@@ -50,6 +50,7 @@ FOLDERS = {
         ("disk/",),
         ("batch.h", "bytes.h", "crc32c.h", "era.h", "report.h"),
         ("raftlog.h",),
+        ("security.h",),
     ),
     "server/": (
         ("main.c",),

@@ -60,7 +60,7 @@ static void parse(struct node_settings *settings, char *argument)
     } else if (strcmp(argument, "heartbeat") == 0) {
         options->heartbeat_ms = (unsigned)number;
     } else if (strcmp(argument, "secret") == 0) {
-        options->secret = span_from_cstr(value);
+        options->security.secrets[0] = span_from_cstr(value);
     } else if (strcmp(argument, "cluster") == 0) {
         options->cluster_id = value;
     } else if (strcmp(argument, "diverge_at") == 0) {
@@ -74,19 +74,19 @@ static void parse(struct node_settings *settings, char *argument)
 void node_settings_parse(struct node_settings *settings, int argc, char **argv)
 {
     settings->size = 16;
-    settings->options =
-        (struct raftlog_options){.cluster_id = "test",
-                                 .peers = settings->peers,
-                                 .secret = SPAN_LITERAL("a secret of the test"),
-                                 .card = SPAN_LITERAL("card"),
-                                 .election_timeout_ms = 300,
-                                 .heartbeat_ms = 50,
-                                 .proposal_bytes_max = NODE_SETTINGS_PROPOSAL_BYTES_MAX,
-                                 .batch_bytes_max = 256 << 10,
-                                 .queue_bytes_max = 64 << 20,
-                                 .snapshot_threshold_bytes = 64 << 20,
-                                 .snapshot_trailing_bytes = 16 << 20,
-                                 .free_bytes_min = 1 << 20};
+    settings->options = (struct raftlog_options){
+        .cluster_id = "test",
+        .peers = settings->peers,
+        .security = {.secrets = {SPAN_LITERAL("a secret of the test")}, .secrets_count = 1},
+        .card = SPAN_LITERAL("card"),
+        .election_timeout_ms = 300,
+        .heartbeat_ms = 50,
+        .proposal_bytes_max = NODE_SETTINGS_PROPOSAL_BYTES_MAX,
+        .batch_bytes_max = 256 << 10,
+        .queue_bytes_max = 64 << 20,
+        .snapshot_threshold_bytes = 64 << 20,
+        .snapshot_trailing_bytes = 16 << 20,
+        .free_bytes_min = 1 << 20};
     for (int i = 1; i < argc; i++) {
         parse(settings, argv[i]);
     }

@@ -82,9 +82,9 @@ static bool is_dialed(void)
 
 static void connect_to(uint64_t boot_id)
 {
-    static uv_tcp_t tcp;
+    static struct peer_socket socket;
     node.transport.dialed(&node, 2,
-                          &(struct handshake_result){.tcp = &tcp, .peer.boot_id = boot_id});
+                          &(struct handshake_result){.socket = &socket, .peer.boot_id = boot_id});
 }
 
 Test(haste, a_peer_that_was_restarted_is_dialed_anew)

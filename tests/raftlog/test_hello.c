@@ -3,6 +3,7 @@
 
 #include "raftlog/peer/hello.h"
 #include "raftlog/peer/peer_status.h"
+#include "raftlog/peer/terms.h"
 #include "tests/rpc/leaks.h"
 
 TestSuite(hello, .fini = leaks_abort);
@@ -61,7 +62,7 @@ Test(hello, tells_of_eras_only_if_both_nodes_know_them)
     static const uint8_t record[ERA_BYTES_MAX];
     struct hello_opening marked = {.version = HELLO_VERSION, .purpose = HELLO_RAFT};
     struct hello hello = sample();
-    hello_mark_opening(&marked);
+    hello_mark_opening(&marked, (struct hello_offer){.mode = RAFTLOG_TLS_NEVER});
     hello.disk = 8;
     hello.era = span_of(record, sizeof record);
     for (int marks = 1; marks <= 3; marks++) {
@@ -250,4 +251,31 @@ Test(status, with_the_largest_era)
     cr_assert(back.disk == 8 && back.era.len == sizeof record);
     cr_assert_not(peer_status_decode(span_of(out.data + 4, out.len - 5), &back));
     buf_close(&out);
+}
+
+/* Each pair of offers, as it comes out of two openings. */
+Test(hello, terms)
+{
+    static const struct hello_offer offers[] = {
+        {RAFTLOG_TLS_NEVER, false},   {RAFTLOG_TLS_ACCEPT, false}, {RAFTLOG_TLS_PREFER, false},
+        {RAFTLOG_TLS_REQUIRE, false}, {RAFTLOG_TLS_ACCEPT, true},  {RAFTLOG_TLS_PREFER, true},
+        {RAFTLOG_TLS_REQUIRE, true}};
+    /* Plain, by secret, by certificates; T and C: refused for lack of TLS, or of a certificate. */
+    static const char *const wanted[] = {"pppTppT", "ppsspsC", "psssssC", "TsssssC",
+                                         "ppsspcc", "psssccc", "TCCCccc"};
+    for (size_t i = 0; i < 7; i++) {
+        for (size_t k = 0; k < 7; k++) {
+            struct hello_opening one = {.version = HELLO_VERSION};
+            struct hello_opening other = one;
+            hello_mark_opening(&one, offers[i]);
+            hello_mark_opening(&other, offers[k]);
+            enum raftlog_protection protection;
+            enum hello_verdict verdict =
+                terms_agree(hello_offer_of(&one), hello_offer_of(&other), &protection);
+            int found = verdict == HELLO_OK       ? "psc"[protection]
+                        : verdict == HELLO_NO_TLS ? 'T'
+                                                  : 'C';
+            cr_assert_eq(found, wanted[i][k], "%zu and %zu", i, k);
+        }
+    }
 }

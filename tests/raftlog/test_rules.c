@@ -197,17 +197,18 @@ static struct raftlog_options good_options(void)
     for (size_t i = 0; i <= OPTIONS_PEERS_MAX; i++) {
         peers[i] = (struct raftlog_peer){.id = i + 1, .host = "h", .port = 1};
     }
-    return (struct raftlog_options){.cluster_id = "c",
-                                    .node_id = 1,
-                                    .peers = peers,
-                                    .peers_count = 3,
-                                    .secret = SPAN_LITERAL("0123456789abcdef"),
-                                    .election_timeout_ms = 300,
-                                    .heartbeat_ms = 50,
-                                    .proposal_bytes_max = 1 << 20,
-                                    .batch_bytes_max = 1 << 18,
-                                    .queue_bytes_max = 1 << 22,
-                                    .snapshot_threshold_bytes = 1};
+    return (struct raftlog_options){
+        .cluster_id = "c",
+        .node_id = 1,
+        .peers = peers,
+        .peers_count = 3,
+        .security = {.secrets = {SPAN_LITERAL("0123456789abcdef")}, .secrets_count = 1},
+        .election_timeout_ms = 300,
+        .heartbeat_ms = 50,
+        .proposal_bytes_max = 1 << 20,
+        .batch_bytes_max = 1 << 18,
+        .queue_bytes_max = 1 << 22,
+        .snapshot_threshold_bytes = 1};
 }
 
 static bool is_good(const struct raftlog_options *options)
@@ -230,7 +231,7 @@ Test(options, limits)
     cr_assert_not(OPTIONS_WITH(peers[1].id = 0));
     cr_assert_not(OPTIONS_WITH(peers[1].id = (uint64_t)INT32_MAX + 1));
     cr_assert_not(OPTIONS_WITH(peers[1].host = ""));
-    cr_assert_not(OPTIONS_WITH(options.secret.len = OPTIONS_SECRET_BYTES_MIN - 1));
+    cr_assert_not(OPTIONS_WITH(options.security.secrets[0].len = OPTIONS_SECRET_BYTES_MIN - 1));
     cr_assert_not(OPTIONS_WITH(options.cluster_id = "two\nlines"));
     char cluster_id[HELLO_CLUSTER_ID_MAX + 2] = "";
     memset(cluster_id, 'c', HELLO_CLUSTER_ID_MAX);

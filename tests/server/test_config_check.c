@@ -107,8 +107,59 @@ Test(config_check, secret)
     load_with_secret(path);
     unlink(path);
     assert_silent();
-    cr_assert_eq(config.secret_len, 16);
-    cr_assert_eq(memcmp(config.secret, "0123456789abcdef", 16), 0);
+    cr_assert_eq(config.secrets.len[0], 16);
+    cr_assert_eq(memcmp(config.secrets.bytes[0], "0123456789abcdef", 16), 0);
+}
+
+static void load_secrets(const char *text)
+{
+    const char *path = config_stage_write_file(text, 0600);
+    errors.len = 0;
+    load_with_secret(path);
+    unlink(path);
+}
+
+static bool secret_is(size_t i, const char *text)
+{
+    return span_equal(config_secrets_lend(&config.secrets).secrets[i], span_from_cstr(text));
+}
+
+#define NEXT "\n" CONFIG_SECRETS_BETWEEN "\n"
+#define GOOD "0123456789abcdef"
+
+Test(config_check, several_secrets)
+{
+    load_secrets("one of\ntwo lines " CONFIG_SECRETS_BETWEEN "\n");
+    assert_silent();
+    cr_assert(config.secrets.count == 1 &&
+              secret_is(0, "one of\ntwo lines " CONFIG_SECRETS_BETWEEN));
+    load_secrets("one of two\nlong lines\r\n\r\n" CONFIG_SECRETS_BETWEEN "\r\n" GOOD "\r\n");
+    assert_silent();
+    cr_assert(config.secrets.count == 2 && secret_is(0, "one of two\nlong lines") &&
+              secret_is(1, GOOD));
+    load_secrets(GOOD NEXT GOOD NEXT GOOD NEXT GOOD);
+    assert_silent();
+    load_secrets(GOOD NEXT GOOD NEXT GOOD NEXT GOOD NEXT GOOD);
+    assert_says("has more than 4 secrets");
+    load_secrets(GOOD NEXT);
+    assert_says("holds 0 bytes");
+}
+
+Test(config_check, long_secret)
+{
+    char text[CONFIG_SECRET_BYTES_MAX + 2] = "";
+    memset(text, 'x', CONFIG_SECRET_BYTES_MAX);
+    load_secrets(text);
+    assert_silent();
+    text[CONFIG_SECRET_BYTES_MAX] = 'x';
+    load_secrets(text);
+    assert_says("holds 4097 bytes");
+}
+
+Test(config_check, tls_of_peers)
+{
+    assert_refused("peer.tls=on\n", "peer.tls: must be accept, prefer or require");
+    assert_refused("peer.ssl.keystore.location=x\n", "set both, or neither");
 }
 
 Test(config_check, short_secret)

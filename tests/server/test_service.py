@@ -64,12 +64,10 @@ class Reload(ServiceTest):
         self.assertTrue(node.text().endswith("INFO reloaded\n"), node.text())
 
     def test_other_keys_wait_for_a_restart_and_flags_still_win(self):
-        node = self.make_with("", group_max_size=7,
-                              peer_secret_file=self.file("secret", "a" * 16)).start()
-        self.file("secret", "b" * 16)
+        node = self.make_with("", group_max_size=7).start()
         for times in 1, 2:
-            self.reload(node, "broker.rack=west\ngroup.max.size=8")
-            for key in "broker.rack", "peer.secret.file":
+            self.reload(node, "broker.rack=west\npeer.listen=::1\ngroup.max.size=8")
+            for key in "broker.rack", "peer.listen":
                 self.assertEqual(node.text().count(f"setting_needs_restart key={key}\n"), times)
         self.assertNotIn("setting_changed", node.text())
 

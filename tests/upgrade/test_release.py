@@ -73,6 +73,8 @@ class Release(OperatedTest):
         self.first, self.second = self.classic("first"), self.assigned("second", 2)
         self.run_as(base.ROSTERD, 1 + cluster.wait_leader() % 3)
         self.work()
+        self.assertIn("also the keys of users; upgrade that node",
+                      "".join(base.log_text(cluster, i) for i in cluster.ids))
         self.wait(lambda: "Upgrade it first" in self.finish().stderr, 10, "no refusal")
         self.run_as(base.ROSTERD, 1, 2, 3)
         self.run_as(self.released, 3)

@@ -1,0 +1,68 @@
+#include "server/service/exposure.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/system/log.h"
+
+/* Another name may stand for a loopback address too, but that can change without a start. */
+static bool is_loopback(const char *host)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    return strcasecmp(host, "localhost") == 0 ||
+           (inet_pton(AF_INET, host, &v4) == 1 && ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET) ||
+           (inet_pton(AF_INET6, host, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6));
+}
+
+static void add(struct buf *list, const char *before, const char *text)
+{
+    buf_append(list, before, list->len > 0 ? strlen(before) : 0);
+    buf_append(list, text, strlen(text));
+}
+
+static void add_door(struct buf *list, const struct config_door *door, const struct endpoint *at)
+{
+    if (door->name == NULL || is_loopback(at->host)) {
+        return;
+    }
+    bool has_login =
+        door->has_sasl || (door->has_tls && strcasecmp(door->ssl_client_auth, "required") == 0);
+    if (!door->has_tls || !has_login) {
+        add(list, ", ", door->name);
+        add(list, " ",
+            door->has_tls ? "(no login)"
+            : has_login   ? "(no TLS)"
+                          : "(no TLS, no login)");
+    }
+}
+
+void exposure_warn(const struct config *config)
+{
+    struct buf doors = BUF_EMPTY;
+    struct buf remedy = BUF_EMPTY;
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        add_door(&doors, &config->door[i], &config->listener[i].at);
+    }
+    add_door(&doors, &config->door[CONFIG_DOOR_ADMIN], &config->admin);
+    add_door(&doors, &config->door[CONFIG_DOOR_WORKERS], &config->workers);
+    if (doors.len > 0) {
+        add(&remedy, "",
+            "give each the protocol SASL_SSL as SECURITY.md shows, or let it listen on 127.0.0.1");
+    }
+    if (config->peers_count > 1 && config->peer_tls_mode == RAFTLOG_TLS_ACCEPT &&
+        !is_loopback(config->peer_at.host)) {
+        add(&doors, ", ", "peers (no TLS)");
+        add(&remedy, "; ", "set peer.tls=prefer");
+    }
+    if (doors.len > 0) {
+        log_event(LOG_LEVEL_WARN,
+                  "not_secured doors=\"%.*s\" effect=\"other machines can read or change the "
+                  "cluster's data\" remedy=\"%.*s\"",
+                  (int)doors.len, (const char *)doors.data, (int)remedy.len,
+                  (const char *)remedy.data);
+    }
+    buf_close(&doors);
+    buf_close(&remedy);
+}

@@ -1,0 +1,10 @@
+/* The warning with which a node starts if other machines reach a door that is not secured. */
+#ifndef SERVER_SERVICE_EXPOSURE_H
+#define SERVER_SERVICE_EXPOSURE_H
+
+#include "server/config/config.h"
+
+/* Writes one line that names all such doors, what each lacks, and the remedy; or none. */
+void exposure_warn(const struct config *config);
+
+#endif

@@ -1,0 +1,333 @@
+"""docs/security/PEERS.md: TLS between nodes, and the rotation of their secret."""
+
+import contextlib
+import hmac
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import threading
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "admin"), str(HERE.parent / "raftlog")]
+
+from operated import OperatedTest  # noqa: E402
+import ask  # noqa: E402
+import base  # noqa: E402
+import certificates  # noqa: E402
+import false_peer  # noqa: E402
+import tap  # noqa: E402
+
+OLD, NEW, THIRD = "a secret that only this test cluster knows", "n" * 16, "t" * 16
+PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE = 41, 43, 51
+PENDING_MAX = 64
+TAP_PORTS = 20  # behind the ports for peers
+
+
+class PeersTest(OperatedTest):
+    def make(self, n, settings=None, **options):
+        cluster = super().make(n, {"ssl.reload.interval.ms": 50, **(settings or {})}, **options)
+        for i in cluster.ids:
+            self.give_secrets(i, OLD)
+            self.set(i, {"peer.secret.file": cluster.node_dir(i) / "secret"})
+        return cluster
+
+    def set(self, i, settings):
+        path = self.cluster.config(i)
+        lines = {**dict(line.split("=", 1) for line in path.read_text().splitlines()), **settings}
+        path.write_text("".join(f"{key}={value}\n" for key, value in lines.items()))
+
+    def text(self, i):
+        return base.log_text(self.cluster, i)
+
+    @contextlib.contextmanager
+    def logs(self, i, *texts):
+        counts = [self.text(i).count(text) for text in texts]
+        yield
+        for text, count in zip(texts, counts):
+            self.wait_log(self.cluster, i, text, count + 1)
+
+    def reload(self, i, settings):
+        self.set(i, settings)
+        with self.logs(i, "INFO reloaded"):
+            os.kill(self.cluster.pid(i), signal.SIGHUP)
+
+    def give_secrets(self, i, *secrets):
+        certificates.write(self.cluster.node_dir(i) / "secret",
+                           "\n--- next secret ---\n".join(secrets) + "\n")
+
+    def put_taps(self, meddle=None):
+        """Each node reaches each other one through a tap."""
+        ports = self.cluster.peer_ports
+        taps = {i: tap.Tap(port + TAP_PORTS, port, meddle) for i, port in ports.items()}
+        for i in ports:
+            self.addCleanup(taps[i].close)
+            self.set(i, {"cluster.nodes": ",".join(
+                f"{j}@127.0.0.1:{ports[j] if j == i else taps[j].port}" for j in ports)})
+        return list(taps.values())
+
+    def wait_protection(self, i, wanted):
+        """[wanted] has a word for each node, and None for node i."""
+        self.wait(lambda: [node["peer_tls"] for node in ask.get(self.cluster, i, "/node").json[
+            "nodes"]] == wanted, 10, f"node {i} does not show {wanted}")
+
+    def wait_all(self, word):
+        for i in self.cluster.ids:
+            self.wait_protection(i, [None if j == i else word for j in self.cluster.ids])
+
+    def replicate(self):
+        """Commits random bytes, and returns them when all nodes that run have them."""
+        mark = os.urandom(8).hex()
+        self.assertEqual(self.commit("marks", {("jobs", 0): (1, -1, mark)}), {0})
+        index = ask.get(self.cluster, self.cluster.wait_leader(), "/node").json["index"]
+        self.wait(lambda: all(ask.get(self.cluster, i, "/node").json["index"] >= index
+                              for i in self.cluster.alive()), 10, "a node does not follow")
+        return mark.encode()
+
+    def shown(self, column):
+        rows = [line.split() for line in self.ctl("cluster").splitlines()[3:]]
+        return [row[rows[0].index(column)] for row in rows[1:]]
+
+    @contextlib.contextmanager
+    def commits(self):
+        """Commits go on without an error, on one connection, and the leader keeps its term."""
+        def work():
+            with ask.groups.connect(self.cluster, leader, 100) as client:
+                while not is_over.wait(0.005):
+                    errors.update(client.commit("load", {("jobs", 0): 1}).values())
+            errors.add("ended well")
+
+        leader = self.cluster.wait_leader()
+        term = ask.get(self.cluster, leader, "/v1/cluster").json["term"]
+        errors, is_over = set(), threading.Event()
+        thread = threading.Thread(target=work)
+        thread.start()
+        try:
+            yield
+        finally:
+            is_over.set()
+            thread.join()
+        self.assertEqual(errors, {0, "ended well"})
+        self.assertEqual(ask.get(self.cluster, leader, "/v1/cluster").json["term"], term)
+
+
+class Running(PeersTest):
+    def set_all(self, mode):
+        for i in self.cluster.ids:
+            self.reload(i, {"peer.tls": mode})
+            self.replicate()
+
+    def rotate(self, old, new):
+        for secrets in (old, new), (new, old), (new,):
+            for i in self.cluster.ids:
+                with self.logs(i, f"peer_secrets_changed count={len(secrets)}"):
+                    self.give_secrets(i, *secrets)
+                self.replicate()
+
+    def test_tls_is_turned_on_and_secrets_rotate_under_commits(self):
+        def is_overheard():
+            mark = self.replicate()
+            return any(one.has_heard(mark) for one in taps)
+
+        cluster = self.make(3, {"peer.tls": "accept"})
+        taps = self.put_taps()
+        cluster.start()
+        cluster.create_topic("jobs", 1)
+        with self.commits():
+            self.assertTrue(is_overheard())
+            self.assertIn("raftlog_peer_not_encrypted node=2", self.text(1))
+            self.rotate(OLD, NEW)
+            self.reload(1, {"peer.tls": "prefer"})
+            self.wait_protection(2, ["secret", None, "none"])
+            self.assertEqual(self.shown("PEER-TLS"), ["secret", "none", "none"])
+            self.set_all("prefer")
+            self.wait_all("secret")
+            self.assertFalse(is_overheard())
+            for one in taps:
+                one.heard.clear()
+            self.set_all("require")
+            self.rotate(NEW, THIRD)
+            self.assertFalse(is_overheard())
+            self.assertFalse(any(one.has_heard(b"roster-test") for one in taps), "a hello")
+            said = next(said for one in taps for _, said in one.heard if len(said) > 200)
+            self.assertEqual(tap.server_hello(said),
+                             {PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE})
+            with self.logs(1, "peer_secrets_refused"):
+                self.give_secrets(1, THIRD, "short")
+            self.replicate()
+        self.assertNotIn("bad-", self.text(1) + self.text(2) + self.text(3))
+        follower = cluster.wait_leader() % 3 + 1
+        with self.logs(follower, "reason='bad-tls-record'"):
+            taps[follower - 1].flips = True
+        taps[follower - 1].flips = False
+        self.replicate()
+
+    def test_a_dead_leader_is_noticed_and_a_large_snapshot_arrives(self):
+        cluster = self.make(3, {"raft.snapshot.threshold.bytes": 3 << 20,
+                                "raft.snapshot.trailing.bytes": 4096})
+        first = cluster.start()
+        cluster.create_topic("jobs", 200)
+        self.wait_all("secret")
+        cluster.kill(first)
+        second = cluster.wait_leader(other_than=first)
+        self.wait_log(cluster, second, f"raftlog_peer_died node={first}")
+        for group in range(100):
+            self.commit(f"g{group}", {("jobs", p): (1, -1, os.urandom(1500).hex())
+                                      for p in range(200)})
+            if self.text(second).count("raftlog_snapshot_taken") > 1:
+                break
+        cluster.wipe(first)
+        cluster.restart(first)
+        self.assertEqual(len(set(base.settled(cluster).values())), 1)
+        sizes = re.findall(r"snapshot_restored .* bytes=(\d+) installed=1", self.text(first))
+        self.assertGreater(int(sizes[0]), 2 << 20)
+
+
+class Certificates(PeersTest):
+    def test_unfit_nodes_are_told_what_to_do(self):
+        def try_third(settings, *texts):
+            self.set(3, settings)
+            with self.logs(3, *texts):
+                cluster.spawn(3)
+            self.assertEqual(cluster.kill(3, signal.SIGTERM), 0)
+
+        cluster = self.make(3)
+        ca = certificates.Authority(cluster.directory)
+        own = {i: ca.node(days=10.5 * i) for i in cluster.ids}
+        for i in 1, 2:
+            self.set(i, own[i].settings("peer."))
+        cluster.start()
+        cluster.create_topic("jobs", 1)
+        self.wait_protection(1, [None, "certificates", "secret"])
+        cluster.kill(3, signal.SIGTERM)
+        for i in 1, 2:
+            self.reload(i, {"peer.tls": "require"})
+        met = self.text(3).count("raftlog_peer_met")
+        try_third({}, "reason='no-certificate'", "set peer.ssl.keystore.location there")
+        foreign = certificates.Authority(cluster.directory, "Other CA").node()
+        key = "peer.ssl.keystore.location"
+        try_third({**own[3].settings("peer."), key: foreign.pem}, "reason='bad-tls: ",
+                  "raftlog_peer_unfit", "raftlog_peer_refused", "signed by a CA")
+        self.set(3, {key: ca.issue("/CN=x", ["127.0.0.1"], usage="serverAuth").pem})
+        self.assertIn("needs the usage clientAuth", subprocess.run(
+            [base.ROSTERD, "--config", cluster.config(3), "--check-config"], capture_output=True,
+            text=True, check=False).stderr)
+        try_third({key: ca.node("127.0.0.1", hosts=["elsewhere"]).pem}, "reason='wrong-name'",
+                  "subject alternative names", "reason='bad-tls: ")
+        self.give_secrets(3, NEW)
+        try_third({key: own[3].pem}, "reason='bad-proof'", "peer.secret.file")
+        self.assertEqual(self.text(3).count("raftlog_peer_met"), met)
+
+        self.give_secrets(3, OLD)
+        cluster.restart(3)
+        self.wait_all("certificates")
+        self.assertEqual(self.shown("CERTIFICATE"), ["10d", "20d", "31d"])
+        with self.commits():
+            certificates.write(own[1].pem, certificates.read(ca.node(days=50.5).pem))
+            self.wait(lambda: self.shown("CERTIFICATE")[0] == "50d", 10, "no new certificate")
+            self.replicate()
+        self.assertEqual(json.loads(self.ctl("cluster", "-o", "json"))["nodes"][0]["own"][
+            "certificates"][0]["door"], "peers")
+
+
+class Attackers(PeersTest):
+    def check_refused(self):
+        for i in self.cluster.ids:
+            self.cluster.spawn(i)
+        for i in self.cluster.ids:
+            self.wait(lambda: "bad-proof" in self.text(i) or "peer_met" in self.text(i), 10,
+                      "the nodes do not speak")
+            self.assertNotIn("peer_met", self.text(i))
+
+    def test_offers_cannot_be_taken_out(self):
+        self.make(2)
+        self.put_taps(tap.strip_offers)
+        self.check_refused()
+
+    def test_hellos_cannot_be_passed_between_two_sessions(self):
+        ca = certificates.Authority(self.make(2).directory)
+        node = ca.node()
+        taps = self.put_taps(tap.between_sessions(ca, node))
+        for i in 1, 2:
+            self.set(i, node.settings("peer."))
+        self.check_refused()
+        self.assertTrue(any(one.has_heard(b"roster-test") for one in taps), "TLS was not broken")
+
+    def test_a_dropped_secret_ends_its_connections_and_require_refuses_plain_ones(self):
+        def dial(secret):
+            return self.enterContext(false_peer.connect(
+                cluster.peer_ports[1], 3, 1, [1, 2, 3], secret.encode(), b"roster-test"))
+
+        cluster = self.make(3, {"ssl.reload.interval.ms": 86400000})
+        self.give_secrets(1, OLD, NEW)
+        cluster.start()
+        cluster.kill(3)
+        self.wait_log(cluster, 1, "raftlog_peer_died node=3")
+        intruder = dial(NEW)
+        self.give_secrets(1, OLD)
+        self.reload(1, {})
+        self.assertTrue(false_peer.is_closed(intruder))
+        self.assertRaises(ConnectionError, dial, NEW)
+        plain = dial(OLD)
+        self.reload(1, {"peer.tls": "require"})
+        self.assertTrue(false_peer.is_closed(plain))
+        self.assertRaises(ConnectionError, dial, OLD)
+
+    def test_strangers_do_not_push_a_peer_out(self):
+        def begin(source):
+            connection = self.enterContext(socket.create_connection(
+                ("127.0.0.1", cluster.peer_ports[1]), 60, (source, 0)))
+            connection.sendall(opening)
+            return connection, false_peer.take(connection, tap.OPENING)
+
+        def flood(source):
+            for _ in range(PENDING_MAX + 1):
+                begin(source)
+
+        cluster = self.make(2)
+        ca = certificates.Authority(cluster.directory)
+        node = ca.node()
+        self.set(1, node.settings("peer."))
+        cluster.spawn(1)
+        self.wait_probe(1, "/livez")
+        opening = struct.pack(">IHBB16x", false_peer.MAGIC, 1, 1, 0) + b"RLP tls\6RLP eras"
+        peer, theirs = begin("127.0.0.1")
+        flood("127.0.0.9")
+        peer.sendall(hmac.digest(OLD.encode(), b"roster peer knock\n" + opening + theirs, "sha256"))
+        peer = self.enterContext(ca.context(node).wrap_socket(peer, server_hostname="127.0.0.1"))
+        self.assertEqual(peer.version(), "TLSv1.3")
+        flood("127.0.0.1")
+        peer.setblocking(False)
+        self.assertRaises(ssl.SSLWantReadError, peer.recv, 1)
+        self.assertRegex(self.text(1), r"raftlog_peer_refused from=\S*127.0.0.9:")
+
+
+class Exposure(PeersTest):
+    def warnings(self, settings):
+        self.set(1, settings)
+        before = len(self.text(1))
+        with self.logs(1, "raftlog_peer_unreachable"):
+            self.cluster.spawn(1)
+        self.cluster.kill(1, signal.SIGTERM)
+        return [line for line in self.text(1)[before:].splitlines() if "not_secured" in line]
+
+    def test_one_line_names_all_open_doors(self):
+        cluster = self.make(2)
+        node = certificates.Authority(cluster.directory).node()
+        self.assertEqual(self.warnings({}), [])
+        line, = self.warnings({"listeners": f"PLAINTEXT://:{cluster.ports[1]}",
+                               "peer.tls": "accept",
+                               "admin.listen": f"0.0.0.0:{cluster.admin_ports[1]}"})
+        self.assertIn('doors="PLAINTEXT (no TLS, no login), admin (no TLS, no login), '
+                      'peers (no TLS)"', line)
+        self.assertRegex(line, "remedy=.*SASL_SSL.*peer.tls=prefer")
+        line, = self.warnings({"listener.security.protocol.map": "PLAINTEXT:SSL",
+                               "peer.tls": "prefer", **node.settings()})
+        self.assertIn('doors="PLAINTEXT (no login), admin (no login)"', line)
+        self.assertEqual(self.warnings({"ssl.client.auth": "required"}), [])
