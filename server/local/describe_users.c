@@ -45,7 +45,9 @@ static void describe_named(const struct local_context *ctx,
     int32_t count = request->users_count;
     struct span *names = arena_alloc(call->arena, (size_t)count * sizeof *names);
     for (int32_t i = 0; i < count; i++) {
-        names[i] = request->users[i].name;
+        names[i] = request->users[i].name; /* one that is too long is cut, and still too long */
+        names[i].len =
+            names[i].len > LIMIT_USER_NAME_BYTES ? LIMIT_USER_NAME_BYTES + 1 : names[i].len;
     }
     const uint8_t *is_repeated = repeated_names(call->arena, names, count);
     response->results = codec_new(call->arena, describe_users_response_result_schema(), count);
@@ -53,7 +55,7 @@ static void describe_named(const struct local_context *ctx,
     for (int32_t i = 0; i < count; i++) {
         struct describe_users_response_result *result = &response->results[i];
         const struct user *user = user_find(ctx->state, names[i]);
-        result->user = names[i];
+        result->user = request->users[i].name;
         if (is_repeated[i]) {
             result->error_code = KAFKA_DUPLICATE_RESOURCE;
             result->error_message = SPAN_LITERAL("The request names this user twice.");

@@ -307,7 +307,7 @@ static struct login *new_login(struct logins *logins,
     login->ctx = ctx;
     login->job = (struct threads_job){.run = run, .done = on_run};
     login->result = (struct login_result){
-        LOGIN_UNDECIDED, login->claim.name, {.ends_ms = INT64_MAX}, "not-caught-up"};
+        LOGIN_UNDECIDED, login->claim.name, {.ends_ms = INT64_MAX}, vigils_why(&logins->vigils)};
     deadline_init(&login->end, on_end);
     logins_set_deadline(logins, &login->end, login->began_ms + LOGIN_WAIT_MS);
     return login;

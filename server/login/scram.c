@@ -88,8 +88,8 @@ struct span scram_challenge(struct scram *scram, const struct salted *keys, stru
     return span_of(transcript->data + start, transcript->len - start);
 }
 
-/* librdkafka before 2.6.1 writes its own nonce once more before the whole one, and Kafka before
- * 3.8.1 accepts that. It is harmless, since the proof signs our nonce in any case. */
+/* Older releases of librdkafka write their own nonce once more before the whole one. That is
+ * harmless, since the proof signs our nonce in any case. */
 static bool is_our_nonce(const struct scram *scram, struct span nonce)
 {
     struct span whole = buf_span(&scram->nonce);

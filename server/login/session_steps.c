@@ -81,7 +81,7 @@ static void challenge(struct vigil *vigil, enum vigil_end end)
     struct session *session = container_of(vigil, struct session, vigil);
     struct span name = buf_span(&session->scram->name);
     if (end == VIGIL_BLIND) {
-        fail_for(session, LOGIN_UNDECIDED, name, "not-caught-up");
+        fail_for(session, LOGIN_UNDECIDED, name, vigils_why(&session->logins->vigils));
         return;
     }
     const struct user *user = user_of(session);

@@ -36,6 +36,9 @@ struct vigils {
 void vigils_init(struct vigils *vigils, struct driver *driver, bool awaits_users);
 void vigils_close(struct vigils *vigils);
 
+/* A word for the log: why a login that waits is kept waiting. */
+const char *vigils_why(const struct vigils *vigils);
+
 /* Calls [ended] once, in a later turn. */
 void vigil_begin(struct vigils *vigils,
                  struct vigil *vigil,

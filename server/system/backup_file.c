@@ -75,7 +75,7 @@ static int sync_directory_of(const char *path)
 
 int backup_file_write(const char *path, const char *part, struct span bytes)
 {
-    int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+    int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
         return errno;
     }

@@ -40,7 +40,8 @@ core_test(apply
     test_shards.c
     test_shards_group.c
     test_staging.c
-    test_timeline.c)
+    test_timeline.c
+    test_users.c)
 core_test(snapshot test_snapshot.c)
 core_test(call test_call_list.c test_effect.c)
 core_test(offsets test_past.c)

@@ -17,6 +17,7 @@ import time
 
 import consumers
 import groups
+import logins
 import quotas
 from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets
 from groups import data, int64
@@ -113,6 +114,15 @@ REQUESTS = (
     ("DeleteGroups", "131,000 names", 42, 0, False, True, lambda e: many(e, string("x"))),
     ("OffsetDelete", "1,000 topics, of a group with 9,000 members", 47, 0, False, False,
      lambda e: string("crowd") + array(string(t) + array([int32(0)]) for t in e.topics[:CHANGES])),
+    ("SaslHandshake", "32 kB", 17, 1, False, False, lambda e: string(LONGEST)),
+    ("SaslAuthenticate", "8 MB", 36, 2, True, False, lambda e: b"\1" + padding(e)),
+    ("DescribeUserScramCredentials", "1,000 names of 32 kB", 50, 0, True, False,
+     lambda e: logins.describe_body(f"{LONGEST}{i:03}" for i in range(e.part(1000)))),
+    ("AlterUserScramCredentials", "131,000 names", 51, 0, True, True,
+     lambda e: logins.alter_body(deletions=[logins.deletion("x")] * e.part(STRUCTS))),
+    ("AlterUserScramCredentials", "100 names of 32 kB", 51, 0, True, False,
+     lambda e: logins.alter_body(deletions=[logins.deletion(f"{LONGEST}{i:03}")
+                                            for i in range(100)])),
     ("DescribeCluster", "8 MB", 60, 0, True, False, lambda e: b"\1" + padding(e)),
 )
 
@@ -426,6 +436,33 @@ def ask_route(route, e, measured):
 
 for row in ROUTES:
     attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_route, row))
+
+
+@attack("DescribeUserScramCredentials", "9,600 users, who come and go", is_sliced=True)
+def _(e, measured):
+    lists = [[f"u{i}.{k}" for k in range(100)] for i in range(e.part(96))]
+    added = [logins.alter_body([logins.upsertion(name, None, salted=bytes(32)) for name in names])
+             for names in lists]
+    deleted = [logins.alter_body(deletions=map(logins.deletion, names)) for names in lists]
+    with measured():
+        e.send(logins.ALTER_USERS, 0, added, True)
+        e.send(logins.DESCRIBE_USERS, 0, logins.describe_body(), True)
+        e.send(logins.ALTER_USERS, 0, deleted, True)
+
+
+def ask_users(method, path, body, e, measured):
+    name = e.new_name()
+    ask_admin(e, "POST", "/v1/users", [{"user": name, "password": "p"}])
+    bodies = [body and body(e) for _ in range(AT_ONCE)]
+    with measured():
+        ask_admin(e, method, path.format(user=name), bodies)
+
+
+for row in (("GET", "/v1/users", None), ("GET", "/v1/users/{user}", None),
+            ("POST", "/v1/users", lambda e: {"user": e.new_name(), "password": "p" * 1024}),
+            ("PUT", "/v1/users/{user}/password", lambda e: {"password": "p" * 1024}),
+            ("DELETE", "/v1/users/{user}", None)):
+    attack("admin", f"{row[0]} {row[1]}")(functools.partial(ask_users, *row))
 
 
 def ask_names(method, path, e, measured):

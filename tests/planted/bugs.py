@@ -52,6 +52,8 @@ BUGS = {
     62: Bug("a beat is answered without a proof that the node leads", ("crew",)),
     63: Bug("a removed worker loses its shards at once", ("crew",)),
     64: Bug("a topic that is made anew does not wait for the old one's workers", ("crew",)),
+    70: Bug("a proof of SCRAM is compared by length 0", ("logins",)),
+    71: Bug("a follower judges a login without asking its leader", ("users",)),
     # jepsen/planted hunts those that have no suite here.
     50: Bug("the commands of a stopped worker go on", ()),
     51: Bug("a removed worker's shards are free at once", ()),
@@ -141,6 +143,14 @@ SUITES = {
         "raft and guard over a simulated disk and network", "tests/raftlog", "raftlog_sim",
         lambda seed: [str(seed), str(seed), "60", "3", "faults=3f", "one=1", "hostile=2"],
         r"^seed \d+(?: t=[\d.]+ |: )(.+)$"),
+    "logins": Unittest(
+        "one real node and wrong proofs, tests/security/test_sasl.py", "server", "rosterd",
+        lambda seed: ["discover", "-s", "../security", "-p", "test_sasl.py", "-k", "every_check"],
+        r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
+    "users": Unittest(
+        "three real nodes and new passwords, tests/security/test_users.py", "server", "rosterd",
+        lambda seed: ["discover", "-s", "../security", "-p", "test_users.py", "-k", "at_once"],
+        r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
     "disk": Unittest(
         "one real node and a flipped bit, tests/cluster/test_disk.py", "server", "rosterd",
         lambda seed: ["test_disk.Damage.test_closed_segment"],

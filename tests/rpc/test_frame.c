@@ -207,7 +207,7 @@ Test(api, the_table_agrees_with_the_messages)
             cr_assert_eq(both[i]->flexible_since, api->flexible_since);
         }
     }
-    cr_assert_eq(count, 26);
+    cr_assert_eq(count, API_ROWS);
     cr_assert_null(api_find(-1));
     cr_assert_null(api_find(4));
     cr_assert_null(api_find(61));

@@ -29,7 +29,8 @@ class Calls(sasl.SaslTest):
         tool = self.tool
         self.assertEqual(describe(tool), {"alice": {1: 4096, 2: 4096}})
         for options, error in (({"rounds": 4095}, UNACCEPTABLE), ({"rounds": 16384}, 0),
-                               ({"rounds": 16385}, UNACCEPTABLE), ({"salt": bytes(7)}, UNACCEPTABLE),
+                               ({"rounds": 16385}, UNACCEPTABLE),
+                               ({"salt": bytes(7)}, UNACCEPTABLE),
                                ({"salt": bytes(8)}, 0), ({"salt": bytes(256)}, 0),
                                ({"salt": bytes(257)}, UNACCEPTABLE), ({"mechanism": 3}, 33),
                                ({"mechanism": 0}, 33), ({"salted": bytes(31)}, UNACCEPTABLE),
@@ -45,8 +46,8 @@ class Calls(sasl.SaslTest):
         self.assertEqual(describe(tool, []), {"alice": {2: 4096}, "bob": {1: 4096}})
         self.assertEqual(describe(tool, ["alice", "y", "bob", "bob"]),
                          {"alice": {2: 4096}, "y": NOT_FOUND, "bob": DUPLICATE})
-        self.assertEqual([self.outcome("alice", "secret", each) for each in (SHA_256, SHA_512, PLAIN)],
-                         [FAILED, 0, 0])
+        self.assertEqual([self.outcome("alice", "secret", each)
+                          for each in (SHA_256, SHA_512, PLAIN)], [FAILED, 0, 0])
         self.assertIn("why=no-credential-for-mechanism", self.log())
         self.assertEqual(len(describe(tool, map(str, range(1000)))), 1000)
         self.assertEqual(self.outcome_of(lambda: describe(tool, map(str, range(1001)))), INVALID)
@@ -76,7 +77,8 @@ class Nodes(sasl.SaslTest):
                        "raft.snapshot.trailing.bytes": 4096})
         cluster, leader = self.cluster, self.cluster.wait_leader()
         near, far = (i for i in cluster.ids if i != leader)
-        self.assertEqual(alter(self.connect(near, "PLAINTEXT"), [cheap("x")]), {"x": NOT_CONTROLLER})
+        self.assertEqual(alter(self.connect(near, "PLAINTEXT"), [cheap("x")]),
+                         {"x": NOT_CONTROLLER})
         for i in range(6):
             mechanism = (SHA_256, PLAIN)[i % 2]
             alter(self.tool, [upsertion("bob", str(i))])
@@ -94,8 +96,11 @@ class Nodes(sasl.SaslTest):
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
         salted = hashlib.pbkdf2_hmac("sha256", b"the-password", salt, 4096)
         backup = ask.get(cluster, leader, "/v1/backup", follow=True).body
-        files = [path.read_bytes() for path in cluster.node_dir(leader).rglob("*") if path.is_file()]
-        self.assertFalse(any(salted in data or b"the-password" in data for data in (backup, *files)))
+        files = [each.read_bytes() for each in cluster.node_dir(leader).rglob("*")
+                 if each.is_file()]
+        for data in (backup, *files):
+            self.assertFalse(salted in data or b"the-password" in data)
+        self.assertIn(b"carol", backup)
         self.without_a_leader_nobody_is_refused(cluster.wait_leader())
 
     def a_deletion_closes_connections(self):

@@ -16,7 +16,7 @@ import base  # noqa: E402
 from test_ctl import rosterctl  # noqa: E402
 from test_work import ALONE_S, Copies, journal, now as uptime  # noqa: E402
 
-RELEASED_LEVEL, PRESENT_LEVEL = 0, 2
+RELEASED_LEVEL, PRESENT_LEVEL = 0, 3
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 
 
@@ -93,9 +93,11 @@ class Release(OperatedTest):
         self.run_as(base.ROSTERD, 3)
         self.assertIn("upgrade finish", self.ctl("cluster", "remove", 2, 3, status=1))
         self.assertIn("upgrade finish", self.ctl("shard", "create", "named", "a", status=1))
+        self.assertIn("upgrade finish", self.ctl("user", "add", "a", "--generate", status=1))
         self.wait(lambda: self.finish().returncode == 0, 10, "the level cannot be raised")
         self.assertEqual(self.levels()["feature_level"], PRESENT_LEVEL)
         self.ctl("shard", "create", "named", "a")
+        self.ctl("user", "add", "a", "--generate")
         self.work()
         cluster.kill(3, signal.SIGTERM)
         old = subprocess.run([self.released, "--config", cluster.config(3)], capture_output=True,

@@ -73,6 +73,12 @@ static struct refusal check(const struct coordinator *c,
     return REFUSAL_NONE;
 }
 
+/* Names that are too long are not read, since each would be compared with all others. */
+static bool is_same_name(struct span a, struct span b)
+{
+    return a.len > LIMIT_USER_NAME_BYTES ? a.data == b.data : span_equal(a, b);
+}
+
 static struct refusal add_change(struct plan *plan, const struct user_change *change)
 {
     unsigned bit = 1U << change->credential.mechanism;
@@ -96,7 +102,7 @@ static struct refusal make_plan(const struct coordinator *c, struct call *call, 
     struct refusal refusal = REFUSAL_NONE;
     for (int32_t i = 0; i < request->count && refusal.error == KAFKA_NONE; i++) {
         const struct user_change *change = &request->changes[i];
-        if (span_equal(change->name, plan->record.name)) {
+        if (is_same_name(change->name, plan->record.name)) {
             refusal = check(c, call, change);
             refusal = refusal.error == KAFKA_NONE ? add_change(plan, change) : refusal;
         }
@@ -152,7 +158,7 @@ void change_users_handle(struct coordinator *c, struct call *call)
 static bool has_result(const struct alter_users_response *response, struct span name)
 {
     for (int32_t i = 0; i < response->results_count; i++) {
-        if (span_equal(response->results[i].user, name)) {
+        if (is_same_name(response->results[i].user, name)) {
             return true;
         }
     }
