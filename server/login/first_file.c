@@ -189,7 +189,9 @@ bool first_file_read(const char *path,
     const char *wrong = load(path, bytes, &rest);
     for (int number = 1; wrong == NULL && !span_is_null(rest); number++) {
         wrong = read_line(&reading, endpoint_trim(syntax_take(&rest, '\n')));
-        snprintf(where, sizeof where, wrong != NULL ? ":%d" : "", number);
+        if (wrong != NULL) {
+            snprintf(where, sizeof where, ":%d", number);
+        }
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
     buf_close(&reading.bytes);

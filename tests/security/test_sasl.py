@@ -9,6 +9,7 @@ import time
 import sasl  # sets the path
 import logins
 import timing
+from certificates import Authority
 from logins import PLAIN, SHA_256, SHA_512, Scram, handshake, login, step
 from sasl import FAILED, ILLEGAL, UNSUPPORTED
 from wire import int32
@@ -25,6 +26,24 @@ class States(sasl.SaslTest):
         self.small_frames()
         self.assertIn("login_missing effect=closed client=/127.0.0.1 listener=LOGIN api=Metadata",
                       self.log())
+
+    def test_only_tls_carries_a_password_unless_the_operator_says_so(self):
+        self.make(1, {"sasl.enabled.mechanisms": ""})
+        authority = Authority(self.cluster.directory)
+        self.configure({"listener.security.protocol.map":
+                        "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,BRIEF:SASL_SSL",
+                        "listener.name.brief.connections.max.reauth.ms": 0,
+                        **authority.node().settings()})
+        self.cluster.start()
+        logins.set_user(self.connect(1, "PLAINTEXT"), "alice", "secret")
+        self.assertEqual(handshake(self.connect(), PLAIN), (UNSUPPORTED, [SHA_256, SHA_512]))
+        for password, outcome in (("wrong", FAILED), ("secret", 0)):
+            client = self.connect(1, "BRIEF")
+            client.socket = authority.context().wrap_socket(client.socket,
+                                                            server_hostname="localhost")
+            self.assertEqual(self.outcome_of(lambda: login(client, "alice", password, PLAIN)),
+                             outcome)
+        self.assertEqual(client.metadata([])["controller"], 1)
 
     def before_the_handshake(self):
         for act in (lambda c: c.metadata([]), lambda c: c.heartbeat("g", 1, "m"),
@@ -259,8 +278,9 @@ class Sessions(sasl.SaslTest):
             self.assert_closed(client)
 
     def test_a_request_is_judged_by_its_arrival(self):
-        """The join waits for longer than the session lasts."""
+        """The join waits for longer than the session lasts, and than a stranger may stay."""
         self.begin(settings={"listener.name.brief.connections.max.reauth.ms": 1500,
+                             "connections.max.unauthenticated.ms": 1500,
                              "group.initial.rebalance.delay.ms": 1600,
                              "group.initial.rebalance.quiet.ms": 1600})
         member = self.tool.join("g").member
