@@ -59,7 +59,8 @@ func (m *member) keepBeating() error {
 		case refused.Status == 410:
 			m.Log.Print("roster: the member was removed: ", err)
 			return nil
-		case refused.Status == 404 || refused.Status == 409 || refused.Status == 429:
+		case refused.Status == 404 || refused.Status == 409 || refused.Status == 429,
+			refused.Status == 401 && m.version > 0: // The credentials may be renewed.
 			m.Log.Print("roster: a beat was refused: ", err)
 			m.unlocked(func() { time.Sleep(restTime) })
 		default:

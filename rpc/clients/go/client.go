@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 )
@@ -40,12 +41,16 @@ type Client struct {
 	nodes     []string // The first one is asked next.
 }
 
-// NewClient takes one "host:port" or more.
+// NewClient takes one "host:port" or "https://host:port", or more.
 func NewClient(nodes ...string) *Client {
 	if len(nodes) == 0 {
 		panic("roster: NewClient needs at least one node")
 	}
-	return &Client{Patience: 10 * time.Second, nodes: nodes}
+	c := &Client{Patience: 10 * time.Second, transport: http.Transport{DialTLSContext: dialTLS}}
+	for _, node := range nodes {
+		c.nodes = append(c.nodes, urlOf(node))
+	}
+	return c
 }
 
 // CreateShards makes the shards that do not exist yet, and the topic if need be.
@@ -91,13 +96,16 @@ func (c *Client) attempt(ctx context.Context, r request, answer any) error {
 	node := c.order()[0]
 	limited, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	outgoing, err := http.NewRequestWithContext(limited, r.method, "http://"+node+r.path, &content)
+	outgoing, err := http.NewRequestWithContext(limited, r.method, node+r.path, &content)
 	if err != nil {
 		return err
 	}
 	outgoing.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"roster-go"}}
 	var text []byte
-	reply, err := c.transport.RoundTrip(outgoing)
+	var reply *http.Response
+	if err = logIn(outgoing); err == nil {
+		reply, err = c.transport.RoundTrip(outgoing)
+	}
 	if err == nil {
 		defer reply.Body.Close()
 		text, err = io.ReadAll(reply.Body)
@@ -109,11 +117,10 @@ func (c *Client) attempt(ctx context.Context, r request, answer any) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		c.passOver(node, nil)
+		c.passOver(node, "")
 		return fmt.Errorf("%w: %s: %v", ErrUnreachable, node, err)
 	case reply.StatusCode == 307 || reply.StatusCode >= 500:
-		leader, _ := reply.Location()
-		c.passOver(node, leader)
+		c.passOver(node, leaderOf(node, reply, text))
 		return fmt.Errorf("%w: %s: status %d", ErrUnreachable, node, reply.StatusCode)
 	case reply.StatusCode >= 300:
 		refused := &RefusedError{Status: reply.StatusCode}
@@ -125,21 +132,32 @@ func (c *Client) attempt(ctx context.Context, r request, answer any) error {
 	return json.Unmarshal(text, answer)
 }
 
+// leaderOf lets credentials go only where a node sends them, and never from https to http.
+func leaderOf(node string, reply *http.Response, text []byte) string {
+	var told struct{ Code *int }
+	to, err := reply.Location()
+	if err != nil || json.Unmarshal(text, &told) != nil || told.Code == nil ||
+		(to.Scheme != "https" && !strings.HasPrefix(node, to.Scheme+":")) {
+		return ""
+	}
+	return to.Scheme + "://" + to.Host
+}
+
 func (c *Client) order() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes
 }
 
-func (c *Client) passOver(node string, leader *url.URL) {
+func (c *Client) passOver(node, leader string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var nodes []string
-	if leader != nil && leader.Host != node {
-		nodes = append(nodes, leader.Host)
+	if leader != "" && leader != node {
+		nodes = append(nodes, leader)
 	}
 	for _, other := range c.nodes {
-		if other != node && (leader == nil || other != leader.Host) {
+		if other != node && other != leader {
 			nodes = append(nodes, other)
 		}
 	}

@@ -2,7 +2,9 @@
 // Calls to the workers' port of a cluster.
 
 const http = require('node:http');
+const https = require('node:https');
 const { setTimeout: sleep } = require('node:timers/promises');
+const credentials = require('./credentials');
 
 const HEADERS = { 'Content-Type': 'application/json', 'User-Agent': 'roster-node' };
 const ANSWER_MS = 3000; // A node has so long for an answer that it does not hold on purpose.
@@ -19,18 +21,26 @@ class Refused extends Error {
 
 const pathOf = (...parts) => `/v1/${parts.map(encodeURIComponent).join('/')}`;
 
+// Credentials go where requests go: only where a node sends them, never from https to http.
+function leaderOf(node, reply, told) {
+  const [scheme, , address] = reply.headers.location?.split('/') ?? [];
+  const isSafe = told?.code !== undefined && ['https:', node.split('/')[0]].includes(scheme);
+  return isSafe && `${scheme}//${address}`;
+}
+
 // The first repetition comes at once, since it usually goes to the leader.
 const restAfter = (failures) => sleep(Math.min(20 * (failures - 1), 250));
 
 class Client {
   #agent = new http.Agent({ keepAlive: true });
+  #tlsAgent = new https.Agent({ keepAlive: true });
   #patienceMs;
 
   constructor(nodes, { patienceMs = 10000 } = {}) {
     if (!Array.isArray(nodes) || nodes.length === 0) {
       throw new TypeError("nodes must be a list like ['roster-1:9095', 'roster-2:9095']");
     }
-    this.nodes = [...nodes]; // The first one is asked next.
+    this.nodes = nodes.map(credentials.urlOf); // The first one is asked next.
     this.#patienceMs = patienceMs;
   }
 
@@ -86,12 +96,15 @@ class Client {
   // Asks one node. After Unreachable, the next attempt goes to another one.
   async attempt(method, path, body, timeout, signal) {
     const [node] = this.nodes;
-    const options = { method, headers: HEADERS, agent: this.#agent, timeout, signal };
-    const request = http.request(`http://${node}${path}`, options);
-    request.setTimeout(timeout, () => request.destroy(new Error('no answer in time')));
-    request.end(JSON.stringify(body));
+    const content = JSON.stringify(body);
     let reply, told;
     try {
+      const options = { method, headers: { ...HEADERS, ...credentials.headers() }, timeout, signal };
+      const request = node.startsWith('http:')
+        ? http.request(node + path, { ...options, agent: this.#agent })
+        : https.request(node + path, { ...options, agent: this.#tlsAgent, ...credentials.tls() });
+      request.setTimeout(timeout, () => request.destroy(new Error('no answer in time')));
+      request.end(content);
       reply = await new Promise((resolve, reject) => {
         request.on('response', resolve).on('error', reject);
       });
@@ -102,7 +115,7 @@ class Client {
       throw new Unreachable(`${node}: ${error.message}`);
     }
     if (reply.statusCode === 307 || reply.statusCode >= 500) {
-      this.#passOver(node, reply.headers.location?.split('/')[2]);
+      this.#passOver(node, leaderOf(node, reply, told));
       throw new Unreachable(`${node}: status ${reply.statusCode}`);
     }
     if (reply.statusCode >= 300) throw new Refused(reply.statusCode, told.message);

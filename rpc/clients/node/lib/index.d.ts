@@ -14,7 +14,7 @@ export interface Owner {
 }
 
 export class Client {
-  /** `nodes` are "host:port". A call tries them for `patienceMs`, by default for 10 seconds. */
+  /** `nodes` are "[https://]host:port". A call tries them for `patienceMs`, by default 10 s. */
   constructor(nodes: string[], options?: { patienceMs?: number });
   /** Makes the shards that do not exist yet, and the topic if need be. */
   createShards(topic: string, names: string[]): Promise<void>;

@@ -88,7 +88,8 @@ class Member extends EventEmitter {
           await restAfter(failures);
           continue;
         }
-        if (![404, 409, 410, 429].includes(error.status)) throw error;
+        const mayBeRenewed = error.status === 401 && this.version > 0;
+        if (![404, 409, 410, 429].includes(error.status) && !mayBeRenewed) throw error;
         this.warn(`a beat was refused: ${error.message}`);
         if (error.status === 410) return;
         await sleep(REST_MS);

@@ -7,6 +7,8 @@ import threading
 import time
 from urllib.parse import quote, urlsplit
 
+from . import credentials
+
 HEADERS = {"Content-Type": "application/json", "User-Agent": "roster-python"}
 ANSWER_S = 3  # A node has so long for an answer that it does not hold on purpose.
 HOLD_S = 25  # A node holds no answer for longer.
@@ -28,18 +30,26 @@ def path_of(*parts):
     return "/v1/" + "/".join(quote(part, safe="") for part in parts)
 
 
+def leader_of(node, reply, told):
+    """Credentials go where requests go: only where a node sends them, never from https to http."""
+    to = urlsplit(reply.getheader("Location", ""))
+    is_safe = "code" in told and to.scheme in ("https", urlsplit(node).scheme)
+    return f"{to.scheme}://{to.netloc}" if is_safe else None
+
+
 def rest_after(failures):
     """The first repetition comes at once, since it usually goes to the leader."""
     time.sleep(min(0.02 * (failures - 1), 0.25))
 
 
 class Client:
-    """`nodes` is a list of "host:port". A call tries them for `patience_s`. It is thread-safe."""
+    """`nodes` is a list of "host:port" or "https://host:port". A call tries them for `patience_s`.
+    It is thread-safe."""
 
     def __init__(self, nodes, patience_s=10):
         if isinstance(nodes, str) or not nodes:
             raise ValueError('nodes must be a list like ["roster-1:9095", "roster-2:9095"]')
-        self.nodes = list(nodes)  # The first one is asked next.
+        self.nodes = list(map(credentials.url_of, nodes))  # The first one is asked next.
         self._patience_s = patience_s
         self._idle = {}  # an open connection for each node
         self._lock = threading.Lock()
@@ -99,7 +109,7 @@ class Client:
             self._pass_over(node)
             raise Unreachable(f"{node}: {error}") from None
         if reply.status == 307 or reply.status >= 500:
-            self._pass_over(node, urlsplit(reply.getheader("Location", "")).netloc)
+            self._pass_over(node, leader_of(node, reply, told))
             raise Unreachable(f"{node}: status {reply.status}")
         if reply.status >= 300:
             raise Refused(reply.status, told.get("message"))
@@ -111,13 +121,16 @@ class Client:
             self._idle.popitem()[1].close()
 
     def _exchange(self, node, method, path, content, timeout_s):
-        link = self._idle.pop(node, None) or http.client.HTTPConnection(node)
+        scheme, address = node.split("://")
+        link = self._idle.pop(node, None) or (
+            http.client.HTTPConnection(address) if scheme == "http"
+            else http.client.HTTPSConnection(address, context=credentials.tls()))
         try:
             if not link.sock:
                 link.timeout = min(timeout_s, ANSWER_S)
                 link.connect()
             link.sock.settimeout(timeout_s)
-            link.request(method, path, content, HEADERS)
+            link.request(method, path, content, {**HEADERS, **credentials.headers()})
             reply = link.getresponse()
             text = reply.read()
         except BaseException:

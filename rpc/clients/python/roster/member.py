@@ -73,7 +73,8 @@ class Member:
                     log.warning("no leader answers: %s", error)
                 rest_after(failures)
             except Refused as error:
-                if error.status not in (404, 409, 410, 429):
+                may_be_renewed = error.status == 401 and self.version
+                if error.status not in (404, 409, 410, 429) and not may_be_renewed:
                     raise
                 log.warning("a beat was refused: %s", error)
                 if error.status == 410:

@@ -26,14 +26,14 @@ public final class Client {
     private final List<String> nodes; // The first one is asked next.
     private final long patienceMs;
 
-    /** The nodes are "host:port". A call tries them for ten seconds. */
+    /** The nodes are "host:port" or "https://host:port". A call tries them for ten seconds. */
     public Client(List<String> nodes) {
         this(nodes, 10000);
     }
 
     public Client(List<String> nodes, long patienceMs) {
         if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs at least one node");
-        this.nodes = new ArrayList<>(nodes);
+        this.nodes = new ArrayList<>(nodes.stream().map(Credentials::urlOf).toList());
         this.patienceMs = patienceMs;
     }
 
@@ -109,7 +109,7 @@ public final class Client {
     Map<String, Object> attempt(String method, String path, Object body, int timeoutMs)
             throws IOException {
         String node = nodes().get(0);
-        var url = URI.create("http://" + node + path).toURL();
+        var url = URI.create(node + path).toURL();
         var link = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
         link.setRequestMethod(method);
         link.setRequestProperty("Content-Type", "application/json");
@@ -121,6 +121,7 @@ public final class Client {
         int status;
         Map<String, Object> told;
         try {
+            Credentials.apply(link);
             if (body != null) link.getOutputStream().write(Json.write(body).getBytes(UTF_8));
             status = link.getResponseCode();
             try (var reply = status < 400 ? link.getInputStream() : link.getErrorStream()) {
@@ -131,7 +132,7 @@ public final class Client {
             throw new IOException(node + ": " + error.getMessage(), error);
         }
         if (status == 307 || status >= 500) {
-            passOver(node, link.getHeaderField("Location"));
+            passOver(node, told.containsKey("code") ? link.getHeaderField("Location") : null);
             throw new IOException(node + ": status " + status);
         }
         if (status >= 300) throw new RefusedException(status, told.get("message"));
@@ -142,11 +143,14 @@ public final class Client {
         return List.copyOf(nodes);
     }
 
+    /** Credentials go only where a node sends them, and never from https to http. */
     private synchronized void passOver(String node, String location) {
         nodes.remove(node);
         nodes.add(node);
         if (location == null) return;
-        String leader = URI.create(location).getAuthority();
+        URI to = URI.create(location);
+        if (!"https".equals(to.getScheme()) && !node.startsWith(to.getScheme() + ":")) return;
+        String leader = to.getScheme() + "://" + to.getAuthority();
         nodes.remove(leader);
         nodes.add(0, leader);
     }

@@ -82,7 +82,8 @@ final class Member {
                 beat(failures > 0);
                 failures = 0;
             } catch (RefusedException error) {
-                if (!Set.of(404, 409, 410, 429).contains(error.status())) throw error;
+                boolean mayBeRenewed = error.status() == 401 && version > 0;
+                if (!Set.of(404, 409, 410, 429).contains(error.status()) && !mayBeRenewed) throw error;
                 warn("a beat was refused: " + error.getMessage(), null);
                 if (error.status() == 410) return;
                 Thread.sleep(REST_MS);
