@@ -12,6 +12,7 @@
 #include "server/backup/schedule.h"
 #include "server/config/config.h"
 #include "server/core/store/key.h"
+#include "server/http/tokens.h"
 #include "server/login/logins.h"
 #include "server/server.h"
 #include "server/service/service.h"
@@ -98,6 +99,9 @@ static void check_machine(const struct config *config, struct buf *errors)
     config_places_try(config, errors);
     tls_doors_try(config, errors, stderr);
     logins_check(config, errors);
+    if (!tokens_try(config->http_tokens_file, message, sizeof message)) {
+        config_error(errors, "%s", message);
+    }
     if (!restore_find_owner(config, owner, message, sizeof message) ||
         !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {
@@ -143,6 +147,7 @@ static int run(struct config *config, struct throwaway *throwaway)
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
     if (!open_audit_log(config, message, sizeof message) ||
+        !tokens_try(config->http_tokens_file, message, sizeof message) ||
         !restore_make_way(config, message, sizeof message) ||
         !workers_listen(&workers, config, message, sizeof message) ||
         !server_open(&server, config, message, sizeof message) ||

@@ -32,9 +32,15 @@ static rlim_t raise_descriptors(void)
     return limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
 }
 
+int64_t server_descriptors_of(const struct config_door *door)
+{
+    return door->has_tls ? 3 : 1;
+}
+
 int64_t server_spare_descriptors(const struct config *config)
 {
     int64_t admin = config->has_admin ? config->admin_connections_max : 0;
+    admin *= server_descriptors_of(&config->door[CONFIG_DOOR_ADMIN]);
     return (int64_t)raise_descriptors() - config->connections_max - admin - DESCRIPTORS_RESERVED;
 }
 
@@ -67,10 +73,12 @@ static void make_card(struct server *server)
     if (config->has_admin) {
         node.admin_host = span_from_cstr(config->admin_redirect.host);
         node.admin_port = config->admin_redirect.port;
+        node.has_admin_tls = config->door[CONFIG_DOOR_ADMIN].has_tls;
     }
     if (config->has_workers) {
         node.workers_host = span_from_cstr(config->workers_redirect.host);
         node.workers_port = config->workers_redirect.port;
+        node.has_workers_tls = config->door[CONFIG_DOOR_WORKERS].has_tls;
     }
     for (size_t i = 0; i < config->listeners_count; i++) {
         const struct endpoint_listener *advertised = &config->advertised[i];

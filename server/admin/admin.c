@@ -12,9 +12,10 @@ const struct route admin_routes[] = {
 #include "server/admin/routes.def"
     {0}};
 
-static struct node_listener of_node(const struct node *node)
+static struct port_address of_node(const struct node *node)
 {
-    return (struct node_listener){.host = node->admin_host, .port = node->admin_port};
+    return (struct port_address){
+        .host = node->admin_host, .port = node->admin_port, .has_tls = node->has_admin_tls};
 }
 
 static void report(void *ctx)
@@ -46,6 +47,7 @@ bool admin_open(struct admin *admin,
     }
     const struct port_options options = {
         .name = "admin",
+        .door = &config->door[CONFIG_DOOR_ADMIN],
         .routes = admin_routes,
         .owner = admin,
         .at = &config->admin,

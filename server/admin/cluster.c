@@ -1,5 +1,6 @@
 /* GET /v1/cluster: the nodes, the leader, and totals. GET /node shows the same as the asked
- * node sees it, which needs no majority and may be out of date. */
+ * node sees it, which needs no majority and may be out of date. Whoever has logged in may ask,
+ * as for Metadata, since that is how a client finds the leader. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -8,6 +9,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
 #include "server/http/answer.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/shape.h"
 #include "server/server.h"
@@ -139,6 +141,9 @@ void cluster_show(struct exchange *exchange, const void *response)
     shape_set(json, "nodes", show_nodes(&server->driver, true));
     shape_set(json, "guests", show_nodes(&server->driver, false));
     shape_set(json, "own", show_own(server, &stats));
-    shape_set(json, "totals", show_totals(totals, server->config));
+    shape_set(json, "totals",
+              clearance_shows(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME)
+                  ? show_totals(totals, server->config)
+                  : json_null());
     answer_json(exchange, 200, json);
 }

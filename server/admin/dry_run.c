@@ -5,6 +5,7 @@
 #include "server/core/consumer/group_plan.h"
 #include "server/http/answer.h"
 #include "server/http/body.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
 #include "server/http/refusal.h"
@@ -56,7 +57,11 @@ void dry_run_show(struct exchange *exchange, const void *response)
     page_set(exchange, "move_count", json_integer(plan->moves_total));
     page_begin_list(exchange, "moves");
     for (int32_t i = 0; i < plan->moves_count; i++) {
-        page_add(exchange, show_move(&plan->moves[i]));
+        if (clearance_shows(exchange, ACL_TOPIC, plan->moves[i].topic)) {
+            page_add(exchange, show_move(&plan->moves[i]));
+        } else {
+            pace_steps(exchange->pace, 1);
+        }
     }
     page_end_list(exchange);
     page_begin_list(exchange, "members");

@@ -5,6 +5,7 @@
 #include "server/core/facts/timeline.h"
 #include "server/core/live/cause.h"
 #include "server/core/records/feature_level.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
 #include "server/http/shape.h"
@@ -58,9 +59,8 @@ static json_t *show_member(const struct rebalance *r)
     return json;
 }
 
-static json_t *show_move(const struct state *state, const struct rebalance_move *move)
+static json_t *show_move(const struct topic *topic, const struct rebalance_move *move)
 {
-    const struct topic *topic = state_topic_by_id(state, move->topic);
     json_t *json = shape_object();
     shape_set(json, "topic", shape_text(topic == NULL ? SPAN_NULL : topic->name));
     shape_set(json, "partition", json_integer(move->first));
@@ -88,7 +88,11 @@ static void add_rebalance(struct exchange *exchange, const struct rebalance *r, 
     page_begin_object(exchange, json);
     page_begin_list(exchange, "moves");
     for (int32_t i = 0; i < r->moves_count; i++) {
-        page_add(exchange, show_move(exchange_state(exchange), &r->moves[i]));
+        const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->moves[i].topic);
+        /* Only a rule about all topics covers a deleted one, whose name is not known. */
+        if (clearance_shows(exchange, ACL_TOPIC, topic == NULL ? ACL_WILDCARD : topic->name)) {
+            page_add(exchange, show_move(topic, &r->moves[i]));
+        }
     }
     page_end_list(exchange);
     page_end_object(exchange);

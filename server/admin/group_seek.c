@@ -18,6 +18,7 @@
 #include "server/core/limits.h"
 #include "server/http/answer.h"
 #include "server/http/body.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/refusal.h"
 #include "server/http/shape.h"
@@ -80,7 +81,8 @@ static bool read_request(struct exchange *exchange, struct offset_commit_request
     request->topics =
         codec_new(&exchange->arena, offset_commit_request_topic_schema(), request->topics_count);
     for (int32_t i = 0; i < request->topics_count; i++) {
-        if (!read_offset(exchange, json_array_get(list, (size_t)i), &request->topics[i])) {
+        if (!read_offset(exchange, json_array_get(list, (size_t)i), &request->topics[i]) ||
+            clearance_refuse(exchange, ACL_READ, ACL_TOPIC, request->topics[i].name)) {
             return false;
         }
     }

@@ -3,6 +3,7 @@
 #include "rpc/reader.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group)
@@ -18,9 +19,12 @@ struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t gro
     };
 }
 
+/* A topic that the user may not see looks like a deleted one. */
 static const struct topic *topic_of(const struct group_topics *topics, uint64_t id)
 {
-    return state_topic_by_id(exchange_state(topics->exchange), id);
+    const struct topic *topic = state_topic_by_id(exchange_state(topics->exchange), id);
+    return topic != NULL && clearance_shows(topics->exchange, ACL_TOPIC, topic->name) ? topic
+                                                                                      : NULL;
 }
 
 /* A group that was deleted during a pause looks like an empty one. */
@@ -167,5 +171,5 @@ bool group_topics_include(struct exchange *exchange, uint64_t group, uint64_t to
     }
     group_topics_add_committed(&topics);
     group_topics_add_assigned(&topics);
-    return found == topic;
+    return found == topic && topic_of(&topics, topic) != NULL;
 }

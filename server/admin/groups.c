@@ -15,6 +15,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/groups/group_state.h"
 #include "server/http/answer.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
 #include "server/http/percent.h"
@@ -97,6 +98,7 @@ void groups_show(struct exchange *exchange, const void *response)
     uint64_t at = query->after[0];
     int32_t count = 0;
     bool any = true;
+    bool sees_all = clearance_shows(exchange, ACL_CLUSTER, ACL_CLUSTER_NAME); /* as in ListGroups */
     (void)response;
     page_begin_object(exchange, shape_object());
     page_begin_list(exchange, "groups");
@@ -105,7 +107,9 @@ void groups_show(struct exchange *exchange, const void *response)
         const struct group_slot *slot = state_next_group(state, &at);
         any = slot != NULL;
         uint64_t id = any ? slot->facts->id : 0;
-        if (!any || !passes(query, slot) || !works_on_topic(exchange, slot->facts, &looked) ||
+        if (!any || !passes(query, slot) ||
+            !(sees_all || clearance_shows(exchange, ACL_GROUP, slot->facts->name)) ||
+            !works_on_topic(exchange, slot->facts, &looked) ||
             (slot = state_group_by_id(state, id)) == NULL) {
             continue;
         }

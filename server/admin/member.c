@@ -3,6 +3,7 @@
 #include "rpc/codec.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/facts/state.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
 #include "server/http/shape.h"
@@ -130,7 +131,8 @@ static int32_t show_runs(struct exchange *exchange, const char *name, struct run
     for (int32_t i = 0; i < runs.count; pace_steps(exchange->pace, 1)) {
         uint64_t id = runs.at[i].topic;
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
-        if (topic == NULL) { /* the topic was deleted, but the member still has its partitions */
+        /* A member may still have partitions of a topic that was deleted. */
+        if (topic == NULL || !clearance_shows(exchange, ACL_TOPIC, topic->name)) {
             i++;
             continue;
         }
@@ -146,6 +148,15 @@ static int32_t show_runs(struct exchange *exchange, const char *name, struct run
     return numbers;
 }
 
+static void add_name(struct exchange *exchange, struct span topic)
+{
+    if (clearance_shows(exchange, ACL_TOPIC, topic)) {
+        page_add(exchange, shape_text(topic));
+    } else {
+        pace_step(exchange->pace, topic.len);
+    }
+}
+
 static int32_t show_consumer(struct exchange *exchange, const struct member_copy *member)
 {
     int32_t numbers = 0;
@@ -153,7 +164,7 @@ static int32_t show_consumer(struct exchange *exchange, const struct member_copy
     page_begin_list(exchange, "subscribed_topics");
     for (struct reader r = reader_of(member->names); reader_left(&r) > 0; numbers++) {
         uint16_t len = reader_be16(&r);
-        page_add(exchange, shape_text(span_of(reader_take(&r, len), len)));
+        add_name(exchange, span_of(reader_take(&r, len), len));
     }
     page_end_list(exchange);
     numbers += show_runs(exchange, "assignment", member->owned);
@@ -173,7 +184,7 @@ static int32_t show_subscription(struct exchange *exchange, struct span bytes)
     page_set(exchange, "rack", shape_text(subscription.rack_id));
     page_begin_list(exchange, "subscribed_topics");
     for (int32_t i = 0; i < subscription.topics_count; i++) {
-        page_add(exchange, shape_text(subscription.topics[i]));
+        add_name(exchange, subscription.topics[i]);
     }
     page_end_list(exchange);
     return subscription.topics_count;
@@ -196,12 +207,15 @@ static int32_t show_assignment(struct exchange *exchange, struct span bytes)
     page_begin_list(exchange, "assignment");
     for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
         const struct consumer_protocol_topic_partition *of = &assignment.assigned_partitions[i];
+        pace_steps(exchange->pace, 1);
+        if (!clearance_shows(exchange, ACL_TOPIC, of->topic)) {
+            continue;
+        }
         begin_topic(exchange, of->topic);
         for (int32_t k = 0; k < of->partitions_count; k++, numbers++) {
             page_add(exchange, json_integer(of->partitions[k]));
         }
         end_topic(exchange);
-        pace_steps(exchange->pace, 1);
     }
     page_end_list(exchange);
     return numbers;

@@ -5,6 +5,7 @@
 #include "server/admin/topic_page.h"
 #include "server/admin/views.h"
 #include "server/core/facts/state.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
 #include "server/http/shape.h"
@@ -33,7 +34,7 @@ void topics_show(struct exchange *exchange, const void *response)
         if (topic == NULL) {
             break;
         }
-        if (passes(query, topic)) {
+        if (passes(query, topic) && clearance_shows(exchange, ACL_TOPIC, topic->name)) {
             if (count++ == query->limit) {
                 at = before;
                 break;

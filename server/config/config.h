@@ -69,6 +69,7 @@ struct config {
     bool has_workers;               /* the same three for the workers' port */
     struct endpoint workers;
     struct endpoint workers_redirect;
+    bool has_public_metrics;
     bool is_workers_auto; /* nobody has asked for that port, so the node also starts without it */
     struct config_door door[CONFIG_DOORS_MAX]; /* door[i] belongs to listener[i] */
     const char *assignors[LIMIT_ASSIGNORS];    /* string constants, in the order of the key */

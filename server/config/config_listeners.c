@@ -177,6 +177,11 @@ void config_listeners_check(struct config *config, struct buf *errors)
     check_listeners(config, errors);
     check_advertised(config, errors);
     check_allowed_hosts(config, errors);
+    config->has_public_metrics = strcmp(config->metrics_public, "true") == 0;
+    if (!config->has_public_metrics && strcmp(config->metrics_public, "false") != 0) {
+        config_error(errors, "metrics.public: \"%.60s\": must be true or false",
+                     config->metrics_public);
+    }
     config->has_admin = check_http(config, "admin", config->admin_listen, config->admin_advertised,
                                    &config->admin, &config->admin_redirect, errors);
     const char *listen = config->workers_listen;

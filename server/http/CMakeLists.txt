@@ -4,10 +4,12 @@ add_library(http STATIC
     audit_line.c
     body.c
     caller.c
+    clearance.c
     desk.c
     document.c
     exchange.c
     host.c
+    identity.c
     incoming.c
     listen.c
     outgoing.c
@@ -21,8 +23,11 @@ add_library(http STATIC
     route.c
     sender.c
     shape.c
+    tokens.c
+    tunnel.c
+    tunnel_end.c
     writer.c)
-target_link_libraries(http PUBLIC login shell PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+target_link_libraries(http PUBLIC login shell tls PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # Makes a file a part of the target, as the bytes NAME[] and their number NAME_len.
 function(embed target name file)

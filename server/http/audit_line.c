@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "rpc/errors.h"
+#include "server/http/caller.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 #include "server/http/port.h"
+#include "server/http/refusal.h"
 #include "server/server.h"
 #include "server/system/audit_log.h"
 
@@ -30,7 +32,10 @@ static const char *printable(struct exchange *exchange, struct span text)
 /* Anybody can send such requests, and they change nothing. */
 static bool is_stray(const struct exchange *exchange)
 {
-    return exchange->route == NULL || exchange->status == MHD_HTTP_MISDIRECTED_REQUEST ||
+    bool has_no_login =
+        exchange->port->options.door->has_sasl && exchange->principal == exchange->caller->nobody;
+    return exchange->route == NULL || has_no_login ||
+           exchange->status == MHD_HTTP_MISDIRECTED_REQUEST ||
            exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN;
 }
 
@@ -66,10 +71,12 @@ static bool needs_event(const struct exchange *exchange, bool is_write)
 {
     bool is_told = exchange->call.is_audited && outcome_of(exchange) != AUDIT_FAILED;
     if (exchange->route == NULL || is_told || exchange->status == MHD_HTTP_TEMPORARY_REDIRECT ||
-        exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN) {
+        exchange->status == MHD_HTTP_UNAUTHORIZED ||
+        !span_is_null(refusal_of_rights(exchange->error))) {
         return false;
     }
-    return is_write || strstr(exchange->route->path, "/backup") != NULL;
+    return is_write || exchange->status == MHD_HTTP_MISDIRECTED_REQUEST ||
+           strstr(exchange->route->path, "/backup") != NULL;
 }
 
 static void write_event(struct exchange *exchange)

@@ -8,6 +8,7 @@
 #include "rpc/ensure.h"
 #include "server/http/exchange.h"
 #include "server/http/quota.h"
+#include "server/http/tunnel.h"
 #include "server/server.h"
 
 static void stop_time(struct caller *caller)
@@ -54,6 +55,7 @@ struct caller *caller_new(struct port *port,
     struct server *server = port->server;
     caller->is_too_soon = !meter_admits(&server->dispatch.meter, driver_state(&server->driver),
                                         address.bytes, driver_now_ms(&server->driver));
+    caller->nobody = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
     port->counters.connections++;
     port->conns_count++;
     port_watch(port, caller->fd, EPOLLRDHUP | EPOLLONESHOT, &caller->source);
@@ -61,12 +63,24 @@ struct caller *caller_new(struct port *port,
     return caller;
 }
 
+void caller_leave(struct caller *caller)
+{
+    /* To close the socket is not enough while another process looks at it through /proc. */
+    epoll_ctl(caller->port->poll_set, EPOLL_CTL_DEL, caller->fd, NULL);
+    caller->connection = NULL;
+    if (caller->tunnel != NULL) {
+        tunnel_wake(caller->tunnel);
+    } else {
+        caller_free(caller);
+    }
+}
+
 void caller_free(struct caller *caller)
 {
     struct port *port = caller->port;
     stop_time(caller);
-    /* To close the socket is not enough while another process looks at it through /proc. */
-    epoll_ctl(port->poll_set, EPOLL_CTL_DEL, caller->fd, NULL);
+    principal_release(caller->nobody);
+    principal_release(caller->user);
     quota_remove(port, caller->quota, caller->is_excess);
     port->conns_count--;
     free(caller);
@@ -76,7 +90,11 @@ void caller_free(struct caller *caller)
 void caller_end(struct caller *caller)
 {
     stop_time(caller);
-    shutdown(caller->fd, SHUT_RDWR);
+    if (caller->tunnel != NULL) {
+        tunnel_cut(caller->tunnel);
+    } else {
+        shutdown(caller->fd, SHUT_RDWR);
+    }
 }
 
 /* After the last bytes the library waits for a new event, so it misses an end that came with them.

@@ -9,13 +9,18 @@
 
 struct MHD_Connection;
 struct exchange;
+struct principal;
+struct tunnel;
 
 struct caller {
     struct port_source source; /* tells that the client has hung up */
     struct port *port;
     struct port_source *desk;
-    struct MHD_Connection *connection;
-    struct quota *quota; /* of its address */
+    struct MHD_Connection *connection; /* NULL: the library has closed it */
+    struct tunnel *tunnel;             /* NULL: the port has no TLS */
+    struct principal *nobody;          /* for requests without a login */
+    struct principal *user;            /* who has logged in last, or NULL */
+    struct quota *quota;               /* of its address */
     int fd;
     struct exchange *held; /* NULL: the connection is not suspended */
     int64_t since_ms;
@@ -32,6 +37,8 @@ struct caller {
 struct caller *caller_new(struct port *port,
                           struct port_source *desk,
                           struct MHD_Connection *connection);
+/* The library closes the connection. This frees the caller, or lets its tunnel do so later. */
+void caller_leave(struct caller *caller);
 void caller_free(struct caller *caller);
 
 /* Its time begins anew. */

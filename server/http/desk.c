@@ -13,6 +13,7 @@
 #include "server/http/incoming.h"
 #include "server/http/limits.h"
 #include "server/http/outgoing.h"
+#include "server/http/tunnel.h"
 
 struct desk {
     struct port_source source;
@@ -41,7 +42,7 @@ static void on_connection(void *ctx,
     } else {
         struct caller *caller = *socket_context;
         LIST_REMOVE(caller, desk_link);
-        caller_free(caller);
+        caller_leave(caller);
         desk->conns_count--;
     }
 }
@@ -72,6 +73,15 @@ static enum MHD_Result send_answer(struct exchange *exchange)
     return outgoing_queue(exchange) ? MHD_YES : MHD_NO;
 }
 
+static enum MHD_Result hold(struct exchange *exchange)
+{
+    exchange->port->held_count += !exchange->is_held;
+    exchange->is_held = true;
+    caller_hold(exchange->caller, exchange);
+    return MHD_YES;
+}
+
+/* When a connection is resumed, the library repeats the call in which it was suspended. */
 static enum MHD_Result on_request(void *ctx,
                                   struct MHD_Connection *connection,
                                   const char *url,
@@ -88,6 +98,12 @@ static enum MHD_Result on_request(void *ctx,
     (void)version;
     if (!exchange->is_begun) {
         incoming_head(exchange, method);
+    }
+    if (!exchange->is_admitted) {
+        if (exchange->is_suspended) {
+            return hold(exchange);
+        }
+        incoming_admit(exchange);
         return exchange->is_answered ? send_answer(exchange) : MHD_YES;
     }
     if (*upload_len > 0) {
@@ -101,13 +117,7 @@ static enum MHD_Result on_request(void *ctx,
     if (!exchange->is_answered) {
         incoming_run(exchange);
     }
-    if (exchange->is_suspended) {
-        exchange->is_held = true;
-        exchange->port->held_count++;
-        caller_hold(exchange->caller, exchange);
-        return MHD_YES;
-    }
-    return send_answer(exchange);
+    return exchange->is_suspended ? hold(exchange) : send_answer(exchange);
 }
 
 static void on_completed(void *ctx,
@@ -121,6 +131,9 @@ static void on_completed(void *ctx,
     (void)code;
     if (exchange != NULL) {
         caller_give_time(exchange->caller, false);
+        if (exchange->caller->tunnel != NULL) {
+            tunnel_wake(exchange->caller->tunnel);
+        }
         exchange->port->held_count -= exchange->is_held;
         exchange_free(exchange);
         *request_context = NULL;
@@ -143,6 +156,12 @@ static void on_complaint(void *ctx, const char *format, va_list arguments)
 {
     struct port *port = ctx;
     char text[256];
+    /* With each answer, the library tries options of TCP on the socket pair of a tunnel. */
+    if (!log_has_level(LOG_LEVEL_DEBUG) ||
+        (port->options.door->has_tls &&
+         (strstr(format, "option") != NULL || strstr(format, "push the data") != NULL))) {
+        return;
+    }
     vsnprintf(text, sizeof text, format, arguments);
     struct log_sentence shown;
     log_limited(&port->complaints, LOG_LEVEL_DEBUG, "%s_complaint text=\"%s\"", port->options.name,
@@ -184,7 +203,7 @@ static struct desk *open_desk(struct port *port)
     return desk;
 }
 
-void desk_take(struct port *port, int fd, const struct sockaddr *from, socklen_t from_len)
+struct caller *desk_take(struct port *port, int fd, const struct sockaddr *from, socklen_t from_len)
 {
     struct desk *desk = SLIST_FIRST(&port->desks);
     while (desk != NULL && desk->conns_count >= DESK_CONNECTIONS) {
@@ -193,17 +212,21 @@ void desk_take(struct port *port, int fd, const struct sockaddr *from, socklen_t
     desk = desk != NULL ? desk : open_desk(port);
     if (desk == NULL) {
         close(fd);
-    } else if (MHD_add_connection(desk->daemon, fd, from, from_len) == MHD_YES) {
-        line_up(&desk->source);
+        return NULL;
     }
+    if (MHD_add_connection(desk->daemon, fd, from, from_len) != MHD_YES) {
+        return NULL;
+    }
+    line_up(&desk->source);
+    return LIST_FIRST(&desk->callers);
 }
 
-bool desk_run_next(struct port *port)
+void desk_run_next(struct port *port)
 {
     MHD_UNSIGNED_LONG_LONG wait_ms;
     struct desk *desk = TAILQ_FIRST(&port->busy_desks);
     if (desk == NULL) {
-        return false;
+        return;
     }
     TAILQ_REMOVE(&port->busy_desks, desk, busy_link);
     desk->is_busy = false;
@@ -216,7 +239,6 @@ bool desk_run_next(struct port *port)
     if (MHD_get_timeout(desk->daemon, &wait_ms) == MHD_YES) {
         line_up(&desk->source);
     }
-    return true;
 }
 
 void desk_close_all(struct port *port)

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
+struct caller;
 struct port;
 
 enum {
@@ -16,10 +17,13 @@ enum {
     DESK_DESCRIPTORS = 2 /* beside those of its connections */
 };
 
-/* Gives a new connection to a desk with room, or closes it if no desk can be made. */
-void desk_take(struct port *port, int fd, const struct sockaddr *from, socklen_t from_len);
-/* Runs the desk whose work has waited longest. Returns false if none has any. */
-bool desk_run_next(struct port *port);
+/* Gives a new connection to a desk with room, or closes it and returns NULL. */
+struct caller *desk_take(struct port *port,
+                         int fd,
+                         const struct sockaddr *from,
+                         socklen_t from_len);
+/* Runs the desk whose work has waited longest. */
+void desk_run_next(struct port *port);
 void desk_close_all(struct port *port);
 
 #endif

@@ -24,8 +24,7 @@ struct exchange *exchange_new(struct caller *caller, const char *target)
     exchange->caller = caller;
     exchange->connection = caller->connection;
     address_format(&caller->quota->address, exchange->client_host);
-    exchange->principal =
-        principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), caller->quota->address.bytes);
+    exchange->principal = principal_hold(caller->nobody);
     arena_init(&exchange->arena, SIZE_MAX);
     arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = arena_copy(&exchange->arena, span_from_cstr(target));

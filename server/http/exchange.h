@@ -14,6 +14,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "rpc/arena.h"
 #include "rpc/buf.h"
@@ -21,6 +22,7 @@
 #include "server/core/facts/quotas.h"
 #include "server/http/query.h"
 #include "server/http/route.h"
+#include "server/login/login.h"
 #include "server/net/addresses.h"
 
 struct MHD_Connection;
@@ -46,6 +48,7 @@ struct exchange {
     struct arena json_arena;
     int64_t began_ms;
     bool is_begun;      /* incoming_head() has been called */
+    bool is_admitted;   /* and incoming_admit() */
     bool is_held;       /* it counts in port.held_count */
     bool is_suspended;  /* the coordinator works on the call, or a chore on the answer */
     bool was_suspended; /* the call may be in the log, even if it failed */
@@ -53,7 +56,13 @@ struct exchange {
     bool has_backup; /* it has set server_backups.is_in_transit; backup.c answers it */
     struct call call;
     char client_host[ADDRESS_TEXT_BYTES];
-    struct principal *principal; /* who sends the request */
+
+    /* Who sends the request (identity.h). */
+    struct principal *principal;
+    enum { PROOF_LASTING, PROOF_LISTED, PROOF_GRANT } proof; /* what may end while it waits */
+    struct login_grant grant;
+    struct login *login; /* NULL: it waits for none */
+    LIST_ENTRY(exchange) login_link;
 
     struct quotas_share share; /* its client's request_percentage (ration.h) */
     size_t charged_bytes;      /* its part of port.queued_bytes */

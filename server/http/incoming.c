@@ -9,14 +9,17 @@
 #include "server/core/groups/read.h"
 #include "server/http/answer.h"
 #include "server/http/caller.h"
+#include "server/http/clearance.h"
 #include "server/http/document.h"
 #include "server/http/exchange.h"
+#include "server/http/identity.h"
 #include "server/http/limits.h"
 #include "server/http/percent.h"
 #include "server/http/ration.h"
 #include "server/http/refusal.h"
 #include "server/http/route.h"
 #include "server/http/sender.h"
+#include "server/http/tunnel.h"
 #include "server/server.h"
 #include "server/system/backup_file.h"
 
@@ -98,31 +101,53 @@ static void refuse_body(struct exchange *exchange)
                  exchange->has_backup ? "the largest backup" : ".request.max.bytes");
 }
 
+/* Of the target; a query may follow behind its '?'. */
+static size_t path_len(const struct exchange *exchange)
+{
+    const uint8_t *mark = memchr(exchange->target.data, '?', exchange->target.len);
+    return mark == NULL ? exchange->target.len : (size_t)(mark - exchange->target.data);
+}
+
 void incoming_head(struct exchange *exchange, const char *method)
 {
+    const struct tunnel *tunnel = exchange->caller->tunnel;
     exchange->is_begun = true;
     exchange->method = copy_text(exchange, method, 64);
     look_at_client(exchange);
-    const uint8_t *mark = memchr(exchange->target.data, '?', exchange->target.len);
-    size_t len = mark == NULL ? exchange->target.len : (size_t)(mark - exchange->target.data);
-    struct span path = span_of(exchange->target.data, len);
-    find_route(exchange, path);
+    find_route(exchange, span_of(exchange->target.data, path_len(exchange)));
     if (!exchange->is_answered && exchange->caller->is_excess) {
         refusal_by_address(exchange);
     }
-    if (!exchange->is_answered && exchange->route->kind != ROUTE_PROBE &&
-        sender_names_other_host(exchange)) {
+    if (exchange->is_answered || exchange->route->needs.scope == ROUTE_ANYBODY ||
+        sender_names_other_host(exchange) ||
+        (strcmp(exchange->route->method, "GET") != 0 && sender_is_refused(exchange))) {
         return;
     }
-    if (!exchange->is_answered && strcmp(exchange->route->method, "GET") != 0 &&
-        sender_is_refused(exchange)) {
-        return;
+    if (tunnel != NULL && !tunnel_is_encrypted(tunnel)) {
+        refusal_by_tls(exchange);
+    } else if (!clearance_is_public(exchange)) {
+        identity_find(exchange);
     }
+}
+
+static bool is_stopped(struct exchange *exchange)
+{
+    if (exchange->server->driver.log == NULL) {
+        refusal_by_stop(exchange);
+    }
+    return exchange->is_answered;
+}
+
+void incoming_admit(struct exchange *exchange)
+{
+    size_t skip = path_len(exchange);
+    skip += skip < exchange->target.len;
+    exchange->is_admitted = true;
     if (!exchange->is_answered) {
-        size_t skip = mark == NULL ? len : len + 1;
         read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
     }
-    if (!exchange->is_answered && exchange->route->kind == ROUTE_UPLOAD) {
+    if (!exchange->is_answered && exchange->route->kind == ROUTE_UPLOAD && !is_stopped(exchange) &&
+        !clearance_refuse_route(exchange)) {
         exchange->route->begin(exchange);
     }
     const char *length = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
@@ -162,19 +187,21 @@ static void read_json(struct exchange *exchange, const void *response)
     }
 }
 
+/* A follower redirects before it asks for rights, since it may lack the newest rules. */
 static void serve(struct exchange *exchange)
 {
     const struct route *route = exchange->route;
+    bool is_local = route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD;
     if (exchange->body.len > 0 && !route_has_body(route)) {
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "A request with the method %s must not have a body here.", route->method);
-    } else if (route->kind == ROUTE_PROBE || route->kind == ROUTE_LOCAL ||
-               route->kind == ROUTE_UPLOAD) {
+    } else if ((!is_local && !exchange->query.is_stale && refusal_by_follower(exchange)) ||
+               clearance_refuse_route(exchange)) {
+        return;
+    } else if (is_local) {
         route->show(exchange, NULL);
     } else if (exchange->query.is_stale) {
         exchange_show_in_slices(exchange, route->show);
-    } else if (refusal_by_follower(exchange)) {
-        return;
     } else if (route->begin == NULL) {
         exchange_call(exchange, CALL_READ, 0, NULL);
     } else if (exchange->body.len > HTTP_SHORT_BODY_BYTES) {

@@ -7,8 +7,11 @@
 
 struct exchange;
 
-/* The request line and the headers are there. If this answers, the body is not read. */
+/* The request line and the headers are there. Finds the route and the sender. The exchange is
+ * suspended if the login takes time. */
 void incoming_head(struct exchange *exchange, const char *method);
+/* The login is over. If the exchange is answered after this, the body is not read. */
+void incoming_admit(struct exchange *exchange);
 /* A piece of the body. */
 void incoming_body(struct exchange *exchange, const char *data, size_t len);
 /* The request is complete. Afterwards the exchange is answered, or the coordinator has its call. */

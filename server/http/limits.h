@@ -15,6 +15,15 @@ enum {
     /* While all connections of a port are in use, one whose request has not arrived is closed after
      * this time. The request of a health probe arrives at once. */
     HTTP_SILENT_MS = 100,
+    /* TLS needs some round trips first, so it gets this time. An address with more connections than
+     * HTTP_FEW_CONNECTIONS does not, or it could keep the port full with unfinished handshakes. */
+    HTTP_SHAKING_MS = 2000,
+    HTTP_FEW_CONNECTIONS = 4,
+    /* The part of a port's connections that may wait for the check of a password or a token. One
+     * address gets half of that. Further such requests are answered with status 503. */
+    HTTP_LOGINS_PERCENT = 50,
+    /* The size of http.tokens.file. Of a longer one, no token counts. */
+    HTTP_TOKENS_BYTES = 256 << 10,
     /* Of the connections that an address must leave to others, it may use so many to hear status
      * 429. Further ones are closed at once, because silent ones would fill the port. */
     HTTP_EXCESS_PERCENT = 25,

@@ -44,6 +44,17 @@ static struct MHD_Response *response_of(struct exchange *exchange)
     return MHD_create_response_from_buffer(len, exchange->text.data, MHD_RESPMEM_PERSISTENT);
 }
 
+static void add_challenges(struct MHD_Response *response, const struct config_door *door)
+{
+    const char *name = MHD_HTTP_HEADER_WWW_AUTHENTICATE;
+    if (door->has_sasl) {
+        MHD_add_response_header(response, name, "Basic realm=\"Roster\", charset=\"UTF-8\"");
+        MHD_add_response_header(response, name, "Bearer realm=\"Roster\"");
+    } else {
+        MHD_add_response_header(response, name, "Certificate realm=\"Roster\"");
+    }
+}
+
 bool outgoing_queue(struct exchange *exchange)
 {
     if (!exchange_charge(exchange) && exchange->text.len > HTTP_PIECE_BYTES) {
@@ -69,6 +80,9 @@ bool outgoing_queue(struct exchange *exchange)
     if (exchange->policy != NULL) {
         MHD_add_response_header(response, "Content-Security-Policy", exchange->policy);
         MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    }
+    if (exchange->status == MHD_HTTP_UNAUTHORIZED) {
+        add_challenges(response, exchange->port->options.door);
     }
     if (exchange->retry_later || exchange->error == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
         char seconds[16];

@@ -8,8 +8,10 @@
 #include "rpc/ensure.h"
 #include "server/http/caller.h"
 #include "server/http/desk.h"
+#include "server/http/identity.h"
 #include "server/http/limits.h"
 #include "server/http/quota.h"
+#include "server/http/tunnel.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -76,6 +78,8 @@ static void accept_some(struct port_source *source)
             close(fd);
             port_note_limit(port, &port->counters.limit_connections_per_ip,
                             "max.connections.per.ip", port->options.connections_per_ip_max);
+        } else if (fd >= 0 && port->options.door->has_tls) {
+            tunnel_open(port, fd, (struct sockaddr *)&from, len);
         } else if (fd >= 0) {
             desk_take(port, fd, (struct sockaddr *)&from, len);
         } else if (errno == EAGAIN || errno == ECONNABORTED) {
@@ -100,7 +104,9 @@ static void end_late(struct port *port)
             return;
         }
         next = TAILQ_NEXT(caller, link);
-        if (is_late || !caller->is_served) {
+        bool may_shake = caller->tunnel != NULL && age_ms < HTTP_SHAKING_MS &&
+                         caller->quota->conns_count <= HTTP_FEW_CONNECTIONS;
+        if (is_late || (!caller->is_served && !may_shake)) {
             ++*(is_late ? &port->counters.limit_time : &port->counters.limit_silent);
             caller_end(caller);
             closed++;
@@ -128,14 +134,24 @@ static void on_alarm(void *ctx)
     set_alarm(ctx);
 }
 
+static bool has_work(const struct port *port)
+{
+    return !TAILQ_EMPTY(&port->busy_desks) || !TAILQ_EMPTY(&port->busy_tunnels);
+}
+
+/* One run of a desk serves many connections, so as many tunnels come between two. */
 static void run_desks(uv_idle_t *idle)
 {
     struct port *port = idle->data;
     size_t before = port->conns_count;
     int64_t end_us = clock_monotonic_us() + TURN_US;
-    while (desk_run_next(port) && clock_monotonic_us() < end_us) {
-    }
-    if (TAILQ_EMPTY(&port->busy_desks)) {
+    do {
+        for (int i = 0;
+             i < DESK_CONNECTIONS && tunnel_run_next(port) && clock_monotonic_us() < end_us; i++) {
+        }
+        desk_run_next(port);
+    } while (has_work(port) && clock_monotonic_us() < end_us);
+    if (!has_work(port)) {
         uv_idle_stop(idle);
     }
     if (port->conns_count < before) {
@@ -194,7 +210,10 @@ void port_open(struct port *port, struct server *server, const struct port_optio
 {
     *port = (struct port){.source = {accept_some}, .server = server, .options = *options, .fd = fd};
     TAILQ_INIT(&port->busy_desks);
+    TAILQ_INIT(&port->busy_tunnels);
     TAILQ_INIT(&port->timed);
+    tokens_open(&port->tokens, &server->loop,
+                options->door->has_sasl ? server->config->http_tokens_file : "");
     port->poll_set = epoll_create1(EPOLL_CLOEXEC);
     ensure(uv_poll_init(&server->loop, &port->poll, port->poll_set) == 0);
     ensure(uv_idle_init(&server->loop, &port->idle) == 0);
@@ -211,7 +230,15 @@ void port_open(struct port *port, struct server *server, const struct port_optio
 void port_close(struct port *port)
 {
     close(port->fd);
+    identity_end_waits(port);
     desk_close_all(port);
+    while (!TAILQ_EMPTY(&port->timed)) { /* their tunnels are left */
+        caller_end(TAILQ_FIRST(&port->timed));
+    }
+    while (tunnel_run_next(port)) {
+    }
+    tokens_close(&port->tokens);
+    buf_close(&port->scratch);
     ensure(port->conns_count == 0);
     table_close(&port->quotas);
     uv_close((uv_handle_t *)&port->poll, NULL);
@@ -223,5 +250,5 @@ void port_close(struct port *port)
 
 bool port_is_busy(const struct port *port)
 {
-    return port->held_count > 0 || !TAILQ_EMPTY(&port->busy_desks);
+    return port->held_count > 0 || has_work(port);
 }

@@ -5,7 +5,8 @@
  * listening socket and all desks are in one poll set, which the loop watches. Desks that have work
  * take turns, for about a millisecond in each turn of the loop.
  *
- * A port asks for no password, just as the clients' port does not. */
+ * Its door (config/config_door.h) says whether it speaks TLS (tunnel.h) and asks for a login
+ * (identity.h). clearance.h then says what the user may do. */
 #ifndef SERVER_HTTP_PORT_H
 #define SERVER_HTTP_PORT_H
 
@@ -15,9 +16,11 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "server/config/config_door.h"
 #include "server/config/endpoint.h"
 #include "server/core/facts/node.h"
 #include "server/core/store/table.h"
+#include "server/http/tokens.h"
 #include "server/net/addresses.h"
 #include "server/system/alarm.h"
 #include "server/system/log.h"
@@ -31,6 +34,7 @@ struct server;
     X(requests, "requests answered")                                                           \
     X(redirected, "requests sent to the leader")                                               \
     X(unavailable, "requests refused because there is no leader or no majority")               \
+    X(wrong_logins, "requests refused because the password or the token was wrong")            \
     X(limit_connections, "times that all connections were in use: the port's max.connections") \
     X(limit_silent, "silent connections closed to let others in: the port's max.connections")  \
     X(limit_time, "connections closed: the port's request.timeout.ms")                         \
@@ -48,14 +52,21 @@ struct port_counters {
 #undef X
 };
 
+struct port_address {
+    struct span host;
+    int32_t port;
+    bool has_tls;
+};
+
 struct port_options {
-    const char *name;           /* its configuration keys begin with this */
+    const char *name; /* its configuration keys begin with this */
+    const struct config_door *door;
     const struct route *routes; /* the last one has no method */
     void *owner;                /* for the views */
     const struct endpoint *at;
     const struct endpoint *advertised;
     /* Where another node has this port; the host is null if it has none. */
-    struct node_listener (*of_node)(const struct node *node);
+    struct port_address (*of_node)(const struct node *node);
     size_t connections_max;
     size_t connections_per_ip_max;
     size_t head_bytes; /* a connection's memory for the request line and the headers */
@@ -84,6 +95,11 @@ struct port {
     struct alarm alarm;
     SLIST_HEAD(, desk) desks;
     TAILQ_HEAD(, desk) busy_desks;
+    TAILQ_HEAD(, tunnel) busy_tunnels;
+    struct buf scratch; /* for one step of a tunnel or of a login */
+    LIST_HEAD(, exchange) logging_in;
+    size_t logins_count; /* of these */
+    struct tokens tokens;
     TAILQ_HEAD(, caller) timed; /* in the order in which their time ends */
     struct table quotas;        /* by address */
     size_t conns_count;
@@ -93,6 +109,8 @@ struct port {
     struct log_rate complaints; /* limits the lines that pass on the library's complaints */
     struct log_rate limits;
     struct log_rate hosts;
+    struct log_rate wrong_logins;
+    struct log_rate in_clear;
     struct log_rate strays; /* requests that have not reached their route */
 };
 
@@ -110,7 +128,7 @@ bool port_is_busy(const struct port *port);
 
 /* Adds [fd] to the poll set until it is closed. */
 void port_watch(struct port *port, int fd, uint32_t events, struct port_source *source);
-/* A desk has become busy. */
+/* A desk or a tunnel has become busy. */
 void port_wake(struct port *port);
 /* Counts that the limit [key] was reached, and says so in the log now and then. */
 void port_note_limit(struct port *port, uint64_t *counter, const char *key, size_t limit);

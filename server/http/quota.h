@@ -8,6 +8,7 @@ struct quota {
     struct address address;
     size_t conns_count;  /* that are served */
     size_t excess_count; /* further connections, which only wait for their refusal */
+    size_t logins_count; /* its part of port.logins_count */
     size_t queued_bytes; /* its part of port.queued_bytes */
 };
 

@@ -16,13 +16,13 @@
 
 static void redirect(struct exchange *exchange, const struct node *leader)
 {
-    struct node_listener at = exchange->port->options.of_node(leader);
+    struct port_address at = exchange->port->options.of_node(leader);
     size_t size = exchange->target.len + at.host.len + 32;
     char *location = arena_alloc(&exchange->arena, size);
     bool is_v6 = memchr(at.host.data, ':', at.host.len) != NULL;
-    snprintf(location, size, "http://%s%.*s%s:%d%.*s", is_v6 ? "[" : "", (int)at.host.len,
-             (const char *)at.host.data, is_v6 ? "]" : "", at.port, (int)exchange->target.len,
-             (const char *)exchange->target.data);
+    snprintf(location, size, "%s://%s%.*s%s:%d%.*s", at.has_tls ? "https" : "http",
+             is_v6 ? "[" : "", (int)at.host.len, (const char *)at.host.data, is_v6 ? "]" : "",
+             at.port, (int)exchange->target.len, (const char *)exchange->target.data);
     exchange->location = location;
     answer_error(exchange, MHD_HTTP_TEMPORARY_REDIRECT, KAFKA_NOT_CONTROLLER,
                  "Node %llu leads; follow the Location header.", (unsigned long long)leader->id);
@@ -31,7 +31,7 @@ static void redirect(struct exchange *exchange, const struct node *leader)
 /* Nodes on different machines have the same address if each listens on its own loopback. */
 static bool has_our_address(const struct port_options *port, const struct node *node)
 {
-    struct node_listener at = port->of_node(node);
+    struct port_address at = port->of_node(node);
     return at.port == port->advertised->port &&
            span_equal(at.host, span_from_cstr(port->advertised->host));
 }
@@ -83,6 +83,28 @@ bool refusal_by_follower(struct exchange *exchange)
 
 /* ---- This node cannot take the request now ---- */
 
+void refusal_by_tls(struct exchange *exchange)
+{
+    struct MHD_Connection *connection = exchange->connection;
+    const char *host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
+    bool has_secret =
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Authorization") != NULL;
+    log_limited(&exchange->port->in_clear, LOG_LEVEL_WARN,
+                "request_without_tls listener=%s client=%s has_credentials=%s",
+                exchange->port->options.name, exchange->client_host, has_secret ? "yes" : "no");
+    if (host != NULL && !has_secret) {
+        size_t size = strlen(host) + exchange->target.len + sizeof "https://";
+        char *location = arena_alloc(&exchange->arena, size);
+        snprintf(location, size, "https://%s%.*s", host, (int)exchange->target.len,
+                 (const char *)exchange->target.data);
+        exchange->location = location;
+    }
+    answer_error(exchange,
+                 exchange->location != NULL ? MHD_HTTP_TEMPORARY_REDIRECT : MHD_HTTP_BAD_REQUEST,
+                 KAFKA_INVALID_REQUEST, "This port speaks TLS, so write https:// for it.%s",
+                 has_secret ? " The password or token of this request was sent in the clear." : "");
+}
+
 void refusal_by_stop(struct exchange *exchange)
 {
     exchange->retry_later = true;
@@ -124,8 +146,22 @@ void refusal_by_memory(struct exchange *exchange)
 
 /* ---- The coordinator refuses ---- */
 
+struct span refusal_of_rights(int16_t code)
+{
+    bool is_denial = code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
+                     code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
+                     code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    return is_denial ? SPAN_LITERAL(
+                           "The user lacks a right for this. The leader's log names it, "
+                           "and rosterctl acl grants it.")
+                     : SPAN_NULL;
+}
+
 static unsigned status_of(const struct exchange *exchange, int16_t code)
 {
+    if (!span_is_null(refusal_of_rights(code))) {
+        return MHD_HTTP_FORBIDDEN;
+    }
     switch (code) {
         case KAFKA_GROUP_ID_NOT_FOUND:
         case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
@@ -180,6 +216,10 @@ void refusal_by_coordinator(struct exchange *exchange, int16_t code, struct span
             }
             break;
         default:
+            if (!span_is_null(refusal_of_rights(code))) {
+                message = span_is_null(exchange->call.denial) ? refusal_of_rights(code)
+                                                              : exchange->call.denial;
+            }
             if (span_is_empty(message)) {
                 message = SPAN_LITERAL("The request was refused; \"error\" says why.");
             }

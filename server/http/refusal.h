@@ -14,11 +14,18 @@ struct exchange;
  * if this node leads or is about to; then the exchange goes on. */
 bool refusal_by_follower(struct exchange *exchange);
 
+/* For a request without TLS to a port with TLS. Answers 307 with the same address under https, or
+ * 400 if the request has credentials: whoever has sent them in the clear must learn of it. */
+void refusal_by_tls(struct exchange *exchange);
+
 /* Answers 503, because this node is about to stop. */
 void refusal_by_stop(struct exchange *exchange);
 /* These answer 429 and name the limit: max.connections.per.ip, or queued.max.bytes. */
 void refusal_by_address(struct exchange *exchange);
 void refusal_by_memory(struct exchange *exchange);
+
+/* The message for an error by which the coordinator says that a right is missing, or null. */
+struct span refusal_of_rights(int16_t code);
 
 /* Answers with an error that the coordinator has given. If this node has lost leadership or its
  * majority, the client is sent to the leader or told to try again. Any other error gets the HTTP

@@ -6,18 +6,34 @@
 
 #include "rpc/arena.h"
 #include "rpc/span.h"
+#include "server/core/facts/acl.h"
 
 struct exchange;
 
 enum { ROUTE_PARTS = 3 };
 
 enum route_kind {
-    ROUTE_PROBE,  /* like ROUTE_LOCAL, but it tells nothing secret, so anybody may ask in any way */
     ROUTE_LOCAL,  /* any node answers from its own data, in show() */
     ROUTE_READ,   /* the leader answers in show(), after a majority has confirmed that it leads */
     ROUTE_UPLOAD, /* any node takes a file: begin() may refuse it unread, show() gets it */
     ROUTE_BEAT,   /* like ROUTE_WRITE, but frequent and harmless to repeat, so it is not audited */
     ROUTE_WRITE   /* the leader changes something: begin() makes the call, show() its answer */
+};
+
+/* On what a request needs a right. route_rows.h explains them. */
+enum route_scope {
+    ROUTE_CLUSTER,
+    ROUTE_METRICS,
+    ROUTE_GROUP,
+    ROUTE_TOPIC,
+    ROUTE_EACH_ITEM,
+    ROUTE_LOGIN,
+    ROUTE_ANYBODY
+};
+
+struct route_needs {
+    enum route_scope scope;
+    enum acl_operation operation;
 };
 
 struct route {
@@ -30,6 +46,7 @@ struct route {
     void (*begin)(struct exchange *exchange);
     /* Answers. [response]: the coordinator's, or NULL if there was no call. */
     void (*show)(struct exchange *exchange, const void *response);
+    struct route_needs needs;
 };
 
 /* Returns NULL if there is no such route. [allowed] then lists the methods of the path,

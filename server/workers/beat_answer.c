@@ -30,12 +30,13 @@ unsigned beat_answer_status(int16_t error)
         case KAFKA_REQUEST_TIMED_OUT:
             return 503;
         default:
-            return 409;
+            return span_is_null(refusal_of_rights(error)) ? 409 : 403;
     }
 }
 
 static struct span explain(int16_t error, struct span message)
 {
+    message = span_is_empty(message) ? refusal_of_rights(error) : message;
     if (!span_is_empty(message)) {
         return message;
     }

@@ -1,8 +1,10 @@
 #include "server/workers/listing.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/call/access.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/store/key.h"
 #include "server/core/worker/shard_id.h"
@@ -25,7 +27,7 @@ struct line {
 static void charge(void *data)
 {
     struct listing *listing = data;
-    size_t bytes = listing->arena.held + listing->text.len;
+    size_t bytes = listing->arena.held + listing->text.len + listing->topics.len;
     listing->all->bytes += bytes - listing->charged_bytes;
     listing->all->port->queued_bytes += bytes - listing->charged_bytes;
     listing->charged_bytes = bytes;
@@ -51,6 +53,19 @@ static bool is_of_shard(const void *line, const void *shard)
     return span_equal(((const struct line *)line)->shard, *(const struct span *)shard);
 }
 
+/* The table of shards also has a line for each topic, whose key ends with the slash. */
+static void note_topic(struct listing *listing, struct span shard)
+{
+    const uint8_t *slash = memchr(shard.data, '/', shard.len);
+    struct span topic = span_of(shard.data, (size_t)(slash - shard.data) + 1);
+    if (table_find(&listing->by_shard, key_hash(topic), is_of_shard, &topic) == NULL) {
+        struct line *line = arena_alloc(&listing->arena, sizeof *line);
+        line->shard = topic;
+        table_put(&listing->by_shard, key_hash(topic), line);
+        buf_append(&listing->topics, topic.data, topic.len);
+    }
+}
+
 /* [shard] lies in the listing's arena. */
 static void look_at(struct listing *listing, struct span shard, struct pace *pace)
 {
@@ -60,6 +75,9 @@ static void look_at(struct listing *listing, struct span shard, struct pace *pac
         line->shard = shard;
         table_put(&listing->by_shard, key_hash(shard), line);
         STAILQ_INSERT_TAIL(&listing->lines, line, link);
+        if (access_is_on(driver_access(&listing->all->port->server->driver))) {
+            note_topic(listing, shard);
+        }
     }
     struct buf *text = &listing->text;
     if (!owner_write(text, listing->board->all->state, listing->board->group, shard) &&
@@ -94,6 +112,7 @@ static bool collect(struct listing *listing, struct pace *pace)
 {
     const struct board *board = listing->board;
     const struct group *group = owner_group(board->all->state, board->group);
+    listing->topics.len = 0;
     listing->is_whole = listing->since == 0 || listing->since < board->floor;
     uint64_t place = listing->is_whole ? board_end(board) : board->first_place;
     if (listing->is_whole && group != NULL) {
@@ -237,6 +256,7 @@ void listing_release(struct listing *listing)
     if (--listing->users == 0) {
         withdraw(listing);
         disposal_buf(&server->loop, &listing->text);
+        disposal_buf(&server->loop, &listing->topics);
         charge(listing);
         board_release(listing->board, driver_now_ms(&server->driver));
         free(listing);

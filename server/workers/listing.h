@@ -26,6 +26,7 @@ struct listing {
     uint64_t version;
     int64_t current_ms; /* when that version was last known to be the newest */
     struct buf text;    /* the value of "owners", and the brace that ends the answer */
+    struct buf topics;  /* whose shards it may name, each followed by '/'; empty without rules */
     struct watchers waiting;
 
     int64_t users;

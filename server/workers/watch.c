@@ -1,13 +1,17 @@
 #include "server/workers/watch.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/access.h"
 #include "server/core/coordinator.h"
 #include "server/http/answer.h"
 #include "server/http/caller.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
+#include "server/http/identity.h"
 #include "server/http/refusal.h"
 #include "server/http/writer.h"
 #include "server/server.h"
@@ -18,6 +22,7 @@
 
 enum {
     WATCHERS_AT_ONCE = 128,
+    SHORT_TOPICS_BYTES = 128, /* if a listing's topics have more, a chore checks the rights */
     SWEEP_MS = 1000,
     /* A node that is so many election timeouts behind ends all waits with each sweep. Its watchers
      * then see behind_ms, and can ask another node. */
@@ -100,15 +105,34 @@ static void answer_briefly(const struct watcher *watcher)
     buf_append(&exchange->text, "}}", 2);
 }
 
+/* This may run as a chore. */
+static void show_listing(struct exchange *exchange, const void *unused)
+{
+    const struct listing *listing = ((const struct watcher *)exchange->context)->listing;
+    const struct driver *driver = &exchange->server->driver;
+    (void)unused;
+    for (struct span rest = buf_span(&listing->topics); rest.len > 0;) {
+        size_t len = (size_t)((const uint8_t *)memchr(rest.data, '/', rest.len) - rest.data);
+        if (clearance_refuse(exchange, ACL_DESCRIBE, ACL_TOPIC, span_of(rest.data, len))) {
+            return;
+        }
+        rest = span_of(rest.data + len + 1, rest.len - len - 1);
+        pace_steps(exchange->pace, ACCESS_STEPS);
+    }
+    bool is_newest = listing->version == listing->board->version && driver->log != NULL;
+    begin_answer(
+        exchange, listing->version, listing->is_whole ? 0 : listing->since,
+        is_newest ? raftlog_behind_ms(driver->log) : driver_now_ms(driver) - listing->current_ms);
+    exchange->tail = buf_span(&listing->text);
+}
+
 static void answer_listing(struct exchange *exchange, const struct listing *listing)
 {
-    const struct driver *driver = &exchange->server->driver;
-    if (listing->phase == LISTING_READY) {
-        bool is_newest = listing->version == listing->board->version;
-        begin_answer(exchange, listing->version, listing->is_whole ? 0 : listing->since,
-                     is_newest ? raftlog_behind_ms(driver->log)
-                               : driver_now_ms(driver) - listing->current_ms);
-        exchange->tail = buf_span(&listing->text);
+    if (listing->phase == LISTING_READY && listing->topics.len > SHORT_TOPICS_BYTES) {
+        exchange->hurry = NULL;
+        exchange_show_in_slices(exchange, show_listing);
+    } else if (listing->phase == LISTING_READY) {
+        show_listing(exchange, NULL);
     } else if (listing->phase == LISTING_TOO_LARGE) {
         refusal_by_memory(exchange);
     } else {
@@ -151,6 +175,13 @@ static void await_news(struct watcher *watcher)
     }
 }
 
+static bool may_watch(struct exchange *exchange)
+{
+    return !identity_has_ended(exchange) && !clearance_refuse_route(exchange) &&
+           !(asks_for_one(exchange) &&
+             clearance_refuse(exchange, ACL_DESCRIBE, ACL_TOPIC, exchange->parts[1]));
+}
+
 static void look_at(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
@@ -160,10 +191,8 @@ static void look_at(struct watcher *watcher)
         refusal_by_stop(exchange);
     } else if (!driver_has_caught_up(&exchange->server->driver)) {
         refuse(exchange, "This node has started and has not caught up yet. Ask another node.");
-    } else if (watcher->listing == NULL) {
-        await_news(watcher);
-    } else {
-        await_listing(watcher);
+    } else if (may_watch(exchange)) {
+        (watcher->listing == NULL ? await_news : await_listing)(watcher);
     }
     if (exchange->is_answered) {
         exchange_resume(exchange);
@@ -267,6 +296,17 @@ void watch_end_waits(struct watch *watch)
     }
 }
 
+/* After a change of the rules each watcher is looked at. Those who still may, go on waiting. */
+static void follow_rules(struct watch *watch)
+{
+    uint64_t rules = access_version(driver_access(&watch->server->driver));
+    for (struct board *board = TAILQ_FIRST(&watch->boards.used);
+         board != NULL && rules != watch->rules; board = TAILQ_NEXT(board, link)) {
+        make_all_due(&board->waiting);
+    }
+    watch->rules = rules;
+}
+
 static void sweep(void *ctx)
 {
     struct watch *watch = ctx;
@@ -276,6 +316,7 @@ static void sweep(void *ctx)
     if (watch->server->stop_phase != STOP_RUNNING || watch->boards.by_group.count == 0) {
         return;
     }
+    follow_rules(watch);
     if (driver_has_caught_up(driver) &&
         raftlog_behind_ms(driver->log) > STALE_ELECTIONS * driver->election_timeout_ms) {
         watch_end_waits(watch);

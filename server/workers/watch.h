@@ -2,7 +2,10 @@
  * it has applied, at once or when they have changed.
  *
  * A watcher waits at the group's board for news, then at a listing for its text. Whatever may end
- * its wait only makes it due. Each turn of the loop looks at some of those that are due. */
+ * its wait only makes it due. Each turn of the loop looks at some of those that are due.
+ *
+ * Each look checks the login and the rights again. A text is shared, so nothing can be left out of
+ * it: a watcher must have the right to see each of its topics, as in ConsumerGroupDescribe. */
 #ifndef SERVER_WORKERS_WATCH_H
 #define SERVER_WORKERS_WATCH_H
 
@@ -14,6 +17,7 @@ struct watch {
     struct server *server;
     struct watchers pausing; /* they have news, and wait for WORKERS_WATCH_PAUSE_MS */
     struct watchers due;
+    uint64_t rules; /* access_version() at the last sweep */
     uv_idle_t idle;
     struct alarm alarm;
 };

@@ -14,15 +14,17 @@ static const struct route routes[] = {
 #include "server/workers/routes.def"
     {0}};
 
-static struct node_listener of_node(const struct node *node)
+static struct port_address of_node(const struct node *node)
 {
-    return (struct node_listener){.host = node->workers_host, .port = node->workers_port};
+    return (struct port_address){
+        .host = node->workers_host, .port = node->workers_port, .has_tls = node->has_workers_tls};
 }
 
 /* Workers get the open files that are left, so a limit that was enough without them still is. */
 static int64_t connections_max(const struct config *config)
 {
-    int64_t desks = server_spare_descriptors(config) / (DESK_CONNECTIONS + DESK_DESCRIPTORS);
+    int64_t each = server_descriptors_of(&config->door[CONFIG_DOOR_WORKERS]);
+    int64_t desks = server_spare_descriptors(config) / (DESK_CONNECTIONS * each + DESK_DESCRIPTORS);
     int64_t most = desks * DESK_CONNECTIONS;
     return most < config->workers_connections_max ? most : config->workers_connections_max;
 }
@@ -88,6 +90,7 @@ void workers_open(struct workers *workers, struct server *server)
     int64_t per_ip = config->workers_connections_per_ip_max;
     const struct port_options options = {
         .name = "workers",
+        .door = &config->door[CONFIG_DOOR_WORKERS],
         .routes = routes,
         .owner = workers,
         .at = &config->workers,

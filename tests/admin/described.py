@@ -27,6 +27,11 @@ def operations(api):
                 yield method.upper(), path, operation, item.get("parameters", [])
 
 
+def needs_security(method, status):
+    """Only a secured cluster gives these answers. tests/security/test_http_rights.py has them."""
+    return int(status) == 401 or (method, int(status)) == ("GET", 403)
+
+
 class Described:
     """For a test case that sets DOCUMENT and TABLE, the paths of both files."""
 
@@ -58,7 +63,9 @@ class Described:
             self.assertTrue(schemas.resolve({"$ref": reference}), reference)
         for kind, parts in api["components"].items():
             for name in parts:
-                self.assertIn(f"#/components/{kind}/{name}", text)
+                is_scheme = kind == "securitySchemes"
+                self.assertIn(f'{{"{name}": []}}' if is_scheme else f"#/components/{kind}/{name}",
+                              text)
 
     def check(self, answer, method, path):
         operation = self.api["paths"][path][method.lower()]

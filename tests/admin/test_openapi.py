@@ -10,7 +10,7 @@ import ask
 import base
 import consumers
 import groups
-from described import Described, operations
+from described import Described, needs_security, operations
 
 
 class Conformance(Described, ask.AdminTest):
@@ -44,7 +44,9 @@ class Conformance(Described, ask.AdminTest):
                 query = "" if method in ("POST", "PUT") else query
                 self.ask(cluster, leader, method, path, b"[" if method in ("POST", "PUT") else None,
                          query)
-            if "403" in operation["responses"]:
+            if "421" in operation["responses"]:
+                self.ask(cluster, leader, method, path, headers={"Host": "other.example"})
+            if "403" in operation["responses"] and method != "GET":
                 self.ask(cluster, leader, method, path, self.body_for(method, path),
                          headers={"Origin": "http://other.example"})
             if "415" in operation["responses"]:
@@ -72,7 +74,7 @@ class Conformance(Described, ask.AdminTest):
             if i != leader:
                 cluster.kill(i, signal.SIGCONT)
         described = {(m, p, int(status)) for m, p, o, _ in operations(self.api)
-                     for status in o["responses"]}
+                     for status in o["responses"] if not needs_security(m, status)}
         self.assertEqual(described - self.seen, self.NOT_BROUGHT_ABOUT)
 
     # (method, path, status) that a test cannot cause with this cluster. test_backup.py,

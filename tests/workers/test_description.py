@@ -5,7 +5,7 @@ import uuid
 import door
 from door import ask
 
-from described import Described, operations
+from described import Described, needs_security, operations
 
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"
@@ -27,7 +27,7 @@ class Conformance(Described, door.Case):
 
     def having(self, status):
         return [(method, path) for method, path, operation, _ in operations(self.api)
-                if str(status) in operation["responses"]]
+                if str(status) in operation["responses"] and not needs_security(method, status)]
 
     def test_all(self):
         self.begin(settings={"group.consumer.migration.policy": "disabled"}, shards=8)
@@ -37,7 +37,8 @@ class Conformance(Described, door.Case):
         self.ask_throwaway()
         self.ask_follower()
         described = {(method, path, int(status)) for method, path, operation, _
-                     in operations(self.api) for status in operation["responses"]}
+                     in operations(self.api) for status in operation["responses"]
+                     if not needs_security(method, status)}
         # The admin port has the same views of shards, and its test causes these.
         self.assertEqual([row for row in sorted(described - self.seen)
                           if not (row[1].startswith(SHARDS) and row[2] in (404, 409, 504))], [])
@@ -75,6 +76,7 @@ class Conformance(Described, door.Case):
     def ask_wrongly(self):
         for status, how in ((400, {"query": "?what=1"}), (403, {"headers": {"Origin": "null"}}),
                             (413, {"body": b"", "headers": {"Content-Length": 1 << 30}}),
+                            (421, {"headers": {"Host": "other.example"}}),
                             (415, {"headers": {"Content-Length": 2}})):
             for method, path in self.having(status):
                 self.ask(status, method, path, **how)

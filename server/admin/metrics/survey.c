@@ -3,6 +3,7 @@
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/lowest.h"
 #include "server/core/call/room.h"
+#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
@@ -18,6 +19,7 @@ enum {
 __extension__ typedef __int128 lag_sum;
 
 struct surveyor {
+    const struct exchange *exchange;
     struct survey *survey;
     const struct state *state;
     const struct coordinator_limits *limits;
@@ -112,7 +114,7 @@ static struct survey_group sum_up(struct surveyor *s,
         if (topic != NULL) {
             struct lag lag = lag_of(topic, row->partition, row, s->wall_ms);
             add_lag(&sum, &lag);
-            if (keeps) {
+            if (keeps && clearance_shows(s->exchange, ACL_TOPIC, topic->name)) {
                 keep_partition(s, labels, topic, row->partition, lag);
             }
         }
@@ -149,9 +151,12 @@ static int32_t choose(struct surveyor *s, struct lowest *chosen)
         s->survey->omitted_groups++;
         s->survey->omitted_partitions += slot->facts->offsets.count;
         note_creator(s, slot->facts->creator);
+        bool is_shown = clearance_shows(s->exchange, ACL_GROUP, slot->facts->name);
         struct survey_group sum = sum_up(s, slot, NULL);
         s->omitted_lag += higher(sum.lag, 0);
-        lowest_offer(chosen, ~rank_of(&sum) << ID_BITS | id);
+        if (is_shown) {
+            lowest_offer(chosen, ~rank_of(&sum) << ID_BITS | id);
+        }
         pace_steps(s->pace, 2);
     }
     int32_t count = chosen->count;
@@ -193,6 +198,7 @@ const struct survey *survey_make(struct exchange *exchange)
 {
     const struct config *config = exchange->server->config;
     struct surveyor s = {
+        .exchange = exchange,
         .survey = arena_alloc(&exchange->arena, sizeof *s.survey),
         .limits = driver_limits(&exchange->server->driver),
         .state = exchange_state(exchange),

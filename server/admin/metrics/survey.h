@@ -3,7 +3,7 @@
  *
  * Only metrics.max.groups groups get series of their own. They are chosen by a coarse rank, and
  * within a rank the oldest come first. An exact order by lag would choose other groups in each
- * scrape, and fill Prometheus with short series. */
+ * scrape, and fill Prometheus with short series. A group that the user may not see is omitted. */
 #ifndef SERVER_ADMIN_METRICS_SURVEY_H
 #define SERVER_ADMIN_METRICS_SURVEY_H
 

@@ -18,9 +18,7 @@ export async function groups({ totals, nodes }, place) {
     h('h1', 'Groups'),
     h('p.lead', 'The members of a group share the work: each shard has one owner among them.'),
     figures({
-      Groups: number(totals.groups),
-      Members: number(totals.members),
-      Topics: number(totals.topics),
+      ...totals && { Groups: number(totals.groups), Members: number(totals.members), Topics: number(totals.topics) },
       'Nodes up': `${nodes.filter(node => node.is_up).length} of ${nodes.length}`,
     }),
     h('section',
@@ -32,7 +30,7 @@ export async function groups({ totals, nodes }, place) {
         'Kind.wide.faint': group => TYPES[group.type],
         'Members.number': group => number(group.member_count),
         'Saved positions.number.wide': group => number(group.offset_count),
-      }, totals.groups > 0 ? 'No group matches.' : 'No groups yet. Start a worker, and its group appears here.'),
+      }, !totals ? 'No group that you may see matches.' : totals.groups > 0 ? 'No group matches.' : 'No groups yet. Start a worker, and its group appears here.'),
       pager('pages', page.next)),
   ]
 }

@@ -9,7 +9,7 @@ const address = at => (at ? `${at.host.includes(':') ? `[${at.host}]` : at.host}
 const mebibytes = bytes => `${number(Math.ceil(bytes / 2 ** 20))} MiB`
 
 // The present view, served by another node.
-export const pageOf = node => `http://${address(node.admin)}/${location.hash}`
+export const pageOf = node => `${location.protocol}//${address(node.admin)}/${location.hash}`
 
 export function nodes(cluster, { text = '', role }) {
   const roleOf = node =>
@@ -23,7 +23,8 @@ export function nodes(cluster, { text = '', role }) {
     figures({
       Leader: cluster.leader === null ? 'None' : `Node ${cluster.leader}`,
       'Nodes up': `${cluster.nodes.filter(node => node.is_up).length} of ${all}`,
-      [`State, of ${mebibytes(cluster.totals.state_bytes_max)}`]: mebibytes(cluster.totals.state_bytes),
+      ...cluster.totals &&
+        { [`State, of ${mebibytes(cluster.totals.state_bytes_max)}`]: mebibytes(cluster.totals.state_bytes) },
       Version: cluster.own.version,
     }),
     h('section',

@@ -7,7 +7,7 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
-enum { CARD_VERSION = 0, PORT_MAX = 65535 };
+enum { CARD_VERSION = 0, PORT_MAX = 65535, ADMIN_TLS = 1, WORKERS_TLS = 2 };
 
 void node_encode_card(const struct node *node, struct buf *out)
 {
@@ -27,10 +27,16 @@ void node_encode_card(const struct node *node, struct buf *out)
         buf_put_span(out, SPAN_NULL);
     }
     if (node->feature_level > 0) {
+        int tls = node->has_admin_tls * ADMIN_TLS | node->has_workers_tls * WORKERS_TLS;
         buf_put_u8(out, (uint8_t)node->feature_level);
         if (!span_is_null(node->workers_host)) {
             buf_put_span(out, node->workers_host);
             buf_put_uvarint(out, (uint64_t)node->workers_port);
+        } else if (tls != 0) {
+            buf_put_span(out, SPAN_NULL);
+        }
+        if (tls != 0) {
+            buf_put_u8(out, (uint8_t)tls);
         }
     }
 }
@@ -80,11 +86,14 @@ static void read_card(struct reader *r, struct node *node, struct node_listener 
     node->feature_level = reader_left(r) > 0 ? reader_u8(r) : 0;
     /* Older releases accept whatever follows, so no mistake in it may refuse the card. */
     struct reader rest = *r;
-    struct span host = read_text(&rest, true);
-    int32_t port = read_port(&rest);
+    struct span host = read_text(&rest, false);
+    int32_t port = host.len > 0 ? read_port(&rest) : 0;
     if (!reader_is_failed(&rest)) {
-        node->workers_host = host;
+        int tls = reader_left(&rest) > 0 ? reader_u8(&rest) : 0;
+        node->workers_host = host.len > 0 ? host : SPAN_NULL;
         node->workers_port = port;
+        node->has_admin_tls = (tls & ADMIN_TLS) != 0;
+        node->has_workers_tls = (tls & WORKERS_TLS) != 0;
     }
 }
 

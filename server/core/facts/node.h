@@ -4,6 +4,7 @@
 #ifndef SERVER_CORE_FACTS_NODE_H
 #define SERVER_CORE_FACTS_NODE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/buf.h"
@@ -26,6 +27,7 @@ struct node {
     int32_t admin_port;
     struct span workers_host; /* the same of its port for workers */
     int32_t workers_port;
+    bool has_admin_tls, has_workers_tls;
     int32_t feature_level; /* the highest that its build supports */
 
     /* Bookkeeping. */
@@ -43,8 +45,10 @@ enum {
 /* Writes a card: version u8 (0), rack, number of listeners, and the name, host and port of each; if
  * there is an admin port, its host and port follow. A feature level above 0 comes next, as u8,
  * behind a null host if there is no admin port. Behind it stand the host and port for workers, if
- * there are any. Strings are written by buf_put_span(), numbers as uvarint. Readers ignore what
- * follows, which a later release may add. The node's id and card are not used. */
+ * there are any. If one of the two ports has TLS, a u8 follows, behind a null host if there is no
+ * port for workers: 1 for the admin port, plus 2 for the other. Strings are written by
+ * buf_put_span(), numbers as uvarint. Readers ignore what follows, which a later release may add.
+ * The node's id and card are not used. */
 void node_encode_card(const struct node *node, struct buf *out);
 
 /* Reads a card. The node is one allocation of malloc(); NULL: the card cannot be read. */

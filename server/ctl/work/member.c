@@ -14,6 +14,7 @@
 enum { REFUSED_PAUSE_MS = 500, PROBE_MS = 2000 };
 enum {
     STATUS_NOT_LOGGED_IN = 401,
+    STATUS_FORBIDDEN = 403,
     STATUS_NOT_FOUND = 404,
     STATUS_TOO_SLOW = 408,
     STATUS_NOT_NOW = 409,
@@ -134,8 +135,9 @@ static void on_answer(void *ctx, const struct link_answer *answer)
                   "(workers.listen, by default %d)\"",
                   nodes_address(answer->node), OPTIONS_PORT);
         worker_end(worker, WORK_USAGE, "wrong_port");
-    } else if (!member->has_failed && member->state == MEMBER_DECLARING) {
-        member->state = MEMBER_BEATING;
+    } else if (member->state == MEMBER_DECLARING &&
+               (!member->has_failed || answer->status == STATUS_FORBIDDEN)) {
+        member->state = MEMBER_BEATING; /* somebody with more rights may make the shard */
     } else if (!member->has_failed && json_object_get(answer->body, "valid_ms") != NULL) {
         take_beat(worker, answer->body);
     } else if (answer->status != 0) {

@@ -1,0 +1,104 @@
+#include "server/http/clearance.h"
+
+#include <microhttpd.h>
+
+#include "rpc/errors.h"
+#include "server/core/call/access.h"
+#include "server/http/answer.h"
+#include "server/http/exchange.h"
+#include "server/http/port.h"
+#include "server/server.h"
+
+/* A node that is so many election timeouts behind may lack a rule that allows. */
+enum { STALE_ELECTIONS = 4 };
+
+static const struct access *access_of(const struct exchange *exchange)
+{
+    return driver_access(&exchange->server->driver);
+}
+
+bool clearance_is_public(const struct exchange *exchange)
+{
+    enum route_scope scope = exchange->route->needs.scope;
+    return scope == ROUTE_ANYBODY ||
+           (scope == ROUTE_METRICS && exchange->server->config->has_public_metrics);
+}
+
+static void put_off(struct exchange *exchange)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+                 "This node is not sure of the rules now. Try again, or ask another node. A node "
+                 "without data or without a majority still serves those in super.users.");
+}
+
+/* Clients give up after 403, so only a node that knows the rules may say it. */
+static bool may_lack_rules(const struct driver *driver)
+{
+    if (driver->leader_id == driver->node_id) {
+        return !driver_is_leading(driver);
+    }
+    return driver->log == NULL ||
+           raftlog_behind_ms(driver->log) > STALE_ELECTIONS * driver->election_timeout_ms;
+}
+
+bool clearance_refuse(struct exchange *exchange,
+                      enum acl_operation operation,
+                      enum acl_resource resource,
+                      struct span name)
+{
+    const struct access *access = access_of(exchange);
+    struct span user = exchange->principal->name;
+    if (access_allows(access, exchange->principal, operation, resource, name)) {
+        return false;
+    }
+    if (may_lack_rules(&exchange->server->driver)) {
+        put_off(exchange);
+        return true;
+    }
+    access_check(access, exchange->principal, operation, resource, name); /* for the audit log */
+    answer_error(exchange, MHD_HTTP_FORBIDDEN, access_error(resource),
+                 "User:%.*s lacks the right %s on the %s \"%.*s\". rosterctl acl grants it.",
+                 (int)(user.len < 200 ? user.len : 200), (const char *)user.data,
+                 acl_word(ACL_FIELD_OPERATION, (int)operation),
+                 acl_word(ACL_FIELD_RESOURCE, (int)resource),
+                 (int)(name.len < 250 ? name.len : 250), (const char *)name.data);
+    return true;
+}
+
+bool clearance_refuse_route(struct exchange *exchange)
+{
+    const struct route_needs *needs = &exchange->route->needs;
+    if (access_is_super(access_of(exchange), exchange->principal) ||
+        clearance_is_public(exchange) || needs->scope == ROUTE_LOGIN) {
+        return false;
+    }
+    if (!driver_has_caught_up(&exchange->server->driver)) {
+        put_off(exchange); /* its facts may still have a rule that was deleted */
+        return true;
+    }
+    switch (needs->scope) {
+        case ROUTE_EACH_ITEM:
+            return false;
+        case ROUTE_GROUP:
+            return clearance_refuse(exchange, needs->operation, ACL_GROUP, exchange->parts[0]);
+        case ROUTE_TOPIC:
+            return clearance_refuse(exchange, needs->operation, ACL_TOPIC, exchange->parts[0]);
+        default:
+            return clearance_refuse(exchange, needs->operation, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    }
+}
+
+bool clearance_shows(const struct exchange *exchange, enum acl_resource resource, struct span name)
+{
+    const struct access *access = access_of(exchange);
+    if (access_is_super(access, exchange->principal) || clearance_is_public(exchange)) {
+        return true;
+    }
+    if (exchange->pace != NULL) {
+        exchange->pace->steps += ACCESS_STEPS;
+    }
+    /* Only the cluster is asked about in routes that a node serves before it has caught up. */
+    return (resource != ACL_CLUSTER || driver_has_caught_up(&exchange->server->driver)) &&
+           access_allows(access, exchange->principal, ACL_DESCRIBE, resource, name);
+}

@@ -1,0 +1,231 @@
+#include "server/http/identity.h"
+
+#include <microhttpd.h>
+#include <openssl/crypto.h>
+#include <string.h>
+#include <strings.h>
+
+#include "rpc/errors.h"
+#include "server/http/answer.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/http/limits.h"
+#include "server/http/quota.h"
+#include "server/http/refusal.h"
+#include "server/http/tunnel.h"
+#include "server/login/base64.h"
+#include "server/server.h"
+#include "server/system/audit_log.h"
+
+/* ---- The header ---- */
+
+/* What follows [scheme] in the Authorization header. It is null for any other scheme. */
+static struct span shown(const struct exchange *exchange, const char *scheme)
+{
+    const char *header = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+                                                     MHD_HTTP_HEADER_AUTHORIZATION);
+    size_t len = strlen(scheme);
+    return header != NULL && strncasecmp(header, scheme, len) == 0 && header[len] == ' '
+               ? endpoint_trim(span_from_cstr(header + len))
+               : SPAN_NULL;
+}
+
+/* [text] is "name:password" in base64. The claim borrows from [room]. */
+static bool read_basic(struct span text, struct buf *room, struct login_claim *claim)
+{
+    bool is_read = base64_read(room, text) && room->len > 0;
+    const uint8_t *colon = is_read ? memchr(room->data, ':', room->len) : NULL;
+    if (colon != NULL) {
+        size_t len = (size_t)(colon - room->data);
+        *claim = (struct login_claim){LOGIN_PASSWORD, span_of(room->data, len),
+                                      span_of(colon + 1, room->len - len - 1)};
+    }
+    return colon != NULL;
+}
+
+/* ---- Outcomes ---- */
+
+static void audit(const struct exchange *exchange,
+                  const char *how,
+                  const struct login_result *login)
+{
+    bool is_in = login->outcome == LOGIN_ACCEPTED;
+    audit_log_write(&(struct audit_event){
+        .kind = AUDIT_LOGIN,
+        .outcome = is_in ? AUDIT_DONE : AUDIT_FAILED,
+        .who = exchange->principal,
+        .claimed = is_in ? SPAN_NULL : login->name,
+        .door = span_from_cstr(exchange->port->options.name),
+        .client = span_from_cstr(exchange->agent),
+        .action = span_from_cstr(how),
+        .why = is_in ? SPAN_NULL : span_from_cstr(login->why),
+    });
+}
+
+/* The connection keeps its last user, who remembers what the rules have decided. */
+static void admit(struct exchange *exchange, const char *how, const struct login_result *login)
+{
+    struct caller *caller = exchange->caller;
+    bool is_new = caller->user == NULL || !span_equal(caller->user->name, login->name);
+    if (is_new) {
+        principal_release(caller->user);
+        caller->user = principal_new(login->name, caller->quota->address.bytes);
+    }
+    principal_release(exchange->principal);
+    exchange->principal = principal_hold(caller->user);
+    if (is_new) {
+        audit(exchange, how, login);
+    }
+}
+
+static void challenge(struct exchange *exchange, const char *message)
+{
+    answer_error(exchange, MHD_HTTP_UNAUTHORIZED, KAFKA_SASL_AUTHENTICATION_FAILED, "%s", message);
+}
+
+static void put_off(struct exchange *exchange, const char *why)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+                 "This node cannot check the login now (%s). Try again, or ask another node. A "
+                 "node without data or without a majority still takes a client certificate, or a "
+                 "token of http.tokens.file.",
+                 why);
+}
+
+static void conclude(struct exchange *exchange, const struct login_result *login)
+{
+    const char *how = span_is_null(shown(exchange, "Bearer")) ? "Basic" : "Bearer";
+    struct log_text name;
+    if (login->outcome == LOGIN_ACCEPTED) {
+        exchange->proof = PROOF_GRANT;
+        exchange->grant = login->grant;
+        admit(exchange, how, login);
+    } else if (login->outcome == LOGIN_UNDECIDED) {
+        put_off(exchange, login->why);
+    } else {
+        exchange->port->counters.wrong_logins++;
+        audit(exchange, how, login);
+        log_limited(&exchange->port->wrong_logins, LOG_LEVEL_WARN,
+                    "login_refused listener=%s user=\"%s\" client=%s mechanism=%s reason=%s",
+                    exchange->port->options.name, log_text(&name, login->name),
+                    exchange->client_host, how, login->why);
+        challenge(exchange, "The login has failed: the user, the password or the token is wrong.");
+    }
+}
+
+/* ---- Checks that take time ---- */
+
+static void end_wait(struct exchange *exchange)
+{
+    LIST_REMOVE(exchange, login_link);
+    exchange->port->logins_count--;
+    exchange->caller->quota->logins_count--;
+    exchange->login = NULL;
+    exchange->is_suspended = false;
+    caller_resume(exchange->caller);
+}
+
+static void on_checked(void *ctx, const struct login_result *login)
+{
+    conclude(ctx, login);
+    end_wait(ctx);
+}
+
+void identity_end_waits(struct port *port)
+{
+    for (struct exchange *exchange; (exchange = LIST_FIRST(&port->logging_in)) != NULL;) {
+        login_cancel(exchange->login);
+        refusal_by_stop(exchange);
+        end_wait(exchange);
+    }
+}
+
+/* A request that waits cannot be closed to let a probe in, so such requests get only a part. */
+static bool may_wait(const struct exchange *exchange)
+{
+    size_t most = exchange->port->options.connections_max * HTTP_LOGINS_PERCENT;
+    return exchange->port->logins_count * 100 < most &&
+           exchange->caller->quota->logins_count * 200 < most;
+}
+
+static void check(struct exchange *exchange, const struct login_claim *claim)
+{
+    struct server *server = exchange->server;
+    struct login_result login;
+    if (server->stop_phase == STOP_CLOSING) {
+        refusal_by_stop(exchange);
+    } else if (claim->kind == LOGIN_PASSWORD && !driver_has_caught_up(&server->driver)) {
+        put_off(exchange, "it does not know the users yet");
+    } else if (login_recall(server->logins, claim, &login)) {
+        conclude(exchange, &login);
+    } else if (!may_wait(exchange)) {
+        put_off(exchange, "too many logins wait");
+    } else {
+        exchange->login = login_check(server->logins, exchange->caller->quota->address.bytes, claim,
+                                      on_checked, exchange);
+        LIST_INSERT_HEAD(&exchange->port->logging_in, exchange, login_link);
+        exchange->port->logins_count++;
+        exchange->caller->quota->logins_count++;
+        exchange->is_suspended = true;
+    }
+}
+
+/* ---- The request ---- */
+
+/* Returns false if the request has neither a password nor a token. */
+static bool log_in(struct exchange *exchange)
+{
+    struct login_claim claim = {LOGIN_TOKEN, SPAN_EMPTY, shown(exchange, "Bearer")};
+    struct span basic = shown(exchange, "Basic");
+    struct span listed = tokens_find(&exchange->port->tokens, claim.secret);
+    struct buf *room = &exchange->port->scratch;
+    room->len = 0;
+    if (!span_is_null(listed)) {
+        exchange->proof = PROOF_LISTED;
+        admit(exchange, "Bearer", &(struct login_result){LOGIN_ACCEPTED, .name = listed});
+    } else if (!span_is_null(claim.secret)) {
+        check(exchange, &claim);
+    } else if (span_is_null(basic)) {
+        return false;
+    } else if (read_basic(basic, room, &claim)) {
+        check(exchange, &claim);
+        OPENSSL_cleanse(room->data, room->len);
+    } else {
+        challenge(exchange, "Basic must be followed by user:password in base64.");
+    }
+    return true;
+}
+
+void identity_find(struct exchange *exchange)
+{
+    const struct config_door *door = exchange->port->options.door;
+    const struct tunnel *tunnel = exchange->caller->tunnel;
+    bool is_required = tunnel != NULL && strcasecmp(door->ssl_client_auth, "required") == 0;
+    struct span certified = tunnel != NULL ? tunnel_user(tunnel) : SPAN_NULL;
+    if (is_required && !tunnel_has_certificate(tunnel)) {
+        challenge(exchange, "This port needs a client certificate (ssl.client.auth).");
+    } else if (door->has_sasl && log_in(exchange)) {
+        return;
+    } else if (door->has_sasl && (is_required || span_is_null(certified))) {
+        challenge(exchange,
+                  "This port needs a login: send a user and a password (Basic), or a token "
+                  "(Bearer).");
+    } else if (!span_is_null(certified)) {
+        admit(exchange, "certificate", &(struct login_result){LOGIN_ACCEPTED, .name = certified});
+    }
+}
+
+bool identity_has_ended(struct exchange *exchange)
+{
+    bool has_ended =
+        exchange->proof == PROOF_LISTED
+            ? !span_equal(tokens_find(&exchange->port->tokens, shown(exchange, "Bearer")),
+                          exchange->principal->name)
+            : exchange->proof == PROOF_GRANT &&
+                  !login_holds(exchange->server->logins, &exchange->grant);
+    if (has_ended) {
+        challenge(exchange, "The user was deleted, or the token has ended.");
+    }
+    return has_ended;
+}

@@ -1,0 +1,127 @@
+"""What the tests of secured HTTP ports share. The port for Kafka's clients stays plain.
+
+    class Story(doors.Case):
+        def test_x(self):
+            self.begin(tokens=["ann"])
+            self.grant(("ann", "read", "group", "crew"))
+            self.send("GET", "/v1/groups/crew", who=doors.bearer("ann")).status
+
+The users root (a super user) and bob have passwords. root has a token, too.
+"""
+
+import base64
+import hashlib
+import http.client
+import json
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "admin"))
+
+import ask  # noqa: E402
+import certificates  # noqa: E402
+import timing  # noqa: E402
+from test_ctl import OK, rosterctl  # noqa: E402
+
+WORKERS_PORTS = 80
+PASSWORDS = {"root": "a secret", "bob": "with:a colon"}
+
+
+def token(user):
+    return "token-" + user.encode().hex()
+
+
+def bearer(user):
+    return "Bearer " + token(user)
+
+
+def basic(user, password=None):
+    return "Basic " + base64.b64encode(f"{user}:{password or PASSWORDS[user]}".encode()).decode()
+
+
+class Link(http.client.HTTPSConnection):
+    def put(self, method, target, body=None, who=None, headers=None):
+        """Sends a request. answer() waits for its answer."""
+        head = {"Content-Type": "application/json", **({"Authorization": who} if who else {})}
+        content = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+        self.request(method, target, content, {**head, **(headers or {})})
+        return self
+
+    def answer(self):
+        response = self.getresponse()
+        return ask.Answer(response, response.read())
+
+
+class Case(ask.AdminTest):
+    def prepare(self, n=1, settings=None, tokens=()):
+        at = self.ports.base + 10 * len(self.clusters) + WORKERS_PORTS
+        self.cluster = self.make(n, workers_base=at)
+        self.files = self.cluster.directory
+        self.ca = certificates.Authority(self.files / "certificates")
+        self.context = self.ca.context()
+        self.list_tokens(*tokens)
+        self.cluster.reconfigure({
+            **self.ca.node().settings(), "admin.security.protocol": "SASL_SSL",
+            "workers.security.protocol": "SASL_SSL", "http.tokens.file": self.files / "tokens",
+            "scram.bootstrap.file": self.file("users", "".join(
+                f"{user}:{password}\n" for user, password in PASSWORDS.items())),
+            "authorizer.class.name": "StandardAuthorizer", "super.users": "User:root",
+            "ssl.principal.mapping.rules": "RULE:CN=(.*)/$1/", "shutdown.linger.ms": 0,
+            "connection.failed.authentication.delay.ms": 0, "admin.request.timeout.ms": 600_000,
+            "group.consumer.assignment.interval.ms": 0, "audit.log.file": self.files / "audit",
+            **(settings or {})})
+
+    def begin(self, n=1, settings=None, tokens=()):
+        self.prepare(n, settings, tokens)
+        self.node = self.cluster.start()
+        for i in self.cluster.ids:
+            self.wait(lambda: self.send("GET", "/readyz", node=i).status == 200, 20, "not ready")
+
+    def file(self, name, text):
+        certificates.write(self.files / name, text)
+        return str(self.files / name)
+
+    def list_tokens(self, *users):
+        self.file("tokens", "# a comment\n" + "".join(
+            f"{hashlib.sha256(token(user).encode()).hexdigest()} {user}\n"
+            for user in ("root", *users)))
+
+    def port(self, door="admin", node=None):
+        ports = self.cluster.admin_ports if door == "admin" else self.cluster.workers_ports
+        return ports[node or self.node]
+
+    def link(self, door="admin", node=None, context=None, source="127.0.0.1"):
+        link = Link("127.0.0.1", self.port(door, node), timeout=timing.REPLY_S,
+                    context=context or self.context, source_address=(source, 0))
+        self.addCleanup(link.close)
+        return link
+
+    def send(self, method, target, body=None, who=None, headers=None, **where):
+        link = self.link(**where)
+        try:
+            return link.put(method, target, body, who, headers).answer()
+        finally:
+            link.close()
+
+    def as_root(self, method, target, body=None, **where):
+        answer = self.send(method, target, body, bearer("root"), **where)
+        self.assertLess(answer.status, 300, answer)
+        return answer
+
+    def grant(self, *rights):
+        """Each right is (user, operation, type of resource, its name)."""
+        links = [self.link().put("POST", "/v1/acls", {
+            "user": user, "allow": [operation],
+            **({"cluster": True} if kind == "cluster" else {kind + "s": [name]})}, bearer("root"))
+            for user, operation, kind, name in rights]
+        for link in links:
+            answer = link.answer()
+            self.assertEqual(answer.status, 200, answer)
+            link.close()
+
+    def ctl(self, *words, status=OK, nodes=None, **environment):
+        """Returns all output."""
+        nodes = nodes or f"127.0.0.1:{self.port()}"
+        done = rosterctl("-b", nodes, "--timeout", 150, *words, timeout=400, **environment)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr

@@ -1,0 +1,185 @@
+"""TLS and logins on the admin port and the workers' port."""
+
+import os
+import select
+import socket
+import ssl
+import subprocess
+import unittest
+import uuid
+
+import doors
+from doors import ask, basic, bearer, certificates
+
+import base
+import timing
+
+
+class Logins(doors.Case):
+    def test_passwords_and_tokens(self):
+        self.begin()
+        nobody = self.send("GET", "/")
+        self.assertEqual([value.split()[0] for value in nobody.headers.get_all("WWW-Authenticate")],
+                         ["Basic", "Bearer"])
+        for who in ("Basic", "Basic !!!!", "Basic cm9vdA==", "Basic ====", "Digest x", "Bearer ",
+                    basic("root", "x" * 9000), basic("", "x")):
+            self.assertEqual(self.send("GET", "/", who=who).status, 401, who)
+        link = self.link()
+        for who, status in ((basic("root"), 200), (basic("bob"), 403), (bearer("root"), 200),
+                            (None, 401), ("bASIC" + basic("root")[5:], 200)):
+            self.assertEqual(link.put("GET", "/v1/backup", None, who).answer().status, status)
+
+        def checks():
+            return base.status(self.cluster, 1)["login_checks"]
+
+        before = checks()
+        for _ in range(10):
+            self.send("GET", "/v1/groups/g/owners", who=basic("bob"), door="workers")
+        self.assertEqual(checks(), before, "a known password costs no further check")
+        tricked = {"Origin": "https://other.example"}
+        for who in None, basic("root"):  # a 401 would make the browser ask for a password
+            self.assertEqual(self.send("POST", "/v1/topics", {"topic": "t"}, who, tricked).status,
+                             403)
+
+    def test_no_body_is_taken_before_the_login(self):
+        self.begin()
+        for who, status in (None, 401), (basic("root", "wrong"), 401), (basic("bob"), 403):
+            link = self.link().put("PUT", "/node/backup", None, who, {"Content-Length": "1000000"})
+            self.assertEqual(link.answer().status, status)
+
+    def test_certificates(self):
+        """The admin port requires one and has no SASL. For the other port it is one way in."""
+        self.begin(settings={"admin.security.protocol": "SSL", "ssl.client.auth": "required",
+                             "listener.name.workers.ssl.client.auth": "requested"})
+        root, ann = (self.ca.context(self.ca.client(name)) for name in ("root", "ann"))
+        for door, path in ("admin", "/v1/topics/t"), ("workers", "/v1/groups/g/owners"):
+            self.assertEqual(self.send("GET", "/readyz", door=door).status, 200)
+            self.assertEqual(self.send("GET", path, door=door).status, 401)
+            self.assertEqual(self.send("GET", path, door=door, context=ann).status, 403)
+            self.assertIn(self.send("GET", path, door=door, context=root).status, (200, 404))
+        self.assertEqual(self.send("GET", "/node", who=bearer("root")).status, 401)
+        self.assertEqual(self.send("GET", path, who=basic("bob"), door=door, context=root).status,
+                         403)
+        foreign = certificates.Authority(self.files / "other").client("root")
+        for certificate in foreign, self.ca.client("root", days=-1):
+            with self.assertRaises(OSError):
+                self.send("GET", "/node", context=self.ca.context(certificate))
+
+    def test_both_a_certificate_and_a_login_and_public_metrics(self):
+        self.begin(settings={"listener.name.admin.ssl.client.auth": "required",
+                             "metrics.public": "true"})
+        root = self.ca.context(self.ca.client("root"))
+        self.assertEqual([self.send("GET", "/node", who=who, context=context).status
+                          for who in (None, bearer("root")) for context in (None, root)],
+                         [401, 401, 401, 200])
+        self.assertEqual(self.send("GET", "/metrics").status, 200)
+
+    def test_a_node_that_has_not_caught_up(self):
+        self.prepare(3, tokens=["ann"])
+        self.node = 1
+        self.cluster.spawn(1)
+        self.wait_log(self.cluster, 1, "listening listener=workers")
+        self.assertEqual([self.send("GET", "/node/log", who=who).status
+                          for who in (basic("root"), basic("root", "x"), bearer("ann"),
+                                      bearer("root"), None)], [503, 503, 503, 200, 401])
+
+    def test_the_file_of_tokens(self):
+        self.begin(tokens=["ann"])
+        good = (self.files / "tokens").read_text().splitlines(True)[1]
+
+        def check(text):
+            self.file("tokens", text)
+            return subprocess.run([base.ROSTERD, "--config", self.cluster.config(1),
+                                   "--check-config"], capture_output=True, text=True).stderr
+
+        self.assertEqual(check(good.ljust(256 << 10)), "")
+        self.assertIn("longer than 256 KiB", check(good.ljust((256 << 10) + 1)))
+        self.assertIn("tokens:2: write the token's SHA-256", check(good + "a-token ann\n"))
+        self.wait_log(self.cluster, 1, "tokens_incomplete count=1", 2)
+        self.assertEqual([self.send("GET", "/node", who=bearer(user)).status
+                          for user in ("root", "ann")], [200, 401])
+
+
+class Tunnels(doors.Case):
+    def dial(self, source="127.0.0.1"):
+        return self.enterContext(socket.create_connection(
+            ("127.0.0.1", self.port()), timing.REPLY_S, (source, 0)))
+
+    def descriptors(self):
+        return sum(os.readlink(path).startswith("socket:") for path in
+                   os.scandir(f"/proc/{self.cluster.pid(1)}/fd") if os.path.exists(path))
+
+    def test_a_client_without_tls(self):
+        self.begin()
+        self.assertEqual(ask.send(self.port(), "GET", "/livez").status, 200)
+        moved = ask.send(self.port(), "GET", "/v1/topics?limit=1")
+        self.assertEqual((moved.status, moved.headers["Location"]),
+                         (307, f"https://127.0.0.1:{self.port()}/v1/topics?limit=1"))
+        told = ask.send(self.port(), "GET", "/node", headers={"Authorization": bearer("root")})
+        self.assertEqual(told.status, 400)
+        self.assertIn("sent in the clear", told.json["message"])
+        self.wait_log(self.cluster, 1, "request_without_tls listener=admin")
+
+    def test_a_slow_reader_gets_everything(self):
+        self.begin()
+        whole = self.as_root("GET", "/openapi.json").body
+        one = self.context.wrap_socket(self.dial(), server_hostname="localhost")
+        head = f"GET /openapi.json HTTP/1.1\r\nHost: x\r\nAuthorization: {bearer('root')}\r\n"
+        one.sendall((f"{head}\r\n" * 99 + f"{head}Connection: close\r\n\r\n").encode())
+
+        def answered():
+            return int(base.status(self.cluster, 1)["admin_requests"])
+
+        self.wait(lambda: 10 < answered() == answered(), 20, "the node does not come to rest")
+        self.assertLess(answered(), 100, "the node has kept answers that nobody reads")
+        with one, one.makefile("rb") as stream:
+            self.assertEqual(stream.read().count(whole), 100)
+
+    def test_a_large_body_and_a_client_that_hangs_up(self):
+        self.begin()
+        self.as_root("PUT", "/v1/topics/t/shards/a", {})
+        path = f"/v1/groups/g/members/{uuid.uuid4()}"
+        beat = b'{"version": 0, "topics": ["t"], "wait_ms": 0' + b" " * 1_000_000 + b"}"
+        self.as_root("PUT", path, beat, door="workers")
+        before = self.descriptors()
+        links = [self.link("workers").put("GET", "/v1/groups/x/owners?version=999999&wait_ms=25000",
+                                          None, bearer("root")) for _ in range(5)]
+        self.assertGreater(self.descriptors(), before)
+        for link in links:
+            link.close()
+        self.wait(lambda: self.descriptors() <= before, 15 / timing.PATIENCE, "they are held")
+
+    def test_unfinished_handshakes_keep_nobody_out(self):
+        self.begin(settings={"admin.max.connections": 8})
+        hello = ssl.MemoryBIO()
+        with self.assertRaises(ssl.SSLWantReadError):
+            self.context.wrap_bio(ssl.MemoryBIO(), hello, server_hostname="x").do_handshake()
+        hello = hello.read()
+        for i in range(40):
+            self.dial("127.0.0.2").sendall((hello, hello[:9], b"", b"\x16" * 99)[i % 4])
+        self.assertEqual(self.send("GET", "/livez").status, 200)
+
+    def test_logins_that_wait_get_only_a_part_of_the_port(self):
+        self.begin(settings={"admin.max.connections": 8,
+                             "connection.failed.authentication.delay.ms": 3000})
+
+        def guess(source, count):
+            """Returns the status of the first answer."""
+            links = {link.sock: link for link in (
+                self.link(source=source).put("GET", "/", None, basic("bob", "x"))
+                for _ in range(count))}
+            while True:
+                for sock in select.select(list(links), [], [])[0]:
+                    sock.setblocking(False)
+                    try:
+                        return int(sock.recv(12)[9:])
+                    except ssl.SSLWantReadError:
+                        continue  # only a ticket has come
+
+        self.assertEqual([guess("127.0.0.2", 3), guess("127.0.0.3", 3), guess("127.0.0.4", 1)],
+                         [503] * 3)
+        self.assertEqual(self.send("GET", "/livez").status, 200)
+
+
+if __name__ == "__main__":
+    unittest.main()
