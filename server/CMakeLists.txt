@@ -1,6 +1,7 @@
 # The APIs that any node answers by itself.
 add_library(local STATIC
     local/api_versions.c
+    local/describe_acls.c
     local/describe_client_quotas.c
     local/describe_cluster.c
     local/describe_configs.c

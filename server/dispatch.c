@@ -346,7 +346,7 @@ static void begin(struct errand *errand)
     }
     if (request->call.is_large || request->api->key == API_Metadata ||
         request->api->key == API_DescribeUserScramCredentials ||
-        request->api->key == API_DescribeClientQuotas) {
+        request->api->key == API_DescribeAcls || request->api->key == API_DescribeClientQuotas) {
         /* Of the local APIs, only these can ask for much in few bytes. */
         conn_pipeline_hold(request->conn, true);
         begin_chore(errand, &taking_in);

@@ -30,6 +30,9 @@ add_library(admin STATIC
     quotas.c
     shard_change.c
     shard_holders.c
+    grant.c
+    rights.c
+    roles.c
     shards.c
     topic.c
     topic_change.c

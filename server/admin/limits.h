@@ -17,6 +17,8 @@ enum {
     ADMIN_SCRAPES = 4,
     /* Shards that one request seals, or whose ends it reports. */
     ADMIN_CHANGED_SHARDS = 5000,
+    /* Groups, and topics, that one request gives or takes rights on. */
+    ADMIN_GRANTED_NAMES = 1000,
     /* A connection's memory for the request line (longer: status 414) and headers (431). */
     ADMIN_HEAD_BYTES = 16384,
 };

@@ -47,6 +47,9 @@ view users_one_show;
 view users_change_show;
 view quotas_show;
 view quotas_change_show;
+view rights_show;
+view rights_add_show;
+view rights_remove_show;
 
 typedef void begin(struct exchange *exchange);
 
@@ -73,5 +76,7 @@ begin users_add_begin;
 begin users_password_begin;
 begin users_delete_begin;
 begin quotas_change_begin;
+begin rights_add_begin;
+begin rights_remove_begin;
 
 #endif

@@ -6,8 +6,11 @@ add_library(core STATIC
     nodes.c
     raise_level.c
     takeover.c
+    access/acl_change.c
     access/change_users.c
     access/alter_client_quotas.c
+    access/create_acls.c
+    access/delete_acls.c
     apply/apply.c
     apply/apply_acl.c
     apply/apply_consumer.c
@@ -91,6 +94,7 @@ add_library(core STATIC
     consumer/loads.c
     consumer/patterns.c
     consumer/reconcile.c
+    consumer/screen.c
     consumer/target.c
     consumer/topic_changes.c
     consumer/wait.c

@@ -51,7 +51,6 @@ enum {
                                        * INVALID_REQUEST answers each further filter */
     LIMIT_WITNESSES = 8,              /* none: principals whose rights narrow the matches of a
                                        * regular expression (consumer/screen.h) */
-    LIMIT_SLICE_QUESTIONS = 1000,     /* none: one turn asks the authorizer so often for that */
 
     /* Balance by load (consumer/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* after a join or a takeover no shard moves for its load */

@@ -26,6 +26,7 @@ add_executable(rosterctl
     quota.c
     recover.c
     restore.c
+    rights.c
     shards.c
     suggestion.c
     table.c

@@ -43,6 +43,12 @@ enum {
     OPTION_WITHOUT,
     OPTION_NEW_PASSWORD_FILE,
     OPTION_GENERATE,
+    OPTION_ROLE,
+    OPTION_ALLOW,
+    OPTION_DENY,
+    OPTION_GROUP,
+    OPTION_HOST,
+    OPTION_CLUSTER,
     OPTION_EXECUTE,
     OPTION_FORCE,
     OPTION_TIMEOUT,
@@ -63,6 +69,12 @@ static const struct option options[] = {
     {"without", required_argument, NULL, OPTION_WITHOUT},
     {"new-password-file", required_argument, NULL, OPTION_NEW_PASSWORD_FILE},
     {"generate", no_argument, NULL, OPTION_GENERATE},
+    {"role", required_argument, NULL, OPTION_ROLE},
+    {"allow", required_argument, NULL, OPTION_ALLOW},
+    {"deny", required_argument, NULL, OPTION_DENY},
+    {"group", required_argument, NULL, OPTION_GROUP},
+    {"host", required_argument, NULL, OPTION_HOST},
+    {"cluster", no_argument, NULL, OPTION_CLUSTER},
     {"execute", no_argument, NULL, OPTION_EXECUTE},
     {"force", no_argument, NULL, OPTION_FORCE},
     CREDENTIALS_OPTIONS,
@@ -100,6 +112,11 @@ static void print_help(void)
         "      --without MEMBER           plans as if this member had left\n"
         "      --new-password-file FILE   has a user's new password; otherwise stdin has it\n"
         "      --generate                 makes a user's new password, and prints it once\n"
+        "      --role ROLE                the rights of a worker, an operator or a monitor\n"
+        "      --allow, --deny OPERATION,…  read, describe, create, alter, delete, all, …\n"
+        "      --group, --topic NAME,…    what the rights are on; 'crawl-*' is a prefix\n"
+        "      --cluster                  the rights are on the cluster\n"
+        "      --host ADDRESS[/BITS]      they hold only for clients with these addresses\n"
         "      --execute                  makes seek and import change what they show\n"
         "      --force                    deletes a topic with the offsets of its groups;\n"
         "                                 allows a risky change of nodes, and a doubtful\n"
@@ -134,10 +151,58 @@ struct line {
     bool is_over; /* --help or --version was given */
 };
 
+/* The field of an option whose value is a text; NULL: it is another option. */
+static const char **text_of(struct ctl *ctl, int option)
+{
+    switch (option) {
+        case OPTION_PREFIX:
+            return &ctl->prefix;
+        case OPTION_STATE:
+            return &ctl->state;
+        case OPTION_TYPE:
+            return &ctl->type;
+        case OPTION_TOPIC:
+            return &ctl->topic;
+        case OPTION_CHILDREN:
+            return &ctl->children;
+        case OPTION_WEIGHT:
+            return &ctl->weight;
+        case OPTION_WITHOUT:
+            return &ctl->without;
+        case OPTION_ROLE:
+            return &ctl->role;
+        case OPTION_ALLOW:
+            return &ctl->allow;
+        case OPTION_DENY:
+            return &ctl->deny;
+        case OPTION_GROUP:
+            return &ctl->group;
+        case OPTION_HOST:
+            return &ctl->host;
+        default:
+            return NULL;
+    }
+}
+
+/* A second value would replace the first unnoticed. */
+static bool take_text(const char **text, const char *name)
+{
+    if (*text != NULL) {
+        ctl_complain("give --%s only once; where it takes several values, commas separate them",
+                     name);
+        return false;
+    }
+    *text = optarg;
+    return true;
+}
+
 static bool take_option(struct line *line, int option, int index)
 {
     if (option >= OPTION_PREFIX && option < OPTION_TIMEOUT) {
         line->given[option - OPTION_PREFIX] = options[index].name;
+    }
+    if (text_of(&line->ctl, option) != NULL) {
+        return take_text(text_of(&line->ctl, option), options[index].name);
     }
     switch (option) {
         case 'b':
@@ -158,26 +223,8 @@ static bool take_option(struct line *line, int option, int index)
             }
             line->ctl.timeout_s = line->timeout_s;
             return true;
-        case OPTION_PREFIX:
-            line->ctl.prefix = optarg;
-            return true;
-        case OPTION_STATE:
-            line->ctl.state = optarg;
-            return true;
-        case OPTION_TYPE:
-            line->ctl.type = optarg;
-            return true;
-        case OPTION_TOPIC:
-            line->ctl.topic = optarg;
-            return true;
-        case OPTION_CHILDREN:
-            line->ctl.children = optarg;
-            return true;
-        case OPTION_WEIGHT:
-            line->ctl.weight = optarg;
-            return true;
-        case OPTION_WITHOUT:
-            line->ctl.without = optarg;
+        case OPTION_CLUSTER:
+            line->ctl.is_cluster = true;
             return true;
         case OPTION_NEW_PASSWORD_FILE:
             line->ctl.new_password_file = optarg;

@@ -6,6 +6,7 @@
 #include "server/ctl/ctl.h"
 #include "server/ctl/list.h"
 #include "server/ctl/password.h"
+#include "server/ctl/rights.h"
 
 /* A generated password is all that stdout gets, so a script can take it from there. */
 static void report(const struct ctl *ctl, const char *user, const char *password, const char *done)
@@ -53,7 +54,12 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_n
 enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
-    return set_password(ctl, argv[0], true);
+    if (ctl->role == NULL && (ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL)) {
+        ctl_complain("--group, --topic and --host need a --role");
+        return CTL_USAGE;
+    }
+    enum ctl_status status = set_password(ctl, argv[0], true);
+    return status == CTL_OK ? rights_welcome(ctl, argv[0]) : status;
 }
 
 enum ctl_status user_passwd_run(struct ctl *ctl, int argc, char **argv)
@@ -72,6 +78,7 @@ enum ctl_status user_delete_run(struct ctl *ctl, int argc, char **argv)
     json_decref(answer);
     if (status == CTL_OK) {
         ctl_print_done(ctl, "user", argv[0], "deleted");
+        status = rights_dismiss(ctl, argv[0]);
     }
     return status;
 }

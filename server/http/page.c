@@ -13,7 +13,9 @@ static void put(struct exchange *exchange, json_t *value)
     size_t before = exchange->text.len;
     writer_separate(&exchange->text);
     shape_write(&exchange->text, value);
-    exchange->pace->steps += (int64_t)(exchange->text.len - before) / STEP_BYTES;
+    if (exchange->pace != NULL) {
+        exchange->pace->steps += (int64_t)(exchange->text.len - before) / STEP_BYTES;
+    }
 }
 
 static void put_name(struct exchange *exchange, const char *name)

@@ -123,6 +123,8 @@ class Conformance(Described, ask.AdminTest):
             return {"at": "latest"}
         if path.startswith("/v1/users") and method in ("POST", "PUT"):
             return {"password": "p", **({"user": topic} if method == "POST" else {})}
+        if path.startswith("/v1/acls") and method == "POST":
+            return {"user": topic, "role": "monitor"}
         if path.endswith("/feature-level"):
             return {"level": 3 if topic == "new" else 4}
         if path.endswith("/partitions"):
@@ -201,6 +203,8 @@ class Conformance(Described, ask.AdminTest):
         for method, path, status, names in (
                 ("PUT", "/v1/cluster/feature-level", 204, {}),
                 ("POST", "/v1/topics", 201, {}),
+                ("POST", "/v1/acls", 200, {}),
+                ("POST", "/v1/acls/delete", 200, {}),
                 ("POST", "/v1/users", 201, {}),
                 ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
                 ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),

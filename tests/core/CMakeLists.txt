@@ -29,7 +29,7 @@ target_link_options(core_allocations INTERFACE
 
 core_test(store test_deadline.c test_ids.c test_table.c)
 core_test(records test_record.c)
-core_test(facts test_flooding.c test_offsets.c test_run_set.c test_runs.c test_state_hash.c)
+core_test(facts test_acls.c test_flooding.c test_offsets.c test_run_set.c test_runs.c test_state_hash.c)
 core_test(apply
     test_commits.c
     test_consumer_current.c
@@ -43,7 +43,7 @@ core_test(apply
     test_timeline.c
     test_users.c)
 core_test(snapshot test_snapshot.c)
-core_test(call test_call_list.c test_effect.c)
+core_test(call test_access.c test_call_list.c test_effect.c)
 core_test(offsets test_past.c)
 core_test(live test_member_id.c)
 core_test(consumer test_job.c test_reconcile.c)
@@ -120,3 +120,7 @@ add_executable(measure_facts EXCLUDE_FROM_ALL apply/measure_facts.c)
 target_link_libraries(measure_facts PRIVATE core)
 add_executable(measure_consumers EXCLUDE_FROM_ALL apply/measure_consumers.c)
 target_link_libraries(measure_consumers PRIVATE core)
+
+# For tests/security/oracle.
+add_executable(answer_questions EXCLUDE_FROM_ALL call/answer_questions.c)
+target_link_libraries(answer_questions PRIVATE core_trial core)

@@ -8,6 +8,7 @@ those of the full form.
 """
 
 import collections
+import contextlib
 import functools
 import http.client
 import json
@@ -15,6 +16,7 @@ import socket
 import struct
 import time
 
+import acls
 import consumers
 import groups
 import logins
@@ -245,6 +247,31 @@ def _(e, measured):
     body = string(group) + partitions(e, b"")
     with measured():
         e.send(groups.OFFSET_DELETE, 0, body)
+
+
+# ACLs
+
+
+def with_acls(what, e, measured):
+    """Each new ACL comes before all others, which is the longest way into their array."""
+    names = [f"{i:05}".rjust(249, "t") for i in reversed(range(AT_ONCE * e.part(CHANGES)))]
+    lists = [array(acls.encode(acls.allow("u" * 500, acls.READ, acls.TOPIC, name)) for name in some)
+             for some in batches(e, names)]
+    nothing = acls.encode(acls.Acl(name="t" * 249, pattern=acls.MATCH))
+    for step, key, bodies in (
+            ("1,000 ACLs each", acls.CREATE_ACLS, lists),
+            ("16,000 ACLs", acls.DESCRIBE_ACLS, acls.encode(acls.Acl())),
+            ("1,000 filters that look at all", acls.DELETE_ACLS, array([nothing] * CHANGES)),
+            ("1,000 ACLs each", acls.DELETE_ACLS, lists[::-1])):
+        with measured() if (key, step) == what else contextlib.nullcontext():
+            e.send(key, 1, bodies)
+
+
+for api, *what in (("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
+                   ("DescribeAcls", acls.DESCRIBE_ACLS, "16,000 ACLs"),
+                   ("DeleteAcls", acls.DELETE_ACLS, "1,000 filters that look at all"),
+                   ("DeleteAcls", acls.DELETE_ACLS, "1,000 ACLs each")):
+    attack(api, what[1])(functools.partial(with_acls, tuple(what)))
 
 
 # Large groups

@@ -79,6 +79,8 @@ static const struct {
     {"create_partitions", API_CreatePartitions},
     {"consumer_heartbeat", API_ConsumerGroupHeartbeat},
     {"consumer_describe", API_ConsumerGroupDescribe},
+    {"create_acls", API_CreateAcls},
+    {"delete_acls", API_DeleteAcls},
     {"split", SHARD_CALL_ShardSplit},
     {"merge", SHARD_CALL_ShardMerge},
     {"seal", SHARD_CALL_ShardSeal},
@@ -140,6 +142,9 @@ static void run_request(struct command *cmd, int16_t key)
         } else if (parse_prefix(&cmd->p, "host=")) {
             call->call.client_host = arena_copy(&call->arena, parse_text(&cmd->p));
             any = true;
+        } else if (parse_prefix(&cmd->p, "user=")) {
+            call->call.principal = world_principal(cmd->w, parse_text(&cmd->p));
+            any = true;
         }
     }
     call->call.is_operator = span_equal(call->call.client_id, SPAN_LITERAL("operator"));
@@ -191,6 +196,51 @@ static void run_untopic(struct command *cmd)
     record_append(&records, RECORD_TOPIC_DELETED, &record);
     world_append(cmd->w, buf_span(&records));
     buf_close(&records);
+}
+
+static void run_rules(struct command *cmd)
+{
+    cmd->w->limits.access = (struct access_policy){.is_on = true, .super_users = "User:root"};
+    cmd->w->limits.spread_ms = 100;
+    if (cmd->w->is_started) {
+        parse_fail(&cmd->p, "it is too late");
+    }
+}
+
+static void append_acl(struct command *cmd, enum acl_permission permission, bool is_deleted)
+{
+    char principal[64];
+    struct buf records = BUF_EMPTY;
+    struct acl acl = {.permission = (int8_t)permission, .host = ACL_WILDCARD};
+    snprintf(principal, sizeof principal, "User:%s", cstr(cmd, parse_word(&cmd->p)));
+    acl.principal = span_from_cstr(principal);
+    acl.operation = acl_value(ACL_FIELD_OPERATION, parse_word(&cmd->p));
+    acl.pattern = acl_value(ACL_FIELD_PATTERN, parse_word(&cmd->p));
+    acl.resource = acl_value(ACL_FIELD_RESOURCE, parse_word(&cmd->p));
+    acl.name = parse_word(&cmd->p);
+    if (acl_fault(&acl) != NULL) {
+        parse_fail(&cmd->p, "%s", acl_fault(&acl));
+        return;
+    }
+    record_append(&records, RECORD_ACL,
+                  &(struct record_acl){.is_deleted = is_deleted, ACL_FIELDS(&acl)});
+    world_append(cmd->w, buf_span(&records));
+    buf_close(&records);
+}
+
+static void run_allow(struct command *cmd)
+{
+    append_acl(cmd, ACL_ALLOW, false);
+}
+
+static void run_deny(struct command *cmd)
+{
+    append_acl(cmd, ACL_DENY, false);
+}
+
+static void run_revoke(struct command *cmd)
+{
+    append_acl(cmd, ACL_ALLOW, true);
 }
 
 static void run_level(struct command *cmd)
@@ -525,6 +575,9 @@ static const struct {
     {"topic", run_topic},
     {"untopic", run_untopic},
     {"level", run_level},
+    {"allow", run_allow},
+    {"deny", run_deny},
+    {"revoke", run_revoke},
     {"hold", run_hold},
     {"commit", run_commit},
     {"lose", run_lose},
@@ -570,6 +623,10 @@ static bool is_request(struct command *cmd, struct span word)
 static void dispatch(struct command *cmd)
 {
     struct span word = parse_word(&cmd->p);
+    if (span_equal(word, SPAN_LITERAL("rules"))) {
+        run_rules(cmd);
+        return;
+    }
     if (span_equal(word, SPAN_LITERAL("config"))) {
         run_config(cmd);
         return;

@@ -59,6 +59,9 @@ void world_close(struct world *w)
             coordinator_free(w->nodes[i].coordinator);
         }
     }
+    for (size_t i = 0; i < WORLD_PRINCIPALS; i++) {
+        principal_release(w->principals[i]);
+    }
     for (size_t i = 0; i < w->calls_count; i++) {
         arena_close(&w->calls[i]->arena);
         buf_close(&w->calls[i]->bytes);
@@ -392,6 +395,19 @@ struct world_call *world_new_call(struct world *w, const char *label, int node)
     ensure(w->calls != NULL);
     w->calls[w->calls_count++] = call;
     return call;
+}
+
+struct principal *world_principal(struct world *w, struct span name)
+{
+    static const uint8_t address[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 127, 0, 0, 1};
+    size_t at = 0;
+    while (w->principals[at] != NULL && !span_equal(w->principals[at]->name, name)) {
+        ensure(++at < WORLD_PRINCIPALS);
+    }
+    if (w->principals[at] == NULL) {
+        w->principals[at] = principal_new(name, address);
+    }
+    return w->principals[at];
 }
 
 struct world_call *world_find_call(struct world *w, struct span label)

@@ -46,7 +46,10 @@ struct world_call {
     bool is_answered;
 };
 
+enum { WORLD_PRINCIPALS = 16 };
+
 struct world {
+    struct principal *principals[WORLD_PRINCIPALS];
     struct coordinator_limits limits;
     struct world_node nodes[WORLD_NODES];
     bool is_started;
@@ -101,6 +104,8 @@ const struct api *world_api(int16_t key);
 /* Sends a request with the fields of [parser_text]. Fields that are missing get their defaults. */
 void world_request(struct world *w, int node, struct world_call *call);
 struct world_call *world_new_call(struct world *w, const char *label, int node);
+/* All calls of a user share one principal, as those of a connection do. */
+struct principal *world_principal(struct world *w, struct span name);
 /* The last call with this label; NULL: there is none. */
 struct world_call *world_find_call(struct world *w, struct span label);
 

@@ -128,6 +128,27 @@ static void refuse_item(struct call *call, void *response, int32_t item, int16_t
     set_error(&((struct alter_users_response *)response)->results[item], explain(call, error));
 }
 
+/* ACLs outlive a user, as in Kafka, and the next user of that name would have them. A request
+ * looks at no more ACLs than DeleteAcls does, and beyond that it assumes that there are some. */
+static void warn_of_acls(struct coordinator *c, const struct plan *plan, int32_t *looks_left)
+{
+    const struct acls *acls = acls_of(c->state);
+    bool is_deleted = plan->record.credentials_count == 0;
+    for (int8_t mechanism = 1; mechanism <= USER_MECHANISMS; mechanism++) {
+        is_deleted = is_deleted &&
+                     ((plan->record.removed & 1U << mechanism) != 0 ||
+                      user_credential(user_find(c->state, plan->record.name), mechanism) == NULL);
+    }
+    for (int32_t i = 0; is_deleted && i < acls->count; i++) {
+        if (--*looks_left < 0 || span_equal(acls->rows[i]->user, plan->record.name)) {
+            effects_log(&c->effects, EFFECT_WARN,
+                        "user_leaves_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
+                        effect_text(&c->effects, plan->record.name));
+            return;
+        }
+    }
+}
+
 void change_users_handle(struct coordinator *c, struct call *call)
 {
     const struct change_users_request *request = call->request;
@@ -138,6 +159,7 @@ void change_users_handle(struct coordinator *c, struct call *call)
     }
     struct alter_users_response *response = change_users_error(call, KAFKA_NONE);
     struct audit *audit = audit_new(c, call, response);
+    int32_t looks_left = LIMIT_ACL_LOOKS;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct alter_users_response_result *result = &response->results[i];
         struct plan plan = {.record = {.name = result->user,
@@ -146,6 +168,7 @@ void change_users_handle(struct coordinator *c, struct call *call)
                                        .credentials = plan.credentials}};
         set_error(result, make_plan(c, call, &plan));
         if (result->error_code == KAFKA_NONE) {
+            warn_of_acls(c, &plan, &looks_left);
             audit_add(audit, i, RECORD_USER, &plan.record, "user_changed name=%s set=%s removed=%s",
                       effect_text(&c->effects, result->user),
                       list_mechanisms(plan.named & ~plan.record.removed),

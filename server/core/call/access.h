@@ -15,6 +15,8 @@
 #include "server/core/facts/acls.h"
 #include "server/core/limits.h"
 
+#define ACCESS_OFF_TEXT "There are no rules, because authorizer.class.name is not set."
+
 /* A question costs about so many steps of long work (rpc/pace.h). */
 enum { ACCESS_STEPS = 8 };
 

@@ -22,7 +22,7 @@ void reply_make(struct coordinator *c, struct call *call, call_maker *make);
  * So the server can encode a large one in slices. */
 void reply_items(struct coordinator *c, struct call *call, const void *response);
 /* Does the same after two heartbeats of the log. By then the followers have applied the call's
- * change as a rule, so its client finds the new user or right on whichever node it asks next. */
+ * change as a rule, so its client finds the new right on whichever node it asks next. */
 void reply_spread(struct coordinator *c, struct call *call, const void *response);
 /* Sends those of these answers that are due at [until_ms]. */
 void reply_spread_end(struct coordinator *c, int64_t until_ms);

@@ -185,6 +185,7 @@ static void change(struct coordinator *c,
     }
     call->done |= STEP_CHANGED;
     if (raises) {
+        seat_forget_principal(seat); /* it may have another expression now */
         live->consumer->batch.cause = CAUSE_CHANGE;
         brake_count_change(c, live, seat_member(seat));
     }

@@ -9,6 +9,7 @@
 #include "server/core/consumer/applicant.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_report.h"
+#include "server/core/consumer/screen.h"
 
 /* ---- Partitions ---- */
 
@@ -51,6 +52,7 @@ static void fill_topic(struct call *call,
 /* The ownership epoch of each partition: R15 (ownership epochs). */
 static void fill_owner_epochs(struct coordinator *c,
                               struct call *call,
+                              struct seat *screened,
                               struct held_runs owned,
                               struct consumer_group_heartbeat_response *response)
 {
@@ -59,7 +61,8 @@ static void fill_owner_epochs(struct coordinator *c,
         reply_elements(call, consumer_group_heartbeat_response_owner_epoch_schema(), most);
     for (int32_t i = 0; i < owned.count; i++) {
         const struct topic *topic = state_topic_by_id(c->state, owned.at[i].topic);
-        for (int32_t k = 0; topic != NULL && k < owned.at[i].count; k++) {
+        bool is_told = topic != NULL && !screen_hides(c, screened, topic);
+        for (int32_t k = 0; is_told && k < owned.at[i].count; k++) {
             response->owner_epochs[response->owner_epochs_count++] =
                 (struct consumer_group_heartbeat_response_owner_epoch){
                     .topic_id = topic->uuid,
@@ -72,6 +75,7 @@ static void fill_owner_epochs(struct coordinator *c,
 
 static void fill_assignment(struct coordinator *c,
                             struct call *call,
+                            struct seat *screened,
                             const struct member *member,
                             struct consumer_group_heartbeat_response *response)
 {
@@ -85,7 +89,7 @@ static void fill_assignment(struct coordinator *c,
     for (int32_t at = 0; at < owned.count;) {
         int32_t n = same_topic(owned, at, &partitions);
         const struct topic *topic = state_topic_by_id(c->state, owned.at[at].topic);
-        if (topic != NULL) {
+        if (topic != NULL && !screen_hides(c, screened, topic)) {
             struct consumer_group_heartbeat_response_topic *out =
                 &assignment->topic_partitions[assignment->topic_partitions_count++];
             out->topic_id = topic->uuid;
@@ -129,10 +133,11 @@ void consumer_reply(struct coordinator *c,
     response->member_id = member->member_id;
     response->member_epoch = member->consumer->epoch;
     response->heartbeat_interval_ms = c->limits.consumer_heartbeat_interval_ms;
+    struct seat *screened = screen_hear(c, call, member);
     if (has_assignment) {
-        fill_assignment(c, call, member, response);
+        fill_assignment(c, call, screened, member, response);
         if (request->include_owner_epochs) {
-            fill_owner_epochs(c, call, consumer_owned(member), response);
+            fill_owner_epochs(c, call, screened, consumer_owned(member), response);
         }
     }
     c->counters.heartbeats++;

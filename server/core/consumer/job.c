@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/call/principal.h"
 #include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/lineage.h"
@@ -32,6 +33,11 @@ void job_free(struct job *job)
     }
     for (int32_t i = 0; i < job->chunks_count; i++) {
         buf_close(&job->chunks[i]);
+    }
+    for (int32_t i = 0; i < job->patterns_count; i++) {
+        for (int32_t k = 0; k < job->patterns[i].witnesses_count; k++) {
+            principal_release(job->patterns[i].witnesses[k]);
+        }
     }
     job_subscriptions_free(job->subscriptions);
     catalog_release(job->catalog);
@@ -173,12 +179,20 @@ struct job *job_new_patterns(const struct state *state,
     return job;
 }
 
+struct job_pattern *job_pattern_of(const struct job *job, struct span text)
+{
+    for (int32_t i = 0; job != NULL && i < job->patterns_count; i++) {
+        if (span_equal(job->patterns[i].text, text)) {
+            return &job->patterns[i];
+        }
+    }
+    return NULL;
+}
+
 void job_add_pattern(struct job *job, struct span text)
 {
-    for (int32_t i = 0; i < job->patterns_count; i++) {
-        if (span_equal(job->patterns[i].text, text)) {
-            return;
-        }
+    if (job_pattern_of(job, text) != NULL) {
+        return;
     }
     /* A power of two is full: twice the room. */
     if ((job->patterns_count & (job->patterns_count - 1)) == 0) {

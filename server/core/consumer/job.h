@@ -15,12 +15,14 @@
 #include "rpc/buf.h"
 #include "rpc/span.h"
 #include "server/core/assignor/assignor.h"
+#include "server/core/limits.h"
 
 struct balance;
 struct catalog;
 struct group;
 struct job_subscriptions;
 struct member;
+struct principal;
 struct state;
 
 enum job_kind { JOB_TARGET, JOB_PATTERNS };
@@ -33,6 +35,13 @@ struct job_pattern {
     uint64_t *topics;    /* topic.id of those that it matches, ascending; only if it is valid */
     int32_t topics_count;
     bool is_settled; /* the group's pattern was found to match the same topics */
+
+    /* For screen.h. The job holds the witnesses. */
+    struct principal *witnesses[LIMIT_WITNESSES];
+    int32_t witnesses_count;
+    bool has_member; /* one of them is a member */
+    int32_t sifted;  /* so many topics were looked at, ... */
+    int32_t kept;    /* ... and so many of them stay */
 };
 
 /* A partition that gets another member. The numbers are places in the input. */
@@ -99,6 +108,10 @@ struct job {
     struct job_pattern *patterns;
     int32_t patterns_count;
     struct catalog *catalog; /* the topics to match; the job is one of its users */
+    bool is_screened;        /* the rules are on, and the rest is for screen.h */
+    uint64_t access_version;
+    uint64_t witness_changes;
+    int32_t sifted; /* patterns */
 };
 
 /* Makes a JOB_TARGET with the subscriptions of the group's members, which it then owns.
@@ -126,6 +139,8 @@ struct job *job_new_patterns(const struct state *state,
                              const struct group *group,
                              struct catalog *catalog);
 void job_add_pattern(struct job *job, struct span text);
+/* What the job has of this expression; NULL: nothing. [job] may be NULL. */
+struct job_pattern *job_pattern_of(const struct job *job, struct span text);
 /* Notes that the regular expression is valid, and which of the catalog's names it matches; in any
  * thread. */
 void job_set_matches(struct job *job, struct job_pattern *pattern, const bool *matches);

@@ -8,6 +8,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/job.h"
+#include "server/core/consumer/screen.h"
 #include "server/core/consumer/topic_changes.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/live.h"
@@ -15,17 +16,6 @@
 enum { CATALOG_WAIT_MS = 5 };
 
 /* ---- What has to be looked at ---- */
-
-/* What the job has found out about the expression; NULL: it did not look at it. */
-static struct job_pattern *looked_up(const struct job *job, struct span regex)
-{
-    for (int32_t i = 0; job != NULL && i < job->patterns_count; i++) {
-        if (span_equal(job->patterns[i].text, regex)) {
-            return &job->patterns[i];
-        }
-    }
-    return NULL;
-}
 
 static bool is_new_pattern(const struct group *group, const struct call *call)
 {
@@ -46,13 +36,13 @@ static bool list_patterns(struct coordinator *c, const struct live_group *live, 
     const struct consumer_live *own = live->consumer;
     const struct job *last = own->patterns;
     bool is_stale = last == NULL || last->topics_version != state_totals(c->state)->topics_version;
-    bool is_needed = false;
+    bool is_needed = group->consumer->patterns_count > 0 && screen_is_stale(c, live, last);
     for (int32_t i = 0; i < group->consumer->patterns_count; i++) {
         const struct consumer_pattern *pattern = &group->consumer->patterns[i];
         bool is_known = is_stale
                             ? pattern->is_resolved &&
                                   pattern->topics_version == state_totals(c->state)->topics_version
-                            : looked_up(last, pattern->regex) != NULL;
+                            : job_pattern_of(last, pattern->regex) != NULL;
         is_needed = is_needed || !is_known;
         if (job != NULL) {
             job_add_pattern(job, pattern->regex);
@@ -83,6 +73,9 @@ void patterns_look(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     bool has_any = live->slot->facts->consumer->patterns_count > 0 || own->has_new_pattern;
+    if (own->patterns != NULL && !screen_sift(c, live, own->patterns)) {
+        return;
+    }
     if (!has_any || own->patterns_job != 0 || !list_patterns(c, live, NULL)) {
         own->catalog_version = 0;
         return;
@@ -104,6 +97,7 @@ void patterns_look(struct coordinator *c, struct live_group *live)
     own->catalog_version = 0;
     struct job *job = job_new_patterns(c->state, live->slot->facts, catalog);
     list_patterns(c, live, job);
+    screen_begin(c, live, job);
     submit(c, own, job);
 }
 
@@ -118,7 +112,7 @@ static void answer_new_patterns(struct coordinator *c, struct live_group *live)
         const struct consumer_group_heartbeat_request *request = call->request;
         const struct job_pattern *pattern =
             is_new_pattern(live->slot->facts, call)
-                ? looked_up(own->patterns, request->subscribed_topic_regex)
+                ? job_pattern_of(own->patterns, request->subscribed_topic_regex)
                 : NULL;
         if (pattern == NULL) {
             call_list_push(&own->for_target, call);
@@ -183,12 +177,16 @@ static bool is_open(const struct job *job,
                     const struct consumer_pattern *pattern,
                     const struct job_pattern *found)
 {
+    if (found != NULL && job->is_screened && found->witnesses_count == 0) {
+        return false;
+    }
     if (found == NULL || !pattern->is_resolved) {
         return found != NULL;
     }
     /* If a valid expression has become invalid, the matching of so many topics is too costly now.
      * The pattern goes on matching what it did. */
-    return found->is_valid && !found->is_settled && pattern->topics_version != job->topics_version;
+    return found->is_valid && !found->is_settled &&
+           (pattern->topics_version != job->topics_version || job->is_screened);
 }
 
 /* The state has no room for the result. The expressions match what they did, until a later job. */
@@ -205,6 +203,9 @@ bool patterns_propose(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     const struct job *job = live->consumer->patterns;
+    if (job->is_screened && job->sifted < job->patterns_count) {
+        return false;
+    }
     struct record_consumer_patterns record = {.topics_version = job->topics_version};
     bool is_raised = false;
     bool is_done = true;
@@ -214,7 +215,7 @@ bool patterns_propose(struct coordinator *c, struct live_group *live)
     record.patterns = arena_alloc(&c->effects.arena, count * sizeof *record.patterns);
     for (size_t i = 0; i < count; i++) {
         const struct consumer_pattern *pattern = &group->consumer->patterns[i];
-        struct job_pattern *found = looked_up(job, pattern->regex);
+        struct job_pattern *found = job_pattern_of(job, pattern->regex);
         if (!is_open(job, pattern, found)) {
             continue;
         }

@@ -122,3 +122,12 @@ bool acl_matches(const struct acl *filter, const struct acl *acl)
            matches_value(filter->permission, acl->permission) && matches_name(filter, acl) &&
            matches_text(filter->principal, acl->principal) && matches_text(filter->host, acl->host);
 }
+
+struct acl acl_copy(struct arena *arena, const struct acl *acl)
+{
+    struct acl copy = *acl;
+    copy.name = arena_copy(arena, acl->name);
+    copy.principal = arena_copy(arena, acl->principal);
+    copy.host = arena_copy(arena, acl->host);
+    return copy;
+}

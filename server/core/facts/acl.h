@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/arena.h"
 #include "rpc/span.h"
 
 /* In a filter, this number stands for any value of the four enums below. */
@@ -74,6 +75,7 @@ const char *acl_fault(const struct acl *acl);
 const char *acl_filter_fault(const struct acl *filter);
 
 bool acl_matches(const struct acl *filter, const struct acl *acl);
+struct acl acl_copy(struct arena *arena, const struct acl *acl);
 
 /* The words for the values of the enums, in small letters: "describe_configs". */
 enum acl_field { ACL_FIELD_RESOURCE, ACL_FIELD_PATTERN, ACL_FIELD_OPERATION, ACL_FIELD_PERMISSION };

@@ -7,6 +7,8 @@
 #include "rpc/span.h"
 
 enum { ACL_HOST_BYTES = 16, ACL_HOST_ANY = -1 };
+/* No longer text can be read. */
+enum { ACL_HOST_TEXT_BYTES = sizeof "ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255/128" };
 
 struct acl_host {
     int16_t bits;                    /* of the address that count, up to 128; or ACL_HOST_ANY */

@@ -115,6 +115,35 @@ struct acls_part acls_part(const struct acls *acls, const struct acl *filter)
     return find(acls, &(struct acl_row){.acl = *filter}, BY_RESOURCE);
 }
 
+static struct span keep(uint8_t **room, struct span text)
+{
+    memcpy(*room, text.data, text.len);
+    *room += text.len;
+    return span_of(*room - text.len, text.len);
+}
+
+static struct acl copy_to(uint8_t *room, const struct acl *acl)
+{
+    struct acl copy = *acl;
+    copy.name = keep(&room, acl->name);
+    copy.principal = keep(&room, acl->principal);
+    copy.host = keep(&room, acl->host);
+    return copy;
+}
+
+const struct acl *acls_next(const struct acls *acls, struct acls_walk *walk)
+{
+    if (walk->version != acls->version && !span_is_null(walk->last.name)) {
+        walk->next = acls_after(acls, &walk->last);
+    }
+    walk->version = acls->version;
+    if (walk->next == acls->count) {
+        return NULL;
+    }
+    walk->last = copy_to(walk->texts, &acls->rows[walk->next++]->acl);
+    return &walk->last;
+}
+
 /* ---- Questions ---- */
 
 struct search {
@@ -248,23 +277,12 @@ static void account(struct state *state, const struct acl *acl, int sign)
     state->totals.stored_weight += sign * weight_of_acl(acl);
 }
 
-static struct span keep(uint8_t **room, struct span text)
-{
-    memcpy(*room, text.data, text.len);
-    *room += text.len;
-    return span_of(*room - text.len, text.len);
-}
-
 void acls_add(struct state *state, const struct acl *acl)
 {
     struct acls *acls = &state->acls;
     struct acl_row *row =
         memory_new(sizeof *row + acl->name.len + acl->principal.len + acl->host.len);
-    uint8_t *room = (uint8_t *)(row + 1);
-    struct acl own = *acl;
-    own.name = keep(&room, acl->name);
-    own.principal = keep(&room, acl->principal);
-    own.host = keep(&room, acl->host);
+    struct acl own = copy_to((uint8_t *)(row + 1), acl);
     *row = row_of(&own);
     row->made = state->editions.current;
     int32_t at = find(acls, row, BY_ALL).first;

@@ -8,6 +8,7 @@
 
 #include "server/core/facts/acl.h"
 #include "server/core/facts/acl_host.h"
+#include "server/core/limits.h"
 
 struct state;
 
@@ -63,6 +64,17 @@ struct acls_part {
     int32_t first, end;
 };
 struct acls_part acls_part(const struct acls *acls, const struct acl *filter);
+
+/* A place among the ACLs that outlasts their changes. Zeroed, it is before the first. */
+struct acls_walk {
+    struct acl last;
+    int32_t next;
+    uint64_t version;
+    uint8_t texts[LIMIT_ACL_NAME_BYTES + LIMIT_ACL_PRINCIPAL_BYTES + ACL_HOST_TEXT_BYTES];
+};
+/* Returns a copy of the next ACL, which is good until the next call; NULL: the end. A walk sees
+ * each ACL once that is there all the time. */
+const struct acl *acls_next(const struct acls *acls, struct acls_walk *walk);
 
 /* ---- For apply/ and snapshot/ ---- */
 

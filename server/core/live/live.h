@@ -94,6 +94,7 @@ struct live_group {
     struct buf vote; /* the protocol that the members vote for */
     bool vote_is_known;
 
+    uint64_t witness_changes;       /* consumer/screen.h */
     struct consumer_live *consumer; /* of a server-assigned group; else NULL */
 };
 

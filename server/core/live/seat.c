@@ -79,6 +79,14 @@ void seat_add_share(struct seat *seat)
     }
 }
 
+void seat_forget_principal(struct seat *seat)
+{
+    seat->live->witness_changes += seat->share->is_witness;
+    seat->share->is_witness = false;
+    principal_release(seat->share->principal);
+    seat->share->principal = NULL;
+}
+
 struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_kind kind)
 {
     struct seat *seat = calloc(1, sizeof *seat + member_id.len);
@@ -126,6 +134,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
             free(seat->share->worker->awaited.runs);
             free(seat->share->worker);
         }
+        seat_forget_principal(seat);
         free(seat->share);
     }
     table_remove(&live->by_id, key_hash(seat_id(seat)), seat);

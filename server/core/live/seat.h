@@ -33,6 +33,8 @@ struct worker_seat {
 struct share_report {
     struct seat *seat;
     struct worker_seat *worker;    /* owned; NULL: no beat has come */
+    struct principal *principal;   /* held, for consumer/screen.h; NULL: none is known */
+    bool is_witness;               /* the same */
     struct deadline revoke_due;    /* until then the client may give up what the member revokes */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     uint64_t acknowledged;         /* highest ownership epoch that the client has said it owns */
@@ -102,6 +104,8 @@ struct seat *seat_add(struct live_group *live, struct span member_id, enum seat_
 /* Gives the seat a share_report, unless it has one. seat_add() does so in a server-assigned group.
  */
 void seat_add_share(struct seat *seat);
+/* Lets go of share->principal. The member is no witness any more. */
+void seat_forget_principal(struct seat *seat);
 /* No call may be parked with it. */
 void seat_free(struct coordinator *c, struct seat *seat);
 /* Parks the JoinGroup of a client that is no member yet. */

@@ -61,11 +61,6 @@ static struct refusal take_room(struct coordinator *c,
                                 int64_t bytes)
 {
     if (topic == NULL) {
-        if (!permit_is_given(c, call, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME) &&
-            !permit_is_given(c, call, ACL_CREATE, ACL_TOPIC, record->topic)) {
-            return confirm_is_due(c) ? (struct refusal){.error = KAFKA_TOPIC_AUTHORIZATION_FAILED}
-                                     : permit_item(c, call, ACL_CREATE, ACL_TOPIC, record->topic);
-        }
         record->uuid = topics_make_uuid(call, 0);
         record->creator = room_creator(c, call);
         record->growth = count > 0 ? count : 1;
@@ -227,6 +222,29 @@ static struct refusal check_request(struct call *call)
                : shard_calls_check_names(call, request->remove, request->remove_count);
 }
 
+/* Whether the call makes sure that one shard exists, and that is so. */
+static bool is_done_already(const struct shard_names_request *request, const struct topic *topic)
+{
+    return request->create_count == 1 && request->remove_count == 0 && request->weight < 0 &&
+           topic->labels != NULL && shard_names_find(topic, request->create[0]) >= 0;
+}
+
+/* To create the topic needs CREATE, and to change it ALTER. Each holder of a lock declares its
+ * topic, whether it comes first or not, so CREATE is also enough to repeat that. */
+static bool is_denied(struct coordinator *c, struct call *call)
+{
+    const struct shard_names_request *request = call->request;
+    const struct topic *topic = state_topic(c->state, request->topic);
+    bool may_create = permit_is_given(c, call, ACL_CREATE, ACL_TOPIC, request->topic) ||
+                      permit_is_given(c, call, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    bool creates = topic == NULL && (request->create_count > 0 || request->remove_count == 0);
+    if (may_create && (creates || (topic != NULL && is_done_already(request, topic)))) {
+        return false;
+    }
+    return permit_refuses(c, call, ACL_ALTER, ACL_TOPIC, request->topic) ||
+           (creates && permit_refuses(c, call, ACL_CREATE, ACL_TOPIC, request->topic));
+}
+
 static struct refusal decide(struct coordinator *c, struct call *call, struct audit *audit)
 {
     const struct shard_names_request *request = call->request;
@@ -270,6 +288,9 @@ static bool takes_turn(struct coordinator *c, const struct call *call)
 
 void shard_naming_handle(struct coordinator *c, struct call *call)
 {
+    if (is_denied(c, call)) {
+        return;
+    }
     if (call->attempts++ == 0) {
         struct refusal refusal = check_request(call);
         call->response = shard_calls_error(call, refusal);

@@ -152,3 +152,9 @@ struct buf trial_snapshot(struct trial *trial)
     state_release(trial->state, frozen);
     return bytes;
 }
+
+struct verdict trial_acl(struct trial *trial, struct acl acl, bool is_deleted)
+{
+    return trial_put(trial, RECORD_ACL,
+                     &(struct record_acl){.is_deleted = is_deleted, ACL_FIELDS(&acl)});
+}

@@ -3,6 +3,7 @@
 #define TESTS_CORE_APPLY_TRIAL_H
 
 #include "rpc/buf.h"
+#include "server/core/facts/acl.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
 
@@ -38,6 +39,7 @@ struct verdict trial_generation(struct trial *trial,
                                 uint64_t group,
                                 int32_t generation,
                                 const char *const *names);
+struct verdict trial_acl(struct trial *trial, struct acl acl, bool is_deleted);
 /* Every member gets its own member id as assignment. */
 struct verdict trial_assign(struct trial *trial, uint64_t group, int32_t generation);
 struct verdict trial_commit(struct trial *trial,

@@ -1,0 +1,116 @@
+/* GET /v1/acls, POST /v1/acls, POST /v1/acls/delete. Each answers with a list of ACLs: all, those
+ * that the body stands for (grant.h), or those that are gone. */
+#include "rpc/api.h"
+#include "rpc/errors.h"
+#include "rpc/schema.h"
+#include "server/admin/grant.h"
+#include "server/admin/views.h"
+#include "server/http/exchange.h"
+#include "server/http/page.h"
+#include "server/http/refusal.h"
+#include "server/http/shape.h"
+#include "server/server.h"
+
+static void begin_list(struct exchange *exchange)
+{
+    json_t *head = shape_object();
+    shape_set(head, "is_enforced",
+              json_boolean(access_is_on(driver_access(&exchange->server->driver))));
+    page_begin_object(exchange, head);
+    page_begin_list(exchange, "acls");
+}
+
+static void add(struct exchange *exchange, const struct acl *acl)
+{
+    json_t *json = shape_object();
+    shape_set(json, "principal", shape_text(acl->principal));
+    shape_set(json, "host", shape_text(acl->host));
+    shape_set(json, "permission", json_string(acl_word(ACL_FIELD_PERMISSION, acl->permission)));
+    shape_set(json, "operation", json_string(acl_word(ACL_FIELD_OPERATION, acl->operation)));
+    shape_set(json, "resource", json_string(acl_word(ACL_FIELD_RESOURCE, acl->resource)));
+    shape_set(json, "pattern", json_string(acl_word(ACL_FIELD_PATTERN, acl->pattern)));
+    shape_set(json, "name", shape_text(acl->name));
+    page_add(exchange, json);
+}
+
+/* There are no pages: a page could begin at a place that has moved, and so hide an ACL. */
+void rights_show(struct exchange *exchange, const void *response)
+{
+    struct acls_walk walk = {0};
+    (void)response;
+    begin_list(exchange);
+    for (const struct acl *acl;
+         (acl = acls_next(acls_of(exchange_state(exchange)), &walk)) != NULL;) {
+        add(exchange, acl);
+    }
+    page_answer(exchange, false, 0, 0);
+}
+
+void rights_add_begin(struct exchange *exchange)
+{
+    struct create_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct grant grant;
+    if (!grant_read(exchange, false, &grant)) {
+        return;
+    }
+    request->creations_count = grant.count;
+    request->creations =
+        arena_alloc(&exchange->arena, (size_t)grant.count * sizeof *request->creations);
+    for (int32_t i = 0; i < grant.count; i++) {
+        request->creations[i] = (struct create_acls_request_acl){ACL_FIELDS(&grant.acls[i])};
+    }
+    exchange_call(exchange, API_CreateAcls, 3, request);
+}
+
+void rights_add_show(struct exchange *exchange, const void *response)
+{
+    const struct create_acls_request *request = exchange->call.request;
+    const struct create_acls_response *created = response;
+    for (int32_t i = 0; i < created->results_count; i++) {
+        if (created->results[i].error_code != KAFKA_NONE) {
+            refusal_by_coordinator(exchange, created->results[i].error_code,
+                                   created->results[i].error_message);
+            return;
+        }
+    }
+    begin_list(exchange);
+    for (int32_t i = 0; i < request->creations_count; i++) {
+        add(exchange, &ACL_OF(&request->creations[i]));
+    }
+    page_answer(exchange, false, 0, 0);
+}
+
+void rights_remove_begin(struct exchange *exchange)
+{
+    struct delete_acls_request *request = arena_alloc(&exchange->arena, sizeof *request);
+    struct grant grant;
+    if (!grant_read(exchange, true, &grant)) {
+        return;
+    }
+    request->filters_count = grant.count;
+    request->filters =
+        arena_alloc(&exchange->arena, (size_t)grant.count * sizeof *request->filters);
+    for (int32_t i = 0; i < grant.count; i++) {
+        request->filters[i] = (struct delete_acls_request_filter){ACL_FIELDS(&grant.acls[i])};
+    }
+    exchange_call(exchange, API_DeleteAcls, 3, request);
+}
+
+void rights_remove_show(struct exchange *exchange, const void *response)
+{
+    const struct delete_acls_response *deleted = response;
+    const struct delete_acls_response_result *results = deleted->filter_results;
+    for (int32_t i = 0; i < deleted->filter_results_count; i++) {
+        if (results[i].error_code != KAFKA_NONE) {
+            refusal_by_coordinator(exchange, results[i].error_code, results[i].error_message);
+            return;
+        }
+    }
+    begin_list(exchange);
+    for (int32_t i = 0; i < deleted->filter_results_count; i++) {
+        for (int32_t k = 0; k < results[i].matching_acls_count; k++) {
+            add(exchange, &ACL_OF(&results[i].matching_acls[k]));
+        }
+    }
+    page_answer(exchange, false, 0, 0);
+}

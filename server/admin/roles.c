@@ -1,0 +1,29 @@
+#include "server/admin/roles.h"
+
+#define MAY(operation) (1 << ACL_##operation)
+
+/* No role may ALTER the cluster: that changes users and ACLs, and so gives every other right. A
+ * worker may CREATE its topics, because the first holder of a lock makes the lock's topic. */
+static const struct role roles[] = {
+    {"worker", true, {[ACL_GROUP] = MAY(READ), [ACL_TOPIC] = MAY(READ) | MAY(CREATE)}},
+    {"operator",
+     false,
+     {[ACL_GROUP] = MAY(ALL),
+      [ACL_TOPIC] = MAY(ALL),
+      [ACL_CLUSTER] = MAY(DESCRIBE) | MAY(ALTER_CONFIGS) | MAY(CLUSTER_ACTION)}},
+    {"monitor",
+     false,
+     {[ACL_GROUP] = MAY(DESCRIBE),
+      [ACL_TOPIC] = MAY(DESCRIBE) | MAY(DESCRIBE_CONFIGS),
+      [ACL_CLUSTER] = MAY(DESCRIBE) | MAY(DESCRIBE_CONFIGS)}},
+};
+
+const struct role *roles_find(struct span name)
+{
+    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++) {
+        if (span_equal(name, span_from_cstr(roles[i].name))) {
+            return &roles[i];
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,56 @@
+#include "server/core/access/acl_change.h"
+
+#include "rpc/errors.h"
+#include "server/core/call/confirm.h"
+#include "server/core/records/feature_level.h"
+
+/* Kafka's tools learn from SECURITY_DISABLED that there are no rules. On the admin port an operator
+ * may write them before they are turned on. */
+bool acl_change_refuses(struct coordinator *c, struct call *call, int32_t items)
+{
+    if (!access_is_on(&c->access) && !call->is_operator) {
+        refuse(c, call, KAFKA_SECURITY_DISABLED);
+        return true;
+    }
+    if (state_totals(c->state)->feature_level < FEATURE_LEVEL_ACCESS) {
+        refuse(c, call, KAFKA_UNSUPPORTED_VERSION);
+        return true;
+    }
+    return audit_refuses(c, call, items);
+}
+
+_Static_assert(LIMIT_CHANGES == 1000 && LIMIT_ACLS == 20000, "the texts below say so");
+
+struct span acl_change_text(int16_t error)
+{
+    switch (error) {
+        case KAFKA_SECURITY_DISABLED:
+            return SPAN_LITERAL(ACCESS_OFF_TEXT);
+        case KAFKA_UNSUPPORTED_VERSION:
+            return SPAN_LITERAL(
+                "The cluster's feature level allows no ACLs yet. Run: rosterctl upgrade finish");
+        case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+            return SPAN_LITERAL("Only a user who may alter the cluster changes ACLs.");
+        case KAFKA_INVALID_REQUEST:
+            return SPAN_LITERAL(
+                "One request may change 1000 ACLs, with 1 MiB in all. Send several smaller ones.");
+        case KAFKA_POLICY_VIOLATION:
+            return SPAN_LITERAL(
+                "The cluster has 20000 ACLs, and can have no more. Replace some by a prefix.");
+        default:
+            return SPAN_NULL;
+    }
+}
+
+void acl_change_add(struct audit *audit, int32_t item, const struct acl *acl, bool is_deleted)
+{
+    audit->is_spread = true;
+    audit_add(
+        audit, item, RECORD_ACL, &(struct record_acl){.is_deleted = is_deleted, ACL_FIELDS(acl)},
+        "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
+        is_deleted ? "acl_deleted" : "acl_created", acl_word(ACL_FIELD_RESOURCE, acl->resource),
+        effect_text(audit->effects, acl->name), acl_word(ACL_FIELD_PATTERN, acl->pattern),
+        acl_word(ACL_FIELD_PERMISSION, acl->permission),
+        acl_word(ACL_FIELD_OPERATION, acl->operation), effect_text(audit->effects, acl->principal),
+        effect_text(audit->effects, acl->host));
+}

@@ -1,0 +1,103 @@
+/* DeleteAcls (31), v0-3: docs/security/ACLS.md. Version 0 has only literal names.
+ *
+ * The log gets the ACLs that the filters match, not the filters. So the answer lists exactly what
+ * is gone. A filter deletes all that it matches, or nothing. */
+#include "rpc/errors.h"
+#include "rpc/schema.h"
+#include "server/core/access/acl_change.h"
+#include "server/core/call/reply.h"
+#include "server/core/calls.h"
+
+struct deletion {
+    struct call *call;
+    const struct acls *acls;
+    struct audit *audit;
+    int32_t looks_left;
+    const struct acl **matches; /* room for LIMIT_CHANGES */
+};
+
+static void delete_matches(struct deletion *deletion,
+                           int32_t count,
+                           struct delete_acls_response_result *result)
+{
+    struct call *call = deletion->call;
+    result->matching_acls_count = count;
+    result->matching_acls = reply_elements(call, delete_acls_response_acl_schema(), count);
+    for (int32_t i = 0; i < count; i++) {
+        struct acl copy = acl_copy(call->arena, deletion->matches[i]);
+        result->matching_acls[i] = (struct delete_acls_response_acl){ACL_FIELDS(&copy)};
+        acl_change_add(deletion->audit, AUDIT_NO_ITEM, &copy, true);
+    }
+}
+
+/* Returns why the filter deletes nothing, or NULL. */
+static const char *run_filter(struct deletion *deletion,
+                              const struct acl *filter,
+                              struct delete_acls_response_result *result)
+{
+    const char *fault = acl_filter_fault(filter);
+    if (fault != NULL) {
+        return fault;
+    }
+    struct acls_part part = acls_part(deletion->acls, filter);
+    if (part.end - part.first > deletion->looks_left) {
+        return "The request has too many filters that name no single resource. Send this one in "
+               "another request.";
+    }
+    deletion->looks_left -= part.end - part.first;
+    int32_t count = 0;
+    for (int32_t i = part.first; i < part.end; i++) {
+        const struct acl *acl = &deletion->acls->rows[i]->acl;
+        if (!acl_matches(filter, acl)) {
+            continue;
+        }
+        if (deletion->audit->count + count == LIMIT_CHANGES) {
+            return "One request may delete 1000 ACLs, and this filter matches more than are left "
+                   "of that. Use narrower filters, in several requests.";
+        }
+        deletion->matches[count++] = acl;
+    }
+    delete_matches(deletion, count, result);
+    return NULL;
+}
+
+_Static_assert(LIMIT_CHANGES == 1000, "the text above says so");
+
+void delete_acls_handle(struct coordinator *c, struct call *call)
+{
+    const struct delete_acls_request *request = call->request;
+    if (acl_change_refuses(c, call, request->filters_count)) {
+        return;
+    }
+    struct delete_acls_response *response = delete_acls_error(call, KAFKA_NONE);
+    struct deletion deletion = {
+        .call = call,
+        .acls = acls_of(c->state),
+        .audit = audit_new(c, call, response),
+        .looks_left = LIMIT_ACL_LOOKS,
+        .matches = arena_alloc_raw(&c->effects.arena, LIMIT_CHANGES * sizeof *deletion.matches),
+    };
+    for (int32_t i = 0; i < request->filters_count; i++) {
+        struct delete_acls_response_result *result = &response->filter_results[i];
+        const char *fault = run_filter(&deletion, &ACL_OF(&request->filters[i]), result);
+        result->error_code = fault == NULL ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
+        result->error_message = span_from_cstr(fault);
+    }
+    audit_propose_items(c, deletion.audit, call, NULL);
+}
+
+void *delete_acls_error(struct call *call, int16_t error)
+{
+    const struct delete_acls_request *request = call->request;
+    struct delete_acls_response *response = reply_new(call, delete_acls_response_schema());
+    response->filter_results_count = request->filters_count;
+    response->filter_results =
+        reply_elements(call, delete_acls_response_result_schema(), request->filters_count);
+    for (int32_t i = 0; i < request->filters_count; i++) {
+        struct delete_acls_response_result *result = &response->filter_results[i];
+        result->error_code = error;
+        result->error_message = i < LIMIT_CHANGES ? acl_change_text(error) : SPAN_NULL;
+        pace_steps(call->pace, 1);
+    }
+    return response;
+}

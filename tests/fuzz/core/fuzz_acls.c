@@ -1,0 +1,98 @@
+/* The calls about ACLs. An input has requests one after the other: a byte for the API, one for the
+ * version, and the body. A user makes them who may do everything until the ACLs say otherwise. Each
+ * must be answered, and the facts must fit together and survive a snapshot. */
+#include "rpc/api.h"
+#include "rpc/codec.h"
+#include "rpc/ensure.h"
+#include "rpc/limits.h"
+#include "server/core/records/feature_level.h"
+#include "server/local/local.h"
+#include "tests/core/rig.h"
+
+static int answers;
+
+static void encode(struct call *call, const void *response)
+{
+    struct buf out = BUF_EMPTY;
+    if (response != NULL) {
+        codec_encode(api_find(call->api_key)->response(), call->api_version, response, &out);
+    }
+    buf_close(&out);
+    answers++;
+}
+
+static void begin(struct rig *rig)
+{
+    struct buf records = BUF_EMPTY;
+    rig_init(rig, encode);
+    struct coordinator_limits limits = *coordinator_limits(rig->core);
+    limits.access = (struct access_policy){.is_on = true, .allows_uncovered = true};
+    coordinator_set_limits(rig->core, &limits);
+    record_append(&records, RECORD_FEATURE_LEVEL,
+                  &(struct record_feature_level){FEATURE_LEVEL_ACCESS});
+    struct applied applied = {.index = ++rig->index, .term = 1, .records = buf_span(&records)};
+    coordinator_apply(rig->core, &applied, rig->now_ms);
+    buf_close(&records);
+}
+
+static void ask(struct rig *rig, struct call *call)
+{
+    answers = 0;
+    if (local_serves(call->api_key)) {
+        struct local_context context = {.state = coordinator_state(rig->core),
+                                        .access = coordinator_access(rig->core),
+                                        .leader_id = 1,
+                                        .has_caught_up = true};
+        struct local_reply reply;
+        local_handle(&context, call, &reply);
+        encode(call, reply.response);
+    } else {
+        rig_request(rig, call);
+        rig_commit(rig);
+        rig_tick(rig, rig->now_ms + 1);
+    }
+    ensure(answers == 1);
+}
+
+static void check_snapshot(struct rig *rig)
+{
+    struct buf bytes = BUF_EMPTY;
+    struct state *state = state_new();
+    void *frozen = coordinator_freeze(rig->core);
+    coordinator_encode(frozen, &bytes);
+    coordinator_release(rig->core, frozen);
+    ensure(state_restore(state, buf_span(&bytes)) == 0);
+    state_free(state);
+    buf_close(&bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct rig rig;
+    struct arena arena;
+    struct reader reader = reader_of(span_of(data, size));
+    struct principal *user = principal_new(SPAN_LITERAL("a"), (uint8_t[ACL_HOST_BYTES]){[15] = 1});
+    arena_init(&arena, RPC_CALL_ARENA_BYTES);
+    begin(&rig);
+    while (!reader_is_failed(&reader) && reader_left(&reader) > 2) {
+        const struct api *api = api_find(API_DescribeAcls + reader_u8(&reader) % 3);
+        void *request = arena_alloc(&arena, api->request()->size);
+        struct call call = {.api_key = api->key,
+                            .api_version = reader_u8(&reader) % 4,
+                            .request = request,
+                            .arena = &arena,
+                            .principal = user};
+        if (codec_decode_own(api->request(), call.api_version, &reader, &arena, request) !=
+            CODEC_OK) {
+            break;
+        }
+        ask(&rig, &call);
+    }
+    check_snapshot(&rig);
+    rig_close(&rig);
+    arena_close(&arena);
+    principal_release(user);
+    return 0;
+}
