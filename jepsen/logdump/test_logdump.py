@@ -17,6 +17,7 @@ sys.path.insert(0, str(HERE.parent.parent / "tests/cluster"))
 
 import base  # noqa: E402
 import groups  # noqa: E402
+import logins  # noqa: E402
 import test_disk  # noqa: E402
 
 LOGDUMP = os.environ.get("LOGDUMP", str(base.ROOT / ".build/dev/jepsen/logdump/logdump"))
@@ -154,6 +155,16 @@ class Logdump(base.ClusterTest):
         self.assertEqual(groups.assigned(bytes.fromhex(row["assignment"])),
                          {("jobs", 0), ("jobs", 1)})
         self.assertEqual(found["offsets"]["member_name"], member.id)
+
+    def test_the_keys_of_users_are_left_out(self):
+        cluster = self.start(1)
+        with cluster.connect(1) as connection:
+            logins.set_user(connection, "alice", "secret")
+        cluster.kill(1)
+        [user] = [record["body"] for _, record in records(good(cluster.node_dir(1) / "data"))
+                  if record["record"] == "user"]
+        self.assertEqual({each[key] for each in user["credentials"]
+                          for key in ("stored_key", "server_key")}, {"secret"})
 
     def test_a_snapshot_and_what_follows_it(self):
         cluster = self.start(1, {"raft.snapshot.threshold.bytes": 65536,
