@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftlog/disk/raft_segment.h"
@@ -140,6 +141,33 @@ int raft_files_is_in_use(int dir, const char *name)
     return rv;
 }
 
+/* Most of an open segment is zeros. Fresh memory has them already, and a page that is never written
+ * costs little. */
+static int read_all(int fd, struct buf *out)
+{
+    uint8_t piece[READ_BYTES];
+    struct stat status;
+    if (fstat(fd, &status) != 0) {
+        return -errno;
+    }
+    size_t fresh = status.st_size < FILE_BYTES_MAX ? (size_t)status.st_size : FILE_BYTES_MAX;
+    buf_close(out);
+    *out = (struct buf){.data = calloc(1, fresh + 1), .cap = fresh + 1};
+    ensure(out->data != NULL);
+    for (ssize_t n; (n = read(fd, piece, sizeof piece)) != 0;) {
+        if (n < 0 || out->len + (size_t)n > FILE_BYTES_MAX) {
+            return n < 0 ? -errno : -EFBIG;
+        }
+        size_t len = (size_t)n;
+        if (out->len + len <= fresh && piece[0] == 0 && memcmp(piece, piece + 1, len - 1) == 0) {
+            out->len += len;
+        } else {
+            buf_append(out, piece, len);
+        }
+    }
+    return 0;
+}
+
 int raft_files_read(const char *path, const char *name, struct buf *out)
 {
     char file[1200];
@@ -148,20 +176,7 @@ int raft_files_read(const char *path, const char *name, struct buf *out)
     if (fd < 0) {
         return -errno;
     }
-    out->len = 0;
-    int rv = 0;
-    for (;;) {
-        ssize_t n = read(fd, buf_reserve(out, READ_BYTES), READ_BYTES);
-        if (n <= 0) {
-            rv = n < 0 ? -errno : 0;
-            break;
-        }
-        out->len += (size_t)n;
-        if (out->len > FILE_BYTES_MAX) {
-            rv = -EFBIG;
-            break;
-        }
-    }
+    int rv = read_all(fd, out);
     close(fd);
     return rv;
 }
