@@ -92,6 +92,7 @@ static struct lineup seat_members(struct coordinator *c, struct live_group *live
     struct lineup lineup = {.count = group->members_count};
     lineup.views = arena_alloc_raw(&c->effects.arena, (size_t)lineup.count * sizeof *lineup.views);
     live->vote_is_known = false;
+    table_close(&live->by_instance); /* no candidate is left, and this is quicker than one by one */
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];

@@ -2,12 +2,20 @@
 #include "rpc/errors.h"
 #include "server/core/classic/rebalance.h"
 #include "server/core/live/cause.h"
+#include "server/core/live/gate.h"
 
 /* Decides the calls that have waited for the gate, in order. One of them may close it again; then
- * those behind it go on waiting. */
+ * those behind it go on waiting. Many calls are decided in slices. That would change their order
+ * once one of them waits anew, and would hold up a removal. */
 static void admit_waiting(struct coordinator *c, struct live_group *live)
 {
-    for (size_t n = live->waiting.count; n > 0; n--) {
+    size_t count = live->waiting.count;
+    for (size_t n = count; n > 0; n--) {
+        bool may_pause = live->gates == 0 && live->removals == NULL && live->waiting.count == n;
+        if (may_pause && count - n >= LIMIT_SLICE_ANSWERS) {
+            gate_pause(c, live);
+            return;
+        }
         call_decide(c, call_list_pop(&live->waiting));
     }
 }

@@ -80,9 +80,9 @@ static bool target_fits(struct coordinator *c,
     }
     for (int32_t i = 0; i < group->members_count; i++) {
         struct runs target = consumer_target_of(group, group->members[i]);
-        for (int32_t k = 0; k < target.count; k++) {
-            int32_t at =
-                ids_find(subscriptions->topics, subscriptions->topics_count, target.at[k].topic);
+        for (int32_t k = 0, at = 0; k < target.count; k++) {
+            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at,
+                               target.at[k].topic);
             if (at < 0 || has_withheld(group, topics[at], &target.at[k])) {
                 return false;
             }

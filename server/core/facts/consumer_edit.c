@@ -70,6 +70,30 @@ static void move_holding(struct group *group,
     }
 }
 
+static bool is_before(const struct held_run *a, const struct held_run *b)
+{
+    return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
+}
+
+/* Moves those of [runs] in the table of owners that [others] do not have, too. */
+static void move_rest(struct group *group,
+                      struct held_runs runs,
+                      struct held_runs others,
+                      uint64_t from,
+                      uint64_t to)
+{
+    for (int32_t i = 0, k = 0; i < runs.count; i++) {
+        const struct held_run *run = &runs.at[i];
+        while (k < others.count && is_before(&others.at[k], run)) {
+            k++;
+        }
+        if (k == others.count || is_before(run, &others.at[k]) ||
+            others.at[k].count != run->count) {
+            consumer_owners_move(group->consumer->owners, run, from, to);
+        }
+    }
+}
+
 /* Before anything of the member changes, and after it. */
 static void take_out(struct group *group, const struct member *member)
 {
@@ -269,7 +293,9 @@ void consumer_step_member(struct editions *editions,
 {
     struct member *edited = edit_member(editions, group, member);
     const struct consumer_holding *old = edited->consumer->holding;
-    take_out(group, edited);
+    struct held_runs owned = consumer_owned(edited);
+    struct held_runs revoking = consumer_revoking(edited);
+    account(group, edited, -1);
     edited->consumer->epoch = step->epoch;
     edited->consumer->previous_epoch = step->previous_epoch;
     edited->consumer->state = step->state;
@@ -280,7 +306,12 @@ void consumer_step_member(struct editions *editions,
     worker->back_ms = step->back_ms;
     edited->consumer->holding = new_holding(editions, step);
     owners_change_note(group, old, edited->consumer->holding);
-    put_in(group, edited);
+    /* A member with many topics keeps most of them, so their rows of owners stay as they are. */
+    move_rest(group, owned, consumer_owned(edited), edited->id, 0);
+    move_rest(group, revoking, consumer_revoking(edited), edited->id, 0);
+    move_rest(group, consumer_owned(edited), owned, 0, edited->id);
+    move_rest(group, consumer_revoking(edited), revoking, 0, edited->id);
+    account(group, edited, 1);
     drop_holding(editions, old);
 }
 

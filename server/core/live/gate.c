@@ -145,3 +145,17 @@ void gate_retry(struct coordinator *c, struct live_group *live)
 {
     deadline_set(&c->deadlines, &live->retry, c->now_ms + LIMIT_RETRY_MS);
 }
+
+static void pause_over(void *ctx, struct deadline *deadline)
+{
+    open_gate(ctx, container_of(deadline, struct live_group, pause));
+}
+
+void gate_pause(struct coordinator *c, struct live_group *live)
+{
+    ensure(live->gates == 0);
+    live->gates++;
+    live->is_shared = false;
+    live->pause.fire = pause_over;
+    deadline_set(&c->deadlines, &live->pause, c->now_ms + 1);
+}

@@ -46,6 +46,10 @@ struct proposal *gate_propose(struct coordinator *c,
 /* The log had no room for a decision of this group: tries again a little later. */
 void gate_retry(struct coordinator *c, struct live_group *live);
 
+/* Closes the open gate for a millisecond, because enough waiting calls were decided for one turn.
+ * So calls that come meanwhile do not overtake the rest. */
+void gate_pause(struct coordinator *c, struct live_group *live);
+
 /* The longest wait of a parked call is over. */
 deadline_fn gate_waiting_due;
 

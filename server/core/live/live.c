@@ -42,6 +42,7 @@ static struct live_group *live_new(struct coordinator *c, struct group_slot *slo
     deadline_init(&live->sync_due, NULL);
     deadline_init(&live->waiting_due, gate_waiting_due);
     deadline_init(&live->retry, retry_due);
+    deadline_init(&live->pause, NULL);
     deadline_init(&live->grace, grace_due);
     live->next = c->live.first;
     if (live->next != NULL) {
@@ -109,6 +110,7 @@ static void live_free(struct coordinator *c, struct live_group *live)
     deadline_clear(&c->deadlines, &live->sync_due);
     deadline_clear(&c->deadlines, &live->waiting_due);
     deadline_clear(&c->deadlines, &live->retry);
+    deadline_clear(&c->deadlines, &live->pause);
     deadline_clear(&c->deadlines, &live->grace);
     table_close(&live->by_id);
     table_close(&live->by_instance);

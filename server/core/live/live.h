@@ -43,6 +43,7 @@ struct live_group {
     struct call_list waiting; /* calls, until it opens */
     struct deadline waiting_due;
     struct deadline retry; /* the log had no room: no decision before this */
+    struct deadline pause; /* the end of gate_pause(), which counts as one of [gates] */
 
     /* Seats (live/seat.h), and how many of them there are of each sort. */
     struct seat *seats; /* in order of their joins */

@@ -173,7 +173,7 @@ void seat_become_member(struct coordinator *c, struct seat *seat, const struct m
         if (seat->join != NULL) {
             live->members_joined++;
             live->candidates_joined--;
-            if (!span_is_null(instance_of(seat))) {
+            if (live->by_instance.count > 0 && !span_is_null(instance_of(seat))) {
                 table_remove(&live->by_instance, key_hash(instance_of(seat)), seat);
             }
         }

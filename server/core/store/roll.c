@@ -12,11 +12,19 @@ void roll_close(struct roll *roll)
     *roll = (struct roll){0};
 }
 
-/* The index at which [id] is, or would be. */
+/* The index at which [id] is, or would be. Ids rise by one at least, so its distance from the last
+ * id limits the search. The newest items are thus found at once. */
 static size_t lower_bound(const struct roll *roll, uint64_t id)
 {
-    size_t low = 0;
     size_t high = roll->used;
+    uint64_t last = high == 0 ? 0 : roll->entries[high - 1].id;
+    if (high == 0 || id > last) {
+        return high;
+    }
+    size_t low = last - id < high ? high - 1 - (size_t)(last - id) : 0;
+    if (roll->entries[low].id == id) {
+        return low;
+    }
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (roll->entries[middle].id < id) {

@@ -139,19 +139,42 @@ static void make(struct call *call, void (*pause)(struct pace *pace))
     on_reply(effect->call, effect->response);
 }
 
-static void sync_all(void)
+static void sync_one(const char *group, int32_t i)
 {
     static struct sync_group_request_assignment shares[MEMBERS];
-    for (int32_t i = 0; i < MEMBERS; i++) { /* the leader was answered last */
-        shares[i] = (struct sync_group_request_assignment){ids[i], ids[i]};
-        struct sync_group_request request = {.group_id = SPAN_LITERAL("calm"),
-                                             .generation_id = 1,
-                                             .member_id = ids[i],
-                                             .assignments = shares,
-                                             .assignments_count = i == MEMBERS - 1 ? MEMBERS : 0};
-        ask(API_SyncGroup, &request, sizeof request);
+    bool is_leader = i == MEMBERS - 1; /* it was answered last */
+    for (int32_t k = 0; is_leader && k < MEMBERS; k++) {
+        shares[k] = (struct sync_group_request_assignment){ids[k], ids[k]};
+    }
+    struct sync_group_request request = {.group_id = span_from_cstr(group),
+                                         .generation_id = 1,
+                                         .member_id = ids[i],
+                                         .assignments = shares,
+                                         .assignments_count = is_leader ? MEMBERS : 0};
+    ask(API_SyncGroup, &request, sizeof request);
+}
+
+static void sync_all(void)
+{
+    for (int32_t i = 0; i < MEMBERS; i++) {
+        sync_one("calm", i);
     }
     ensure(commit() == portions(LIMIT_CHUNK_MEMBERS) && synced == 0);
+    await(&synced, MEMBERS);
+}
+
+/* The leader comes first, so all others wait at the gate. The last one comes during a pause. */
+static void sync_behind_leader(void)
+{
+    synced = 0;
+    for (int32_t i = MEMBERS - 1; i > 0; i--) {
+        sync_one("late", i);
+    }
+    rig_commit(&rig);
+    sync_one("late", 0);
+    ensure(synced == LIMIT_SLICE_ANSWERS);
+    rig_tick(&rig, rig.now_ms + 1);
+    ensure(synced == 2 * LIMIT_SLICE_ANSWERS + 1); /* the leader's answer was in the backlog */
     await(&synced, MEMBERS);
 }
 
@@ -166,6 +189,9 @@ int main(void)
     leave("calm", MEMBERS);
     ensure(commit() == portions(LIMIT_REMOVED_SEATS) && lines == 100 + 1);
     ensure(coordinator_parked_calls(rig.core) == 0);
+
+    make(join_all("late"), just_pause);
+    sync_behind_leader();
 
     make(join_all("shaken"), lose_a_member);
     ensure(refused == 1 && listed == 0);
