@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/live.h"
 
 /* The calls of one generation of a group. */
 struct bundle {
@@ -31,12 +32,13 @@ static size_t answer_first(struct coordinator *c)
 {
     struct bundle *bundle = c->backlog->first;
     struct waiter waiter = bundle->waiters[bundle->answered++];
-    const struct group_slot *slot = state_group_by_id(c->state, bundle->group);
+    struct group_slot *slot = state_group_by_id(c->state, bundle->group);
     bool is_current = slot != NULL && slot->facts->generation == bundle->generation &&
                       slot->facts->consumer == NULL;
     const struct member *member =
         is_current ? group_member_by_id(slot->facts, waiter.member) : NULL;
     if (member != NULL) {
+        live_touch(c, slot, member); /* its session runs from the answer */
         bundle->answer(c, slot, member, waiter.call);
     } else {
         reply_error(c, waiter.call, KAFKA_REBALANCE_IN_PROGRESS);
