@@ -15,6 +15,7 @@ static const char *const reloadable[] = {
     "max.connections.per.ip",
     "max.connections.per.user",
     "max.connection.creation.rate",
+    "max.connections.unauthenticated",
     "shutdown.timeout.ms",
     "shutdown.linger.ms",
     "metrics.max.groups",

@@ -82,6 +82,11 @@ void conn_strangers_leave(struct conn *conn)
     free(clan);
 }
 
+bool conn_strangers_is_in_crowd(const struct conn *conn)
+{
+    return conn->clan != NULL && conn->clan->count > CONN_STRANGERS_CROWD;
+}
+
 struct conn *conn_strangers_neighbour(const struct conn *conn)
 {
     struct conn_clan *clan = find(conn);

@@ -9,10 +9,13 @@
 
 #include "server/net/conn_state.h"
 
+enum { CONN_STRANGERS_CROWD = 16 }; /* more strangers of one address are a crowd */
+
 void conn_strangers_enter(struct conn *conn);
 /* The client has authenticated, or is gone. Does nothing if the connection is no stranger. */
 void conn_strangers_leave(struct conn *conn);
 
+bool conn_strangers_is_in_crowd(const struct conn *conn);
 /* The oldest stranger of the address of [conn], or NULL. */
 struct conn *conn_strangers_neighbour(const struct conn *conn);
 /* The oldest stranger of the address that has most, or NULL. */

@@ -101,6 +101,9 @@ enum conn_tls_news conn_tls_read(struct conn *conn, struct span *bytes)
     struct buf *plain = &conn->conns->plain;
     if (tls->session == NULL) {
         tls->session = tls_doors_accept(door_of(conn), tls->stepped, conn);
+        if (conn_strangers_is_in_crowd(conn)) {
+            tls_session_set_crowded(tls->session);
+        }
     }
     if (!tls->is_greeted && tls_session_state(tls->session) == TLS_OPEN) {
         greet(conn);

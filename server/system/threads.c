@@ -13,21 +13,28 @@ enum {
     /* The loop gets three times as much of a processor as such a thread. With much less, other
      * processes on a busy machine would keep all clients out. */
     NICER = 5,
-    FRESH_EVERY = 4,
+    YIELD_EVERY = 4,
     DONE_PER_TURN = 32
 };
 
 static struct threads_job *take(struct threads *threads)
 {
-    struct threads_job *job = TAILQ_FIRST(&threads->fresh);
-    struct threads_job *sequel = TAILQ_FIRST(&threads->sequels);
-    if (job == NULL && sequel == NULL) {
+    int chosen = -1;
+    for (int kind = 0; kind < THREADS_KINDS; kind++) {
+        if (TAILQ_EMPTY(&threads->waiting[kind])) {
+            continue;
+        }
+        if (chosen >= 0 && ++threads->taken[chosen] % YIELD_EVERY != 0) {
+            break;
+        }
+        chosen = kind;
+    }
+    if (chosen < 0) {
         return NULL;
     }
-    if (job == NULL || (sequel != NULL && ++threads->taken % FRESH_EVERY != 0)) {
-        job = sequel;
-    } else if (clock_monotonic_ms() - job->submitted_ms >= THREADS_OLD_MS) {
-        job = TAILQ_LAST(&threads->fresh, threads_queue);
+    struct threads_job *job = TAILQ_FIRST(&threads->waiting[chosen]);
+    if (!job->is_sequel && clock_monotonic_ms() - job->submitted_ms >= THREADS_OLD_MS) {
+        job = TAILQ_LAST(&threads->waiting[chosen], threads_queue);
     }
     TAILQ_REMOVE(job->waits_in, job, link);
     job->waits_in = NULL;
@@ -128,8 +135,9 @@ void threads_init(struct threads *threads, uv_loop_t *loop, int count)
                                 .wanted = count,
                                 .lock = PTHREAD_MUTEX_INITIALIZER,
                                 .has_work = PTHREAD_COND_INITIALIZER};
-    TAILQ_INIT(&threads->fresh);
-    TAILQ_INIT(&threads->sequels);
+    for (int kind = 0; kind < THREADS_KINDS; kind++) {
+        TAILQ_INIT(&threads->waiting[kind]);
+    }
     TAILQ_INIT(&threads->finished);
 }
 
@@ -158,7 +166,8 @@ void threads_submit(struct threads *threads, struct threads_job *job)
         start(threads);
     }
     job->submitted_ms = clock_monotonic_ms();
-    job->waits_in = job->is_sequel ? &threads->sequels : &threads->fresh;
+    enum threads_kind if_new = job->is_of_crowd ? THREADS_CROWD : THREADS_FRESH;
+    job->waits_in = &threads->waiting[job->is_sequel ? THREADS_SEQUEL : if_new];
     pthread_mutex_lock(&threads->lock);
     TAILQ_INSERT_TAIL(job->waits_in, job, link);
     pthread_mutex_unlock(&threads->lock);

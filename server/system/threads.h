@@ -4,9 +4,10 @@
  * The threads begin with the first job, so a node that has none has no thread and no descriptor
  * more. They run at a lower priority than the loop. Only the loop's thread calls these functions.
  *
- * Jobs that go on with work that was begun before come first, but they leave every fourth place to
- * new ones. New jobs run in order. If the oldest has waited THREADS_OLD_MS, the newest runs first:
- * in a crowd, clients give up after a while, and to serve in order would serve nobody in time. */
+ * Jobs that go on with work that was begun before come first, then new ones, then new ones of an
+ * address that asks for many. Each kind leaves every fourth place to those behind it. New jobs run
+ * in order. If the oldest has waited THREADS_OLD_MS, the newest runs first: in a crowd, clients
+ * give up after a while, and to serve in order would serve nobody in time. */
 #ifndef SERVER_THREADS_H
 #define SERVER_THREADS_H
 
@@ -18,13 +19,16 @@
 
 enum { THREADS_MAX = 4, THREADS_OLD_MS = 250 };
 
+enum threads_kind { THREADS_SEQUEL, THREADS_FRESH, THREADS_CROWD, THREADS_KINDS };
+
 TAILQ_HEAD(threads_queue, threads_job);
 
-/* Part of a struct of its owner, who sets the first three fields. */
+/* Part of a struct of its owner, who sets the first four fields. */
 struct threads_job {
     void (*run)(struct threads_job *job);  /* in a thread */
     void (*done)(struct threads_job *job); /* then on the loop; it may free or submit the job */
     bool is_sequel;                        /* it goes on with work that was begun before */
+    bool is_of_crowd;                      /* its client's address asks for many */
 
     TAILQ_ENTRY(threads_job) link;
     struct threads_queue *waits_in; /* NULL: a thread has taken it */
@@ -40,8 +44,8 @@ struct threads {
 
     pthread_mutex_t lock; /* of all below */
     pthread_cond_t has_work;
-    struct threads_queue fresh, sequels, finished;
-    unsigned taken;
+    struct threads_queue waiting[THREADS_KINDS], finished;
+    unsigned taken[THREADS_KINDS];
     bool is_closing;
 };
 

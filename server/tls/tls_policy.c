@@ -149,7 +149,7 @@ bool tls_policy_set(SSL_CTX *context,
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_dh_auto(context, 1);
     SSL_CTX_set_max_cert_list(context, TLS_CHAIN_BYTES_MAX);
-    /* The groups of finite fields are missing: a stranger could ask for one that costs 100 ms. */
+    /* The groups of finite fields are missing: a stranger could ask for one of 8,192 bits. */
     if (!SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521")) {
         ensure(SSL_CTX_set1_groups_list(context, "P-256:P-384:P-521")); /* FIPS */
     }

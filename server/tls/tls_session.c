@@ -276,6 +276,11 @@ struct tls_session *tls_session_new(SSL *ssl,
     return session;
 }
 
+void tls_session_set_crowded(struct tls_session *session)
+{
+    session->job.is_of_crowd = true;
+}
+
 void tls_session_free(struct tls_session *session)
 {
     session->stepped = NULL;

@@ -41,6 +41,9 @@ struct tls_session *tls_session_new(SSL *ssl,
                                     struct threads *threads,
                                     void (*stepped)(void *ctx),
                                     void *ctx);
+/* Call this before the first read if the client's address has many handshakes under way. The
+ * session's first step then waits behind those of others. */
+void tls_session_set_crowded(struct tls_session *session);
 /* May be called at any time, also while a thread works. stepped() is not called any more. */
 void tls_session_free(struct tls_session *session);
 
