@@ -21,6 +21,7 @@ add_executable(roster_load
     fill.c
     histogram.c
     link.c
+    link_tls.c
     member.c
     requests.c
     roster_load.c
@@ -28,5 +29,5 @@ add_executable(roster_load
     subscribers.c
     verify.c
     watch.c)
-target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV)
+target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO)
 add_subdirectory(assignor)

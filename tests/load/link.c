@@ -5,6 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "rpc/frame.h"
+#include "tests/load/link_tls.h"
 
 enum { READ_BYTES = 256 * 1024, FRAME_BYTES_MAX = 100 << 20, CLIENT_ID_BYTES = 12 };
 
@@ -29,6 +30,7 @@ struct link {
     struct pending *first;
     struct pending **last;
     struct buf input; /* the beginning of a frame that is not complete yet */
+    struct link_tls tls;
     bool is_up;
     bool is_lingering;
     bool is_given_up;
@@ -43,6 +45,7 @@ static struct arena arena;
 static int32_t next_correlation_id;
 static struct link_debts debts;
 static uint64_t patience_ms = 30000;
+static bool has_tls;
 
 struct link_debts link_debts(void)
 {
@@ -54,6 +57,12 @@ void link_set_patience_ms(uint64_t ms)
     patience_ms = ms;
 }
 
+void link_use_tls(void)
+{
+    has_tls = true;
+}
+
+static void send_bytes(struct link *link, struct span bytes);
 static void arm(struct link *link);
 static void on_timer(uv_timer_t *timer);
 
@@ -131,6 +140,7 @@ static void on_close(uv_handle_t *handle)
     }
     end_all(link);
     buf_close(&link->input);
+    link_tls_close(&link->tls);
     free(link);
 }
 
@@ -319,10 +329,15 @@ static void take_bytes(struct link *link, struct span bytes)
 static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
 {
     struct link *link = stream->data;
-    if (count < 0) {
+    struct span bytes = count < 0 ? SPAN_NULL : span_of(buf->base, (size_t)count);
+    if (has_tls && count > 0) {
+        bytes = link_tls_read(&link->tls, bytes);
+        send_bytes(link, SPAN_EMPTY);
+    }
+    if (count != 0 && span_is_null(bytes)) {
         lose(link);
-    } else if (count > 0) {
-        take_bytes(link, span_of(buf->base, (size_t)count));
+    } else if (bytes.len > 0) {
+        take_bytes(link, bytes);
     }
 }
 
@@ -348,6 +363,14 @@ static void write_all(struct link *link, const uint8_t *data, size_t len)
     buf = uv_buf_init((char *)(write + 1), (unsigned)(len - done));
     if (uv_write(write, (uv_stream_t *)&link->tcp, &buf, 1, on_write) != 0) {
         free(write);
+    }
+}
+
+static void send_bytes(struct link *link, struct span bytes)
+{
+    bytes = has_tls ? link_tls_write(&link->tls, bytes) : bytes;
+    if (bytes.len > 0) {
+        write_all(link, bytes.data, bytes.len);
     }
 }
 
@@ -392,7 +415,7 @@ void link_send(struct link *link, const struct link_request *request)
         arm(link);
     }
     encode(pending, request->body);
-    write_all(link, output.data, output.len);
+    send_bytes(link, buf_span(&output));
 }
 
 static void on_connect(uv_connect_t *connect, int status)
@@ -429,6 +452,10 @@ struct link *link_open(uv_loop_t *loop, const struct sockaddr_in *address)
         error = uv_read_start((uv_stream_t *)&link->tcp, on_alloc, on_read);
     }
     ensure(error == 0);
+    if (has_tls) {
+        link_tls_init(&link->tls);
+        send_bytes(link, SPAN_EMPTY);
+    }
     return link;
 }
 

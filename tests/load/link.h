@@ -33,6 +33,9 @@ struct link_request {
     void *ctx;
 };
 
+/* Call this before the first link is opened, if all are to speak TLS. */
+void link_use_tls(void);
+
 /* Begins to connect. Requests may be sent at once. If connecting fails, the connection counts as
  * closed. */
 struct link *link_open(uv_loop_t *loop, const struct sockaddr_in *address);

@@ -29,6 +29,7 @@ struct options {
     struct crowd_options crowd;
     struct steady_options steady;
     bool checks;
+    bool has_tls;
     double commits_per_s;
     double seconds;
 };
@@ -83,6 +84,7 @@ static const struct row rows[] = {
     {"depth", "requests on each connection", .as_int = &options.steady.depth},
     {"commits", "per second, of mixed and failover", .as_double = &options.commits_per_s},
     {"seconds", "of heartbeat, commit, mixed", .as_double = &options.seconds},
+    {"tls", "the listeners speak TLS", .as_flag = &options.has_tls},
     {"raw", "the server is a floor program", .as_flag = &options.steady.raw},
     {"check", "offsets: read instead of write", .as_flag = &options.checks},
 };
@@ -240,6 +242,9 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     setvbuf(stdout, NULL, _IOLBF, BUFSIZ); /* a script waits for each line */
     raise_limit();
+    if (options.has_tls) {
+        link_use_tls();
+    }
     if (strcmp(options.mode, "offsets") == 0 || strcmp(options.mode, "subscribers") == 0) {
         return run_alone() ? 0 : 1;
     }

@@ -15,11 +15,11 @@ def ctl(programs, cluster, *words):
 
 
 @contextlib.contextmanager
-def members_at_work(programs, cluster, members, commits):
+def members_at_work(programs, cluster, members, commits, **more):
     """Ends the program if a member has noticed anything meanwhile, or a commit is lost."""
     groups = members // 5
     with Generator(programs, "failover", cluster.bootstrap(), groups=groups, members=members,
-                   churning=groups // 20, commits=commits, forming=groups) as generator:
+                   churning=groups // 20, commits=commits, forming=groups, **more) as generator:
         generator.wait_for("ready")
         began = time.monotonic()
         yield generator

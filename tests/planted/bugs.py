@@ -54,6 +54,7 @@ BUGS = {
     64: Bug("a topic that is made anew does not wait for the old one's workers", ("crew",)),
     70: Bug("a proof of SCRAM is compared by length 0", ("logins",)),
     71: Bug("a follower judges a login without asking its leader", ("users",)),
+    90: Bug("TLS has no session id context", ("tls",)),
     # jepsen/planted hunts those that have no suite here.
     50: Bug("the commands of a stopped worker go on", ()),
     51: Bug("a removed worker's shards are free at once", ()),
@@ -151,6 +152,10 @@ SUITES = {
         "three real nodes and new passwords, tests/security/test_users.py", "server", "rosterd",
         lambda seed: ["discover", "-s", "../security", "-p", "test_users.py", "-k", "at_once"],
         r"^((?:AssertionError|FAIL|ERROR).+)$", seeds_max=1),
+    "tls": Unittest(
+        "one real node and a client that resumes, tests/security/test_tls.py", "server", "rosterd",
+        lambda seed: ["discover", "-s", "../security", "-p", "test_tls.py", "-k", "resumed"],
+        r"^((?:FAIL|ERROR): \w+)", seeds_max=1),
     "disk": Unittest(
         "one real node and a flipped bit, tests/cluster/test_disk.py", "server", "rosterd",
         lambda seed: ["test_disk.Damage.test_closed_segment"],
