@@ -119,6 +119,7 @@ static bool open_audit_log(const struct config *config, char *message, size_t me
         return false;
     }
     audit_log_write(&(struct audit_event){.kind = AUDIT_START});
+    audit_log_turn(0); /* a start may take long, or crash */
     return true;
 }
 

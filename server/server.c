@@ -160,9 +160,9 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct server *server = prepare->data;
     note_feature_level(server);
-    audit_log_turn((int64_t)uv_now(&server->loop));
     slicer_turn(&server->dispatch.slicer);
     end_turn(server);
+    audit_log_turn((int64_t)uv_now(&server->loop));
     int64_t turn_ms = clock_monotonic_ms() - server->turn_began_ms;
     if (server->turn_began_ms != 0 && turn_ms > server->longest_turn_ms) {
         server->longest_turn_ms = turn_ms;

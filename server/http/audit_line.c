@@ -57,6 +57,9 @@ static enum audit_kind kind_of(const char *method)
 
 static enum audit_outcome outcome_of(const struct exchange *exchange)
 {
+    if (exchange->status == MHD_HTTP_ACCEPTED) {
+        return AUDIT_UNKNOWN; /* it has only begun */
+    }
     if (exchange->status < MHD_HTTP_BAD_REQUEST) {
         return AUDIT_DONE;
     }

@@ -56,9 +56,12 @@ static struct audit_fold *find(const struct audit_folds *folds, uint64_t hash)
 
 static struct audit_fold *add(struct audit_folds *folds,
                               uint64_t hash,
-                              const struct audit_event *event,
+                              const struct audit_event *whole,
                               int64_t now_ms)
 {
+    struct audit_event brief = *whole, *event = &brief; /* the first line has had the rest */
+    brief.detail = SPAN_NULL;
+    brief.why.len = brief.why.len < AUDIT_NAME_BYTES ? brief.why.len : AUDIT_NAME_BYTES;
     struct span name = event->who == NULL ? SPAN_EMPTY : event->who->name;
     name.len = name.len < AUDIT_NAME_BYTES ? name.len : AUDIT_NAME_BYTES;
     struct audit_fold *fold = malloc(sizeof *fold + name.len + audit_event_bytes(event));

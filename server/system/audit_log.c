@@ -20,6 +20,7 @@ static struct {
     uint64_t untold_lost; /* what the audit log has not told */
     uint64_t telling;     /* what it has tried to tell at the last look */
     int64_t looked_ms;
+    uint64_t flushed; /* the sequence of the last line that the thread was woken for */
     struct log_rate warnings;
 } audit;
 
@@ -151,6 +152,10 @@ void audit_log_turn(int64_t now_ms)
     if (now_ms - audit.looked_ms >= LOOK_INTERVAL_MS) {
         audit.looked_ms = now_ms;
         tell_losses();
+    }
+    if (audit.flushed != audit.stamp.sequence) {
+        audit.flushed = audit.stamp.sequence;
+        spool_flush(audit.spool);
     }
 }
 

@@ -43,7 +43,7 @@ void audit_log_write(const struct audit_event *event);
  * succeeded. [resource] may be NULL, too. */
 void audit_log_node(const char *action, const char *type, const char *resource, const char *why);
 
-/* Tells of folded and lost events. Call this in each turn of the loop. */
+/* Tells of folded and lost events, and lets the lines leave. Call this at the end of each turn. */
 void audit_log_turn(int64_t now_ms);
 
 const struct audit_counters *audit_log_counters(void);

@@ -45,6 +45,11 @@ static void put(struct buf *line, const char *format, ...)
     line->len += (size_t)len;
 }
 
+static void put_plain(struct buf *line, const char *text)
+{
+    buf_append(line, text, strlen(text));
+}
+
 /* Takes the first character off the text. A byte that begins none in UTF-8 gives U+FFFD. */
 static uint32_t take_character(struct span *text)
 {
@@ -71,16 +76,32 @@ static void put_escape(struct buf *line, uint32_t unit)
     }
 }
 
+/* The bytes at the beginning that need no escape. */
+static size_t count_plain(struct span text)
+{
+    size_t len = 0;
+    while (len < text.len && text.data[len] >= ' ' && text.data[len] <= '~' &&
+           text.data[len] != '"' && text.data[len] != '\\') {
+        len++;
+    }
+    return len;
+}
+
 static void put_text(struct buf *line, const char *before, struct span text, size_t most)
 {
-    put(line, "%s\"", before);
+    put_plain(line, before);
+    buf_put_u8(line, '"');
     text.len = text.len < most ? text.len : most;
     while (text.len > 0) {
+        size_t plain = count_plain(text);
+        buf_append(line, text.data, plain);
+        text = span_of(text.data + plain, text.len - plain);
+        if (text.len == 0) {
+            break;
+        }
         uint32_t code = take_character(&text);
         if (code == '"' || code == '\\') {
             buf_put_be16(line, (uint16_t)('\\' << 8 | code));
-        } else if (code >= ' ' && code <= '~') {
-            buf_put_u8(line, (uint8_t)code);
         } else if (code < 0x10000) {
             put_escape(line, code);
         } else {
@@ -94,7 +115,7 @@ static void put_text(struct buf *line, const char *before, struct span text, siz
 static void put_name(struct buf *line, const char *before, struct span name, const char *after)
 {
     put_text(line, before, name, AUDIT_NAME_BYTES);
-    buf_append(line, after, strlen(after));
+    put_plain(line, after);
 }
 
 static void put_time(struct buf *line, int64_t wall_ms)
@@ -153,7 +174,7 @@ void ocsf_write(struct buf *line, const struct audit_event *event, const struct 
     }
     if (event->resource_type.len > 0) {
         bool is_known = class_uid == API_ACTIVITY; /* the other classes have no such field */
-        put(line, is_known ? "," : ",\"unmapped\":{");
+        put_plain(line, is_known ? "," : ",\"unmapped\":{");
         put_name(line, "\"resources\":[{\"type\":", event->resource_type, "");
         put_name(line, ",\"name\":", event->resource, is_known ? "}]" : "}]}");
     }

@@ -12,6 +12,9 @@
 #include "rpc/ensure.h"
 #include "server/system/clock.h"
 
+/* The two buffers take turns, and each keeps so much memory. */
+enum { KEPT_BYTES = 2 << 20 };
+
 struct spool {
     const char *path;
     pthread_t thread;
@@ -79,16 +82,18 @@ static void reopen(struct spool *spool, struct spool_trouble *trouble)
 static void *run(void *ctx)
 {
     struct spool *spool = ctx;
+    struct buf lines = BUF_EMPTY;
     pthread_mutex_lock(&spool->lock);
     while (!spool->is_closing || spool->waiting.len > 0) {
         if (spool->waiting.len == 0 && !spool->must_reopen) {
             pthread_cond_wait(&spool->has_work, &spool->lock);
             continue;
         }
-        struct buf lines = spool->waiting;
+        struct buf spare = lines;
+        lines = spool->waiting;
         bool must_reopen = spool->must_reopen;
         struct spool_trouble trouble = {0};
-        spool->waiting = BUF_EMPTY;
+        spool->waiting = spare;
         spool->must_reopen = false;
         pthread_mutex_unlock(&spool->lock);
         if (must_reopen) {
@@ -97,12 +102,16 @@ static void *run(void *ctx)
         if (lines.len > 0) {
             write_lines(spool, buf_span(&lines), &trouble);
         }
-        buf_close(&lines);
+        lines.len = 0;
+        if (lines.cap > KEPT_BYTES) {
+            buf_close(&lines);
+        }
         pthread_mutex_lock(&spool->lock);
         spool->trouble.lost += trouble.lost;
         spool->trouble.error = trouble.error != 0 ? trouble.error : spool->trouble.error;
     }
     pthread_mutex_unlock(&spool->lock);
+    buf_close(&lines);
     return NULL;
 }
 
@@ -145,6 +154,7 @@ bool spool_free(struct spool *spool)
         return false;
     }
     close(spool->fd);
+    buf_close(&spool->waiting);
     free(spool);
     return true;
 }
@@ -155,10 +165,14 @@ bool spool_put(struct spool *spool, struct span line, size_t waiting_bytes_max)
     bool fits = spool->waiting.len + line.len <= waiting_bytes_max;
     if (fits) {
         buf_append(&spool->waiting, line.data, line.len);
-        pthread_cond_signal(&spool->has_work);
     }
     pthread_mutex_unlock(&spool->lock);
     return fits;
+}
+
+void spool_flush(struct spool *spool)
+{
+    pthread_cond_signal(&spool->has_work);
 }
 
 void spool_reopen(struct spool *spool)

@@ -22,6 +22,8 @@ bool spool_free(struct spool *spool);
 /* Takes a line that ends with a newline. Returns false if then more than [waiting_bytes_max] would
  * wait. The lines that the thread is writing do not count. */
 bool spool_put(struct spool *spool, struct span line, size_t waiting_bytes_max);
+/* Wakes the thread for the lines that wait. That costs a system call, so do it once for many. */
+void spool_flush(struct spool *spool);
 /* Opens the path anew, because the file was renamed. If that fails, the old file stays. */
 void spool_reopen(struct spool *spool);
 

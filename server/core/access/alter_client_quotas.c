@@ -57,7 +57,7 @@ static void add(struct coordinator *c,
                 const struct alter_client_quotas_request_entry *entry,
                 struct change *change)
 {
-    char text[AUDIT_SENTENCE_BYTES * 2] = "";
+    char text[AUDIT_SENTENCE_BYTES] = "";
     size_t len = 0;
     for (int32_t i = 0; i < entry->entity_count; i++) {
         const struct client_quota_part *part = &entry->entity[i];

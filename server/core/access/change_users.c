@@ -169,7 +169,7 @@ void change_users_handle(struct coordinator *c, struct call *call)
         set_error(result, make_plan(c, call, &plan));
         if (result->error_code == KAFKA_NONE) {
             warn_of_acls(c, &plan, &looks_left);
-            audit_add(audit, i, RECORD_USER, &plan.record, "user_changed name=%s set=%s removed=%s",
+            audit_add(audit, i, RECORD_USER, &plan.record, "user_changed user=%s set=%s removed=%s",
                       effect_text(&c->effects, result->user),
                       list_mechanisms(plan.named & ~plan.record.removed),
                       list_mechanisms(plan.record.removed));

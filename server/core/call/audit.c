@@ -11,7 +11,8 @@
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
 
-enum { LINE_BYTES = 512 };
+/* Even the longest names leave room for the pairs behind them. */
+enum { LINE_BYTES = AUDIT_SENTENCE_BYTES };
 
 bool audit_refuses(struct coordinator *c, struct call *call, int32_t changes)
 {

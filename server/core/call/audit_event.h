@@ -32,7 +32,7 @@ enum audit_outcome {
 };
 
 /* A text is cut after this many bytes. */
-enum { AUDIT_NAME_BYTES = 256, AUDIT_SENTENCE_BYTES = 1024 };
+enum { AUDIT_NAME_BYTES = 256, AUDIT_SENTENCE_BYTES = 3072 };
 
 struct audit_event {
     enum audit_kind kind;
