@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/system/audit_log.h"
+
 #include "server/config/config_parts.h"
 
 /* A key belongs here if the node looks at it anew for each decision, and if config_check() does not
@@ -131,6 +133,7 @@ bool config_reload_take_secrets(struct config *config, const struct config_secre
     }
     config->secrets = *fresh;
     log_event(LOG_LEVEL_INFO, "peer_secrets_changed count=%zu", fresh->count);
+    audit_log_node("peer_secrets_loaded", "file", config->peer_secret_file, NULL);
     return true;
 }
 

@@ -86,6 +86,11 @@ static const char *resource_type_of(int16_t key)
         case API_DeleteGroups:
         case API_OffsetDelete:
             return "group";
+        case API_CreateAcls:
+        case API_DeleteAcls:
+            return "acl";
+        case API_AlterUserScramCredentials:
+            return "user";
         case API_AlterClientQuotas:
             return "quota";
         default:
@@ -99,7 +104,7 @@ void audit_reply_write(const struct api *api, const struct call *call, const voi
         return;
     }
     struct span group = group_of_outsider(call);
-    const char *type = span_is_null(group) ? resource_type_of(call->api_key) : "group";
+    const char *type = span_is_null(group) ? resource_type_of(api->key) : "group";
     if (type == NULL) {
         return;
     }

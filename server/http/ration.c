@@ -44,6 +44,7 @@ void ration_serve(struct exchange *exchange, void (*serve)(struct exchange *exch
                                            exchange->principal->name, agent);
     }
     struct quotas_share share = exchange->share;
+    exchange->caller->is_too_soon &= !keeps_session(exchange->route);
     if (exchange->caller->is_too_soon && is_rationed(exchange->route)) {
         refuse(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
     } else if (share.value <= 0) {

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "server/config/config_reload.h"
+#include "server/system/audit_log.h"
 #include "server/system/log.h"
 
 void peer_security_apply(struct peer_security *security)
@@ -33,6 +34,8 @@ static void look(struct peer_security *security)
         }
     } else if (!span_equal(buf_span(&errors), buf_span(&security->complaint))) {
         struct log_sentence reason;
+        audit_log_node("peer_secrets_loaded", "file", security->config->peer_secret_file,
+                       "The file has a mistake, so the old secrets stay.");
         log_event(LOG_LEVEL_ERROR,
                   "peer_secrets_refused reason=\"%s\" effect=\"the old secrets stay\"",
                   log_sentence(&reason, span_of(errors.data, errors.len - 1)));
@@ -66,6 +69,7 @@ void peer_security_init(struct peer_security *security,
     }
     security->server = server;
     security->config = config;
+    audit_log_node("peer_secrets_loaded", "file", config->peer_secret_file, NULL);
     tls_peers_init(&security->tls, &server->loop, &server->tls.door[CONFIG_DOOR_PEERS]);
     alarm_init(&security->alarm, &server->loop, on_alarm, security);
     peer_security_apply(security);

@@ -13,7 +13,10 @@ sys.path.insert(0, str(HERE.parent / "admin"))
 
 import ask  # noqa: E402
 import base  # noqa: E402
+import acls  # noqa: E402
+import doors  # noqa: E402
 import groups  # noqa: E402
+import logins  # noqa: E402
 from figures import Figures  # noqa: E402
 
 
@@ -125,6 +128,74 @@ class Audit(AuditTest):
             lines = parse(pipe.read())
         self.assertEqual([brief(line)[2] for line in lines if line["class_uid"] == 6003], names)
         self.cluster.processes[1].wait()
+
+
+class Secured(doors.Case):
+    def test_all_that_matters_appears_and_no_secret(self):
+        self.prepare(2, {"super.users": "User:root;User:ANONYMOUS"})
+        for i in self.cluster.ids:
+            port = self.cluster.ports[i]
+            lines = [line for line in self.cluster.config(i).read_text().splitlines()
+                     if not line.startswith(("listeners=", "audit.log.file="))]
+            self.cluster.config(i).write_text("\n".join([
+                *lines, f"listeners=PLAINTEXT://127.0.0.1:{port},SASL_PLAINTEXT://127.0.0.2:{port}",
+                f"audit.log.file={self.files}/audit{i}", f"backup.dir={self.files}/backups\n"]))
+        self.node = self.cluster.start()
+
+        def log_in(name, password):
+            client = self.enterContext(groups.Client("127.0.0.2", self.cluster.ports[self.node]))
+            logins.login(client, name, password)
+            return client
+
+        self.wait(lambda: self.send("GET", "/v1/users/bob", who=doors.bearer("root")).status == 200,
+                  20, "there are no first users")
+        self.assertRaises(logins.Refused, log_in, "bob", "a wrong password")
+        bob, root = (log_in(name, doors.PASSWORDS[name]) for name in ("bob", "root"))
+        self.send("GET", "/v1/topics", who=doors.basic("eve", "a guessed password"))
+        acls.create(root, [acls.deny("bob", acls.READ, acls.GROUP, "pay-*"),
+                           acls.allow("bob", acls.READ, acls.GROUP, "g", host="a.name")])
+        bob.heartbeat("pay-roll", 1, "m")
+        self.send("DELETE", "/v1/groups/g", who=doors.basic("bob"))
+        logins.alter(root, [logins.upsertion("carl", "x")], [logins.deletion("nobody")])
+        self.as_root("POST", "/v1/users", {"user": "dora", "password": "a new password"})
+        self.send("POST", "/v1/users", {"user": "dora", "password": "a second password"},
+                  doors.bearer("root"))
+        self.as_root("POST", "/v1/quotas", {"user": "bob", "request_percentage": 50})
+        self.as_root("GET", "/v1/backup")
+        self.as_root("POST", "/v1/cluster/nodes", {"add": [1]})
+        self.wait(lambda: "backup_written" in base.log_text(self.cluster, self.node), 20,
+                  "there is no backup")
+        self.cluster.kill(self.node, signal.SIGTERM)
+
+        text = (self.files / f"audit{self.node}").read_text("ascii")
+        lines = parse(text)
+        found = {(line.get("actor", line).get("user", {}).get("name"), *brief(line)[:4])
+                 for line in lines}
+        kafka = "SASL_PLAINTEXT"
+        self.assertEqual({
+            (None, None, "Start", None, "Success"), (None, None, "Stop", None, "Success"),
+            (None, None, "certificate_loaded", "admin", "Success"),
+            (None, None, "tokens_loaded", f"{self.files}/tokens", "Success"),
+            (None, None, "peer_secrets_loaded", f"{self.files}/peer.secret", "Success"),
+            ("bob", kafka, "Logon", None, "Failure"), ("bob", kafka, "Logon", None, "Success"),
+            ("eve", "admin", "Logon", None, "Failure"), ("root", "admin", "Logon", None, "Success"),
+            ("root", kafka, "acl_created", "pay-", "Success"),
+            ("root", kafka, "CreateAcls", "", "INVALID_REQUEST"),
+            ("bob", kafka, "read", "pay-roll", "GROUP_AUTHORIZATION_FAILED"),
+            ("bob", "admin", "delete", "g", "GROUP_AUTHORIZATION_FAILED"),
+            ("root", kafka, "user_changed", "carl", "Success"),
+            ("root", kafka, "AlterUserScramCredentials", "nobody", "RESOURCE_NOT_FOUND"),
+            ("root", "admin", "user_changed", "dora", "Success"),
+            ("root", "admin", "quota_changed", "bob", "Success"),
+            ("root", "admin", "GET /v1/backup", "/v1/backup", "Success"),
+            ("root", "admin", "POST /v1/cluster/nodes", "/v1/cluster/nodes", "Success"),
+        } - found, set(), found)
+        self.assertLessEqual({"backup_written", "POST /v1/users"}, {event[2] for event in found})
+        denial = next(line for line in lines if brief(line)[2] == "pay-roll")
+        self.assertRegex(denial["status_detail"], "deny User:bob .* pay-")
+        for secret in (" password", *doors.PASSWORDS.values(), doors.token("root"),
+                       (self.files / "peer.secret").read_text().strip()):
+            self.assertNotIn(secret, text)
 
 
 if __name__ == "__main__":

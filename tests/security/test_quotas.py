@@ -118,6 +118,11 @@ class Effects(ask.AdminTest):
     def set(self, entity, key, value):
         self.assertEqual(quotas.alter(self.operator, [(entity, {key: value})]), [0])
 
+    def beat(self):
+        return ask.send(self.cluster.workers_ports[1], "PUT",
+                        f"/v1/groups/g/members/{uuid.uuid4()}",
+                        {"version": 0, "topics": ["jobs"], "wait_ms": 0}).status
+
     def hits(self, limit):
         return Figures(self.cluster, 1)("roster_limit_hits_total", limit=limit)
 
@@ -155,10 +160,7 @@ class Effects(ask.AdminTest):
         answer = ask.get(self.cluster, 1, "/v1/topics")
         self.assertEqual((answer.status, answer.headers["Retry-After"]), (429, "1"))
         self.assertEqual(throttle_of(self.connect("any")), 1000)
-        beat = ask.send(self.cluster.workers_ports[1], "PUT",
-                        f"/v1/groups/g/members/{uuid.uuid4()}",
-                        {"version": 0, "topics": ["jobs"], "wait_ms": 0})
-        self.assertEqual(beat.status, 200, beat)
+        self.assertEqual(self.beat(), 200)
         self.assertEqual(ask.post(self.cluster, 1, "/v1/quotas",
                                   {"user": None, PERCENT: None}).status, 204)
         self.assertEqual(ask.get(self.cluster, 1, "/v1/topics").status, 200)
@@ -182,6 +184,7 @@ class Effects(ask.AdminTest):
 
     def test_connections_of_an_address(self):
         self.begin()
+        self.cluster.create_topic("jobs", 1)
         self.set({"ip": "127.0.0.1"}, CONNECTIONS, 2)
         began, served = time.monotonic(), 0
         for client in [self.connect("c") for _ in range(30)]:
@@ -191,6 +194,7 @@ class Effects(ask.AdminTest):
                 pass
         self.assertIn(served, range(2, 3 + int(2 * (time.monotonic() - began))))
         self.assertIn(429, [ask.get(self.cluster, 1, "/v1/topics").status for _ in range(10)])
+        self.assertEqual({self.beat() for _ in range(3)}, {200})
         self.assertGreater(self.hits("quota_limit_connection_rate"), 30 - served)
 
     def test_connections_wait_for_the_rate_of_the_node(self):
