@@ -108,7 +108,6 @@ static void set_up_call(struct request *request, const struct request_header *he
         .api_version = header->api_version,
         .client_id = header->client_id,
         .client_host = span_of(request->client_host, conn->client_host_len),
-        .door = span_from_cstr(conn->door->name),
         .principal = principal_hold(conn->principal),
         .arena = &request->arena,
         .is_sliced = true,

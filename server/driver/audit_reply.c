@@ -112,7 +112,7 @@ void audit_reply_write(const struct api *api, const struct call *call, const voi
                             .event = {.kind = AUDIT_CALL,
                                       .outcome = AUDIT_FAILED,
                                       .who = call->principal,
-                                      .door = call->door,
+                                      .door = call->principal->door,
                                       .client = call->client_id,
                                       .action = span_from_cstr(api->name),
                                       .resource_type = span_from_cstr(type),

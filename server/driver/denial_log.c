@@ -42,6 +42,7 @@ void denial_log_write(struct denial_log *log, int64_t now_ms, const struct acces
             .kind = AUDIT_CALL,
             .outcome = AUDIT_DENIED,
             .who = denial->principal,
+            .door = denial->principal->door,
             .action = span_from_cstr(operation),
             .resource_type = span_from_cstr(acl_word(ACL_FIELD_RESOURCE, (int)denial->resource)),
             .resource = denial->name,

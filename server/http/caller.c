@@ -56,6 +56,7 @@ struct caller *caller_new(struct port *port,
     caller->is_too_soon = !meter_admits(&server->dispatch.meter, driver_state(&server->driver),
                                         address.bytes, driver_now_ms(&server->driver));
     caller->nobody = principal_new(SPAN_LITERAL(PRINCIPAL_ANONYMOUS), address.bytes);
+    caller->nobody->door = span_from_cstr(port->options.name);
     port->counters.connections++;
     port->conns_count++;
     port_watch(port, caller->fd, EPOLLRDHUP | EPOLLONESHOT, &caller->source);

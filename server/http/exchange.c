@@ -192,7 +192,6 @@ struct call exchange_new_call(struct exchange *exchange, int16_t key, const void
         .client_id = exchange->agent[0] != '\0' ? span_from_cstr(exchange->agent)
                                                 : span_from_cstr(exchange->port->options.name),
         .client_host = span_from_cstr(exchange->client_host),
-        .door = span_from_cstr(exchange->port->options.name),
         .principal = exchange->principal,
         .arena = &exchange->arena,
         .is_operator = true,

@@ -70,6 +70,7 @@ static void admit(struct exchange *exchange, const char *how, const struct login
     if (is_new) {
         principal_release(caller->user);
         caller->user = principal_new(login->name, caller->quota->address.bytes);
+        caller->user->door = span_from_cstr(caller->port->options.name);
     }
     principal_release(exchange->principal);
     exchange->principal = principal_hold(caller->user);

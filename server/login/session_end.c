@@ -100,6 +100,7 @@ void session_end_well(struct session *session,
     } else {
         principal_release(conn->principal);
         conn->principal = principal_new(result->name, conn->address.bytes);
+        conn->principal->door = span_from_cstr(conn->door->name);
         conn->has_logged_in = session->has_logged_in = true;
         conn_strangers_leave(conn);
     }

@@ -69,6 +69,7 @@ struct conn *conn_accept(struct conns *conns, uv_stream_t *server, const struct 
     }
     conn->address = address_of((struct sockaddr *)&from);
     conn->principal = principal_new(span_from_cstr(PRINCIPAL_ANONYMOUS), conn->address.bytes);
+    conn->principal->door = span_from_cstr(conn->door->name);
     address_format(&conn->address, conn->client_host);
     conn->client_host_len = (uint8_t)strlen(conn->client_host);
     enlist(conns, conn);

@@ -82,6 +82,7 @@ static void greet(struct conn *conn)
     if (!span_is_null(user)) {
         principal_release(conn->principal);
         conn->principal = principal_new(user, conn->address.bytes);
+        conn->principal->door = span_from_cstr(conn->door->name);
         audit(conn, AUDIT_DONE, "");
     }
 }

@@ -31,7 +31,6 @@ struct audit *audit_new(struct coordinator *c, const struct call *call, void *re
     audit->effects = &c->effects;
     audit->call = call;
     audit->who = call->principal == NULL ? NULL : principal_hold(call->principal);
-    audit->door = call->door;
     buf_append(&audit->client_id, call->client_id.data, call->client_id.len);
     audit->response = response;
     return audit;
@@ -116,7 +115,7 @@ static void tell(const struct audit *audit, int32_t i, enum audit_outcome outcom
     struct audit_event event = {.kind = kind_of(action),
                                 .outcome = outcome,
                                 .who = audit->who,
-                                .door = audit->door,
+                                .door = audit->who == NULL ? SPAN_NULL : audit->who->door,
                                 .client = buf_span(&audit->client_id),
                                 .action = action,
                                 .resource_type = span_of(key, (size_t)(equals - key)),

@@ -35,8 +35,7 @@ typedef void audit_refuse_item(struct call *call, void *response, int32_t item, 
 struct audit {
     struct effects *effects;
     const struct call *call; /* the lines name its client; only for the handler */
-    struct principal *who;   /* these three are the call's, and outlive it */
-    struct span door;
+    struct principal *who;   /* these two are the call's, and outlive it */
     struct buf client_id;
     void *response;     /* in the call's arena: valid as long as the call waits */
     struct buf records; /* a handler may add records without a line */

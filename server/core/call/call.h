@@ -31,7 +31,6 @@ struct call {
     const void *request;     /* the decoded struct <api>_request */
     struct span client_id;   /* from the request header; empty if that has none */
     struct span client_host; /* the address with a leading "/", as Kafka shows it */
-    struct span door;        /* the name of the listener or port; it outlives the call */
     uint8_t entropy[16];     /* random bytes, for a member id or a topic's uuid */
     struct arena *arena;     /* for the reply, and for what a decision remembers */
     bool gone;               /* the connection has closed; coordinator_gone() sets it */

@@ -31,6 +31,7 @@ struct principal_memory {
 struct principal {
     struct span name;                         /* without Kafka's prefix "User:" */
     uint8_t address[PRINCIPAL_ADDRESS_BYTES]; /* an IPv4 address has its mapped IPv6 form */
+    struct span door; /* the name of its listener or port; its maker sets it, for the audit log */
     int32_t holders;
     struct principal_memory memory;
 };
