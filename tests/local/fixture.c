@@ -171,6 +171,7 @@ const void *fixture_ask(struct fixture *f,
         .request = through_codec(f, api->request(), version, request),
         .client_id = span_from_cstr(f->client_id),
         .client_host = SPAN_LITERAL("/127.0.0.1"),
+        .principal = f->principal,
         .arena = &f->arena,
     };
     if (f->entropy != NULL) {

@@ -22,6 +22,7 @@ struct fixture {
     struct local_reply reply; /* the reply to the last request, before it was encoded */
     struct client_memo memo;
     const char *client_id; /* of each call */
+    struct principal *principal; /* the same */
     uint64_t index;
     int hints;           /* lines that were logged */
     char hint_event[64]; /* of the last one */

@@ -119,3 +119,44 @@ Test(catching_up, a_node_that_follows_denies_a_topic)
     cr_assert_eq(fetch("other"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     cr_assert_eq(find_epoch("other"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
+
+Test(catching_up, old_acls_neither_deny_nor_allow)
+{
+    uint64_t denials = 0;
+    struct access_policy policy = {.is_on = true};
+    struct access rules = {.state = f.state, .policy = &policy, .denials = &denials};
+    f.principal = principal_new(SPAN_LITERAL("ann"), (uint8_t[PRINCIPAL_ADDRESS_BYTES]){0});
+    f.ctx.access = &rules;
+    cr_assert_eq(fetch("jobs"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    f.ctx.leader_id = 0;
+    cr_assert_eq(fetch("jobs"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    cr_assert_null(fixture_ask(&f, API_DescribeAcls, 3, &(struct describe_acls_request){0}));
+    policy.allows_uncovered = true;
+    cr_assert_eq(fetch("jobs"), KAFKA_NONE);
+    f.ctx.leader_id = 2;
+    f.ctx.has_caught_up = false;
+    cr_assert_eq(fetch("jobs"), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    cr_assert_null(ask_metadata("jobs"));
+    cr_assert_eq(denials, 1);
+    principal_release(f.principal);
+}
+
+Test(catching_up, a_topic_that_is_named_by_its_id_keeps_its_name_secret)
+{
+    struct access rules = {f.state, &(struct access_policy){.is_on = true}, &(uint64_t){0}, NULL,
+                           NULL};
+    f.principal = principal_new(SPAN_LITERAL("ann"), (uint8_t[PRINCIPAL_ADDRESS_BYTES]){0});
+    f.ctx.access = &rules;
+    struct uuid id = state_topic(f.state, SPAN_LITERAL("jobs"))->uuid;
+    struct metadata_request request = {.topics = &(struct metadata_request_topic){.topic_id = id},
+                                       .topics_count = 1};
+    const struct metadata_response *metadata = fixture_ask(&f, API_Metadata, 12, &request);
+    cr_assert_eq(metadata->topics[0].error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    cr_assert(span_is_null(metadata->topics[0].name) && metadata->topics[0].partitions_count == 0);
+    struct fetch_request_topic asked = {
+        .topic_id = id, .partitions = &(struct fetch_request_partition){0}, .partitions_count = 1};
+    const struct fetch_response *fetched = fixture_ask(
+        &f, API_Fetch, 13, &(struct fetch_request){.topics = &asked, .topics_count = 1});
+    cr_assert_eq(fetched->responses[0].partitions[0].error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    principal_release(f.principal);
+}

@@ -138,6 +138,18 @@ RULES = {
     2262: part("R26", "a commit to a deleted shard is stored", "scenario_names_life"),
     2263: part("R26", "a late commit does not prolong a number's rest", "scenario_names_life"),
     2264: part("R26", "a member gains a shard that is ending", "scenario_names_races"),
+    2271: part("R27", "a DENY implies what an ALLOW does", "core.call"),
+    2272: part("R27", "a prefix also covers the names that it begins with", "core.call"),
+    2273: part("R27", "what a principal remembers outlives a change", "scenario_access_members"),
+    2274: part("R27", "a leader that settles accepts any heartbeat", "scenario_access_members"),
+    2275: part("R27", "a call is denied by facts that may be old", "scenario_access_members"),
+    2276: part("R27", "a member is told of a topic that it may not describe",
+               "scenario_access_patterns"),
+    2277: part("R27", "an expression without a witness matches everything",
+               "scenario_access_patterns"),
+    2278: part("R27", "a beat with another worker's id needs no right on its topics",
+               "scenario_access_members"),
+    2279: part("R27", "a node that has not caught up trusts its ACLs", "local.unit"),
 }
 
 # One of each layer.
@@ -148,6 +160,7 @@ SHORT = (2012, 2042, 2084, 2092, 2123, 2183, 2201, 2221)
 PROGRAMS = {
     SCENARIO: "run_scenarios",
     "core.apply": "test_apply",
+    "core.call": "test_call",
     "core.facts": "test_facts",
     "core.snapshot": "test_snapshot",
     "core.snapshot.freeze": "check_freeze",

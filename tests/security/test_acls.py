@@ -214,6 +214,15 @@ class Calls(RulesTest):
         self.cluster.kill(1, signal.SIGTERM)
         self.assertIn(rule, log.read())
 
+    def test_each_of_many_names_is_asked_about(self):
+        self.begin()
+        self.only([guest_may(READ, GROUP), guest_may(READ, TOPIC, "t*")])
+        guest = self.guest()
+        for count in 1000, 1001:
+            names = [f"t{i}" for i in range(count)]
+            self.assertEqual(guest.beat("g", "m", 7, names=names).error, 25)
+            self.assertEqual(guest.beat("g", "m", 7, names=[*names[1:], "u"]).error, 29)
+
     def test_limits(self):
         self.begin()
         many = [acls.allow(f"u{i // 1000}", READ, TOPIC, f"t{i:05}") for i in range(20_000 - 3)]

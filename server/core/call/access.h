@@ -18,7 +18,7 @@
 #define ACCESS_OFF_TEXT "There are no rules, because authorizer.class.name is not set."
 
 /* A question costs about so many steps of long work (rpc/pace.h). */
-enum { ACCESS_STEPS = 8 };
+enum { ACCESS_STEPS = 32 };
 
 struct access_denial {
     const struct principal *principal;

@@ -20,6 +20,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->done = 0;
     call->is_admitted = false;
     call->is_permitted = false;
+    call->permitted_names = 0;
     call->denial = SPAN_NULL;
     call->is_unanswered = false;
     call->is_hurried = false;

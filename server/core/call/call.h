@@ -55,6 +55,7 @@ struct call {
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
     bool is_permitted;       /* its principal has what its row needs */
+    int32_t permitted_names; /* it may also describe so many of the topics that it names */
     struct span denial;      /* for the server: which right the principal lacks; null: none */
     bool is_unanswered;      /* for the server: close the connection in place of the reply */
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */

@@ -1,10 +1,10 @@
+#include "server/core/call/confirm.h"
 #include "server/core/call/permit.h"
 #include "server/core/consumer/consumer_heartbeat.h"
 
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
-#include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/join_request.h"
 
@@ -79,19 +79,25 @@ static int64_t subscription_bytes(const struct consumer_group_heartbeat_request 
     return bytes;
 }
 
+/* Whether the call is refused for a topic that it names, or waits. It may name a million, so it
+ * gets LIMIT_PERMITTED_NAMES questions for each round of the log. */
 static bool names_are_denied(struct coordinator *c, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    if (request->subscribed_topic_names_count <= 0 || (call->done & STEP_NAMES_PERMITTED) != 0 ||
-        access_is_super(&c->access, call->principal)) {
+    int32_t count = request->subscribed_topic_names_count;
+    if (call->permitted_names >= count || access_is_super(&c->access, call->principal)) {
         return false;
     }
-    for (int32_t i = 0; i < request->subscribed_topic_names_count; i++) {
-        if (permit_refuses(c, call, ACL_DESCRIBE, ACL_TOPIC, request->subscribed_topic_names[i])) {
+    for (int32_t asked = 0; call->permitted_names < count; call->permitted_names++) {
+        if (asked++ == LIMIT_PERMITTED_NAMES) {
+            confirm_then(c, call, call_decide);
+            return true;
+        }
+        if (permit_refuses(c, call, ACL_DESCRIBE, ACL_TOPIC,
+                           request->subscribed_topic_names[call->permitted_names])) {
             return true;
         }
     }
-    call->done |= STEP_NAMES_PERMITTED;
     return false;
 }
 

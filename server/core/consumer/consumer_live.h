@@ -16,15 +16,14 @@
 
 /* The steps that a heartbeat has behind it, or the JoinGroup of a classic member (call->done). */
 enum heartbeat_step {
-    STEP_JOINED = 1,            /* its join is a fact */
-    STEP_CHANGED = 2,           /* what it changed of the member is a fact */
-    STEP_AWAITED = 4,           /* it has waited for a target as long as it may */
-    STEP_ADVANCED = 8,          /* the member has gone towards its target for it */
-    STEP_ASSIGNED = 16,         /* that changed which partitions the member owns */
-    STEP_PATTERN_SEEN = 32,     /* its regular expression is valid */
-    STEP_LEFT = 64,             /* the member has left and said that it will be back (epoch -2) */
-    STEP_CREATED = 128,         /* the group was created for it */
-    STEP_NAMES_PERMITTED = 256, /* its client may describe the topics that it names */
+    STEP_JOINED = 1,        /* its join is a fact */
+    STEP_CHANGED = 2,       /* what it changed of the member is a fact */
+    STEP_AWAITED = 4,       /* it has waited for a target as long as it may */
+    STEP_ADVANCED = 8,      /* the member has gone towards its target for it */
+    STEP_ASSIGNED = 16,     /* that changed which partitions the member owns */
+    STEP_PATTERN_SEEN = 32, /* its regular expression is valid */
+    STEP_LEFT = 64,         /* the member has left and said that it will be back (epoch -2) */
+    STEP_CREATED = 128,     /* the group was created for it */
 };
 
 struct consumer_live {

@@ -9,6 +9,7 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/schema.h"
+#include "server/core/facts/acl.h"
 #include "server/core/facts/state.h"
 #include "tests/core/allocations.h"
 #include "tests/core/rig.h"
@@ -26,6 +27,7 @@ struct worker {
 
 static struct worker *workers;
 static int16_t last_error;
+static struct principal *user; /* of all heartbeats */
 
 static void on_reply(struct call *call, const void *response)
 {
@@ -76,8 +78,11 @@ static void beat(struct rig *rig, struct worker *worker)
         .member_id = span_of(worker->member_id, worker->member_id_len),
     };
     arena_reset(&worker->arena, 4096);
-    worker->call = (struct call){
-        .api_key = API_Heartbeat, .api_version = 4, .request = &request, .arena = &worker->arena};
+    worker->call = (struct call){.api_key = API_Heartbeat,
+                                 .api_version = 4,
+                                 .request = &request,
+                                 .arena = &worker->arena,
+                                 .principal = user};
     last_error = -1;
     rig_request(rig, &worker->call);
     ensure(last_error == 0);
@@ -98,12 +103,29 @@ static uint64_t beat_on(struct rig *rig, int members)
     return allocations_made() - before;
 }
 
+static void turn_rules_on(struct rig *rig)
+{
+    struct coordinator_limits limits = *coordinator_limits(rig->core);
+    struct acl acl = {ACL_GROUP,         ACL_PREFIXED,           ACL_READ,    ACL_ALLOW,
+                      SPAN_LITERAL("g"), SPAN_LITERAL("User:a"), ACL_WILDCARD};
+    struct buf records = BUF_EMPTY;
+    limits.access.is_on = true;
+    coordinator_set_limits(rig->core, &limits);
+    record_append(&records, RECORD_ACL, &(struct record_acl){ACL_FIELDS(&acl)});
+    struct applied applied = {.index = ++rig->index, .term = 1, .records = buf_span(&records)};
+    coordinator_apply(rig->core, &applied, rig->now_ms);
+    buf_close(&records);
+}
+
 /* The clients send no SyncGroup. In CompletingRebalance a heartbeat gets no error, as in Stable,
  * and the deadline of that state is far away. */
-static void run(int groups, int members)
+static void run(int groups, int members, bool has_rules)
 {
     struct rig rig;
     rig_init(&rig, on_reply);
+    if (has_rules) {
+        turn_rules_on(&rig);
+    }
     workers = calloc((size_t)members, sizeof *workers);
     for (int i = 0; i < members; i++) {
         arena_init(&workers[i].arena, SIZE_MAX);
@@ -128,8 +150,11 @@ static void run(int groups, int members)
 
 int main(void)
 {
-    run(1, 1);
-    run(20, 100);
-    run(1, 3000);
+    user = principal_new(SPAN_LITERAL("a"), (uint8_t[PRINCIPAL_ADDRESS_BYTES]){0});
+    run(1, 1, false);
+    run(20, 100, false);
+    run(20, 100, true);
+    run(1, 3000, false);
+    principal_release(user);
     return 0;
 }
