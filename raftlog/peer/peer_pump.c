@@ -19,14 +19,20 @@ struct peer_pump {
     void *ctx;
     const char *reason;
     enum peer_message_error error;
+    int closed_count; /* of the two handles */
     bool is_over;
     bool is_reading;
     char bytes[PEER_PUMP_READ_BYTES];
 };
 
-static void on_near_closed(uv_handle_t *handle)
+/* A handle reports its last writes just before it is closed, so the pump must outlive both. */
+static void on_closed(uv_handle_t *handle)
 {
     struct peer_pump *pump = handle->data;
+    if (++pump->closed_count < 2) {
+        return;
+    }
+    peer_socket_free(pump->socket);
     pump->ended(pump->ctx, pump->peer_id, pump->error, pump->reason);
     peer_frame_reader_close(&pump->reader);
     free(pump);
@@ -39,8 +45,8 @@ void peer_pump_stop(struct peer_pump *pump, const char *reason)
     }
     pump->is_over = true;
     pump->reason = reason;
-    peer_socket_close(pump->socket);
-    uv_close((uv_handle_t *)&pump->near, on_near_closed);
+    uv_close((uv_handle_t *)&pump->socket->tcp, on_closed);
+    uv_close((uv_handle_t *)&pump->near, on_closed);
 }
 
 static void start_reading(struct peer_pump *pump);
