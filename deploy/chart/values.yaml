@@ -16,8 +16,26 @@ clusterId: ""
 # The DNS domain of this Kubernetes.
 clusterDomain: cluster.local
 
-# The nodes prove to each other with this secret that they belong together. If you name none, the
-# chart makes one and keeps it over upgrades. With `helm template` it cannot keep it, so name one.
+# Name the first two, and every port has TLS, logins and rules.
+security:
+  # An existing secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. The certificate
+  # names NAME.NAMESPACE.svc.DOMAIN and *.NAME-nodes.NAMESPACE.svc.DOMAIN. Renewing it restarts no pod.
+  tlsSecret: ""
+  # An existing secret whose key `users` has the first users, in lines of NAME:PASSWORD.
+  usersSecret: ""
+  # With users: ACLs say what each may do. With false, each of them may do everything.
+  authorizer: true
+  superUsers: ["User:admin"]
+  # The chart's jobs, and rosterctl in the pods, log in as the super user roster-chart, by a token. If
+  # you name no secret, the chart makes one. Yours needs the keys `token`, and `tokens` with the line
+  # "SHA256-OF-THE-TOKEN roster-chart".
+  tokenSecret: ""
+  # The nodes also show the certificate to each other, for which it needs the usage "client auth".
+  peerCertificates: false
+
+# The nodes prove to each other with this secret that they belong together, and encrypt their
+# connections with it. If you name none, the chart makes one and keeps it over upgrades.
+# With `helm template` it cannot keep it, so name one.
 peerSecret:
   existingSecret: ""
   key: peer.secret
@@ -79,8 +97,8 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# No port asks for a password. With this policy only the pods of this release reach the nodes, and
-# those that the two lists select. Their items are those of a NetworkPolicy's `from`.
+# With this policy only the pods of this release reach the nodes, and those that the two lists
+# select. Their items are those of a NetworkPolicy's `from`.
 networkPolicy:
   enabled: false
   clients: []
@@ -91,6 +109,9 @@ monitoring:
   # These two need the Prometheus operator.
   podMonitor: false
   rules: false
+  # With security.usersSecret: an existing secret with the `username` and `password` of a user who
+  # has the role monitor. Prometheus logs in with it.
+  userSecret: ""
   # A ConfigMap with the label grafana_dashboard.
   dashboard: false
   # The labels by which your Prometheus selects monitors and rules.

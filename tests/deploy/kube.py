@@ -123,12 +123,21 @@ def start_machine():
 
 
 def make_volumes(count):
-    """Makes empty volumes that any machine can have. Unlike hostPath, `local` honours fsGroup."""
+    """Makes empty volumes that any machine can have. Unlike hostPath, `local` honours fsGroup.
+
+    The scheduler binds their claims. Otherwise it parks each pod whose claim is new, and is woken
+    by the binding, at times before its own cache has that. Then the pod waits for five minutes
+    (kubernetes/kubernetes#93552)."""
+    disks = item("StorageClass", "disks", api="storage.k8s.io/v1",
+                 provisioner="kubernetes.io/no-provisioner",
+                 volumeBindingMode="WaitForFirstConsumer")
+    disks["metadata"]["annotations"] = {"storageclass.kubernetes.io/is-default-class": "true"}
+    create(disks)
     anywhere = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}
     run(f"mkdir -p volumes/disk-{{1..{count}}}")
     create(*(item("PersistentVolume", path.name, spec={
         "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],
-        "local": {"path": str(path)},
+        "local": {"path": str(path)}, "storageClassName": "disks",
         "nodeAffinity": {"required": {"nodeSelectorTerms": [anywhere]}}
     }) for path in pathlib.Path("volumes").resolve().iterdir()))
 

@@ -13,7 +13,9 @@ COUNT = "n=$ROSTER_OFFSET; while sleep 1; do n=$((n + 1)); echo offset $n; done"
 
 
 class Members:
-    def __init__(self, hosts):
+    def __init__(self, hosts, login=None):
+        """[login] has further settings for librdkafka. rosterctl reads the environment."""
+        self.login = login or {}
         self.ctl = f"rosterctl --bootstrap {','.join(hosts)} --timeout 120 -o json"
         self.acknowledged = {}  # of the classic group: {partition: offset}
         self.lost = []
@@ -34,7 +36,7 @@ class Members:
         """Reads each offset before it commits the next, which would hide a loss."""
         from confluent_kafka import Consumer, KafkaException  # main() has installed it by now
         consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "classic",
-                             "enable.auto.commit": False, "log_level": 0})
+                             "enable.auto.commit": False, "log_level": 0, **self.login})
         consumer.subscribe(["jobs"])
         while not self.stopping.wait(0.2):
             consumer.poll(0)

@@ -12,6 +12,11 @@
 {{ include "roster.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/* The host name at which clients begin. */}}
+{{- define "roster.service" -}}
+{{ include "roster.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
 {{- define "roster.release" -}}
 app.kubernetes.io/name: roster
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -60,18 +65,23 @@ securityContext:
 {{- define "roster.settings" -}}
 {{- $own := list "node.id" "cluster.id" "cluster.nodes" "cluster.nodes.strict" "peer.secret.file" "data.dir"
     "backup.dir" "listeners" "advertised.listeners" "admin.listen" "admin.advertised" "workers.listen" -}}
+{{- $secure := include "roster.securitySettings" . -}}
+{{- range splitList "\n" $secure | compact -}}
+{{- $own = splitList "=" . | first | append $own -}}
+{{- end -}}
 config=/etc/roster/config/roster.properties
 cluster.id={{ .Values.clusterId | default (include "roster.name" .) }}
 cluster.nodes.strict=false
 peer.secret.file=/etc/roster/peer/secret
 data.dir=/var/lib/roster/data
 admin.listen=:9094
+{{- $secure }}
 {{- if .Values.backup.enabled }}
 backup.dir={{ empty .Values.backup.existingClaim | ternary "/var/lib/roster/backups" "/var/backups/roster" }}
 {{- end }}
 {{- range $key, $value := .Values.config }}
 {{- if has $key $own }}
-{{- fail (printf "config: the chart sets %s itself; see clusterId, replicas, peerSecret, backup and extraArgs" $key) }}
+{{- fail (printf "config: the chart sets %s itself; see clusterId, replicas, security, peerSecret, backup and extraArgs" $key) }}
 {{- end }}
 {{- /* Helm reads numbers as floats, and would print a million as 1e+06. */}}
 {{ $key }}={{ kindIs "float64" $value | ternary (int64 $value) $value }}
@@ -86,14 +96,23 @@ metadata:
     app.kubernetes.io/component: change
 spec:
   {{- include "roster.pod" . | nindent 2 }}
+  {{- with include "roster.credentialVolumes" (list . "ca.crt") }}
+  volumes: {{- trim . | nindent 4 }}
+  {{- end }}
 {{- end -}}
 
 {{/* A container that runs `rosterctl cluster VERB ID...`. It takes (list $ VERB IDS). */}}
 {{- define "roster.change" -}}
 - name: {{ index . 1 }}
   {{- include "roster.container" (first .) | nindent 2 }}
-  command: [rosterctl, --bootstrap, {{ include "roster.name" (first .) }}, --timeout, "240", cluster, {{ index . 1 }}]
+  command: [rosterctl, --bootstrap, {{ include "roster.service" (first .) }}, --timeout, "240", cluster, {{ index . 1 }}]
   args: {{ last . | toStrings | toJson }}
+  {{- with include "roster.credentials" (first .) }}
+  env: {{- trim . | nindent 4 }}
+  {{- end }}
+  {{- with include "roster.credentialMounts" (first .) }}
+  volumeMounts: {{- trim . | nindent 4 }}
+  {{- end }}
   resources:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 64Mi}

@@ -12,6 +12,22 @@ spec:
   podMetricsEndpoints:
     - port: admin
       interval: 15s
+      {{- $security := include "roster.security" . | fromJson }}
+      {{- with $security.tlsSecret }}
+      scheme: https
+      tlsConfig:
+        ca:
+          secret: {name: {{ quote . }}, key: ca.crt}
+        # Prometheus calls the pod's address, which the certificate does not name.
+        serverName: {{ include "roster.service" $ }}
+      {{- end }}
+      {{- if .Values.monitoring.userSecret }}
+      basicAuth:
+        username: {name: {{ quote .Values.monitoring.userSecret }}, key: username}
+        password: {name: {{ quote .Values.monitoring.userSecret }}, key: password}
+      {{- else if and $security.usersSecret (ne (get .Values.config "metrics.public" | toString) "true") }}
+      {{- fail "monitoring: Prometheus must log in; set monitoring.userSecret, or metrics.public: true under config" }}
+      {{- end }}
       # A node keeps its name when its pod gets another address.
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}

@@ -1,4 +1,6 @@
 {{- $name := include "roster.name" . }}
+{{- $security := include "roster.security" . | fromJson }}
+{{- $scheme := empty $security.tlsSecret | ternary "HTTP" "HTTPS" }}
 {{- /* Kubernetes would replace the last pod even while another one is down. */}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $ready := dig "status" "readyReplicas" 0 $live | int }}
@@ -68,7 +70,15 @@ spec:
             - name: ROSTER_WORKERS_LISTEN
               value: ":9095"
             - name: ROSTER_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD_NAME).{{ include "roster.domain" . }}:9092
+              value: {{ $security.protocol }}://$(POD_NAME).{{ include "roster.domain" . }}:9092
+            {{- if $security.tlsSecret }}
+            - name: ROSTER_LISTENERS
+              value: {{ $security.protocol }}://:9092
+            # For `kubectl exec POD -- rosterctl`. The certificate does not name localhost.
+            - name: ROSTER_BOOTSTRAP
+              value: $(POD_NAME).{{ include "roster.domain" . }}
+            {{- include "roster.credentials" . | trim | nindent 12 }}
+            {{- end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: peer, containerPort: 9093}
@@ -76,19 +86,19 @@ spec:
             - {name: workers, containerPort: 9095}
           # The node has read its disk, for which it gets a quarter of an hour.
           startupProbe:
-            httpGet: {path: /startedz, port: admin}
+            httpGet: {path: /startedz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 900
           # Its event loop runs. Neither this probe nor the one above needs another node.
           livenessProbe:
-            httpGet: {path: /livez, port: admin}
+            httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 4
           # It knows the leader and has caught up. An election is over before this probe fails.
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            httpGet: {path: /readyz, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
@@ -102,6 +112,12 @@ spec:
             - {name: data, mountPath: /var/lib/roster}
             - {name: config, mountPath: /etc/roster/config, readOnly: true}
             - {name: peer, mountPath: /etc/roster/peer, readOnly: true}
+            {{- with include "roster.credentialMounts" . }}
+            {{- trim . | nindent 12 }}
+            {{- end }}
+            {{- if $security.usersSecret }}
+            - {name: users, mountPath: /etc/roster/users, readOnly: true}
+            {{- end }}
             {{- if .Values.backup.existingClaim }}
             - {name: backups, mountPath: /var/backups/roster}
             {{- end }}
@@ -116,6 +132,13 @@ spec:
             secretName: {{ .Values.peerSecret.existingSecret | default (print $name "-peer") | quote }}
             items: [{key: {{ .Values.peerSecret.key | quote }}, path: secret}]
             defaultMode: 0440
+        {{- with include "roster.credentialVolumes" (list . "tls.crt" "tls.key" "ca.crt") }}
+        {{- trim . | nindent 8 }}
+        {{- end }}
+        {{- with $security.usersSecret }}
+        - name: users
+          secret: {secretName: {{ quote . }}, items: [{key: users, path: users}], defaultMode: 0440}
+        {{- end }}
         {{- with .Values.backup.existingClaim }}
         - name: backups
           persistentVolumeClaim: {claimName: {{ quote . }}}
