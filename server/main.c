@@ -175,8 +175,7 @@ static int run(struct config *config, struct throwaway *throwaway)
 }
 
 /* The node holds signals until it can answer them, since SIGUSR1 would end it. The dynamic loader
- * calls this before the constructors of all libraries, which take longer than the loading itself.
- */
+ * calls this before the constructors of all libraries. No code of a program can run earlier. */
 static void hold_signals_early(int argc, char **argv, char **environment)
 {
     (void)argc;
