@@ -124,6 +124,48 @@ Test(staging, assignments_come_in_chunks_too)
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, KAFKA_ILLEGAL_GENERATION);
 }
 
+Test(staging, chunks_of_two_groups_take_turns)
+{
+    uint64_t g = trial_group(&t, "g");
+    uint64_t other = trial_group(&t, "other");
+    stage(g, 2, "a");
+    stage(other, 1, "x");
+    stage(g, 2, "b");
+    stage(other, 1, "y");
+    close_generation(g, 2, "c");
+    close_generation(other, 1, "z");
+    cr_assert_eq(trial_facts(&t, g)->members_count, 3);
+    cr_assert_eq(trial_facts(&t, other)->members_count, 3);
+}
+
+Test(staging, a_group_that_has_lost_a_member_takes_no_assignments)
+{
+    uint64_t g = trial_group(&t, "g");
+    trial_generation(&t, g, 1, (const char *const[]){"a", "b", NULL});
+    uint64_t b = trial_member(&t, g, "b")->id;
+    trial_put(&t, RECORD_MEMBERS_REMOVED,
+              &(struct record_members_removed){.group = g, .members = &b, .members_count = 1});
+    struct record_member_assignment share = {trial_member(&t, g, "a")->id, text("A")};
+    struct record_assignments_staged chunk = {g, 1, &share, 1};
+    cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, KAFKA_ILLEGAL_GENERATION);
+}
+
+Test(staging, parts_are_applied_as_one_record)
+{
+    uint64_t g = trial_group(&t, "g");
+    struct buf whole = BUF_EMPTY;
+    record_append(&whole, RECORD_MEMBER_PENDING,
+                  &(struct record_member_pending){.group = g, .member_id = text("waiting")});
+    trial_put(&t, RECORD_PART,
+              &(struct record_part){.group = g, .is_first = true, .bytes = span_of(whole.data, 4)});
+    cr_assert_eq(trial_facts(&t, g)->pending_count, 0);
+    trial_put(&t, RECORD_PART,
+              &(struct record_part){
+                  .group = g, .is_last = true, .bytes = span_of(whole.data + 4, whole.len - 4)});
+    cr_assert_not_null(group_pending(trial_facts(&t, g), text("waiting")));
+    buf_close(&whole);
+}
+
 /* The node has done the work of the chunk ahead (facts/rehearsal.h). That must not count now. */
 Test(staging, a_member_that_goes_between_the_chunks_stays_away)
 {

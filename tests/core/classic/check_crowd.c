@@ -97,7 +97,9 @@ static struct call *join_all(const char *group)
     for (int32_t i = 1; i < MEMBERS; i++) {
         ask(API_JoinGroup, &request, sizeof request);
     }
-    rig_tick(&rig, rig.now_ms + 10000);
+    while (rig.waiting_count == 0) {
+        rig_tick(&rig, rig.now_ms + 10);
+    }
     ensure(commit() == portions(LIMIT_CHUNK_MEMBERS) && joined == 0);
     await(&joined, MEMBERS - 1);
     return leader;
@@ -178,6 +180,20 @@ static void sync_behind_leader(void)
     await(&synced, MEMBERS);
 }
 
+/* A leave among the waiting calls is proposed at once, so no pause comes behind it. */
+static void leave_behind_leader(void)
+{
+    synced = 0;
+    sync_one("left", MEMBERS - 1);
+    leave("left", 1);
+    for (int32_t i = 1; i < MEMBERS - 1; i++) {
+        sync_one("left", i);
+    }
+    rig_commit(&rig);
+    ensure(synced == MEMBERS - 2);
+    await(&synced, MEMBERS - 1);
+}
+
 int main(void)
 {
     arena_init(&arena, SIZE_MAX);
@@ -195,6 +211,9 @@ int main(void)
 
     make(join_all("shaken"), lose_a_member);
     ensure(refused == 1 && listed == 0);
+
+    make(join_all("left"), just_pause);
+    leave_behind_leader();
     rig_close(&rig);
     arena_close(&arena);
     puts("pass");
