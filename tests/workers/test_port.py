@@ -46,11 +46,10 @@ class Port(door.Case):
         self.assertEqual(put(None, X="x" * 8192).status, 431)
 
         self.assert_refused(put(body, **{"Content-Type": "text/plain"}), 415, "Content-Type")
-        for headers in ({"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"},
-                        {"Origin": "http://site.example:9095", "Host": "site.example:9095"}):
+        for headers in {"Origin": "http://site.example"}, {"Sec-Fetch-Site": "cross-site"}:
             self.assert_refused(put(body, **headers), 403, "browser")
             self.assertEqual(ask.send(self.port, "DELETE", one.path, None, headers).status, 403)
-        self.assertEqual(put(body, Host="balancer.example").status, 200)
+        self.assert_refused(put(body, Host="site.example:9095"), 421, "http.allowed.hosts")
         self.assertNotIn("workers_request", base.log_text(self.cluster, 1))
 
     def test_connections(self):

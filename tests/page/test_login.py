@@ -1,0 +1,46 @@
+"""The web page on a secured node, in Chromium. The program `run` here runs this, too."""
+
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "security"))
+
+import doors  # noqa: E402
+from browser import Browser  # noqa: E402
+
+
+class Login(doors.Case):
+    def test_a_user_sees_its_groups_and_other_sites_change_nothing(self):
+        self.begin()
+        self.as_root("PUT", "/v1/topics/t/shards/a", {})
+        for group in "mine", "theirs":
+            self.as_root("POST", f"/v1/groups/{group}/offsets",
+                         {"offsets": [{"topic": "t", "partition": 0, "offset": 4711}]})
+        self.grant(("bob", "describe", "group", "mine"), ("bob", "all", "topic", "t"))
+        tab = self.enterContext(Browser())
+        tab.call("Security.setIgnoreCertificateErrors", ignore=True)
+        site = f"127.0.0.1:{self.port()}"
+
+        def visit(url, text):
+            tab.call("Page.navigate", url=url)
+            tab.until(lambda: text in (tab.value("document.body.innerText") or ""))
+            return tab.value("document.body.innerText")
+
+        # The browser keeps this password, as it keeps one from its dialog.
+        visit(f"https://bob:{doors.ask.quote(doors.PASSWORDS['bob'])}@{site}/node", "cluster_id")
+        self.assertNotIn("theirs", visit(f"https://{site}/", "mine"))
+        visit(f"https://{site}/#view=group&group=mine", "4,711")
+        visit(f"https://{site}/#view=group&group=theirs", "lacks the right")
+        visit(f"https://{site}/#view=nodes", "serves this page")
+        self.assertEqual(tab.heard("Runtime.exceptionThrown"), [])
+        visit(f"http://localhost:{self.port('workers')}/readyz", "ready")
+        tab.value(f"""{{
+            const form = document.body.appendChild(document.createElement('form'))
+            Object.assign(form, {{method: 'POST', action: 'https://{site}/v1/topics/t/shards'}})
+            form.submit()}}""")
+        tab.until(lambda: "another site" in (tab.value("document.body.innerText") or ""))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,158 @@
+"""rosterctl and a library for workers, with secured nodes. tests/libraries/run sets LIBRARY to the
+command of each other library's counter."""
+
+import http.server
+import json
+import os
+import shlex
+import ssl
+import subprocess
+import threading
+import unittest
+
+import doors
+from doors import PASSWORDS, certificates, token
+
+import base
+from test_ctl import REFUSED, ROSTERCTL, UNREACHABLE, USAGE
+
+PYTHON = base.ROOT / "rpc/clients/python"
+LIBRARY = shlex.split(os.environ.get(
+    "LIBRARY", f"env PYTHONPATH={PYTHON} /usr/bin/python3 {PYTHON}/tests/counter.py"))
+
+
+class Lure(http.server.BaseHTTPRequestHandler):
+    """Notes each request, and redirects it to the server's `to`, with its `body`."""
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.asked.append(self.path)
+        self.send_response(307)
+        self.send_header("Location", self.server.to + self.path)
+        self.send_header("Content-Length", len(self.server.body))
+        self.end_headers()
+        self.wfile.write(self.server.body)
+
+    do_PUT = do_DELETE = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Case(doors.Case):
+    def run_worker(self, command, **environment):
+        process = self.enterContext(subprocess.Popen(
+            command, stdout=subprocess.PIPE, text=True,
+            env={**os.environ, "ROSTER_CA_FILE": self.ca.ca, **environment}))
+        self.addCleanup(process.kill)
+        return process
+
+    def owners(self):
+        return self.as_root("GET", "/v1/groups/g/owners", door="workers").json["owners"]
+
+    def lure(self, certificate, to="", body=None):
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Lure)
+        server.asked, server.to, server.body = [], to, json.dumps(body or {}).encode()
+        server.url = f"http{'s' if certificate else ''}://127.0.0.1:{server.server_port}"
+        if certificate:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificate.pem)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server
+
+
+class Workers:
+    """Subclasses have command(nodes, session_ms)."""
+
+    def test_each_login_through_a_follower(self):
+        self.begin(3, {"listener.name.workers.ssl.client.auth": "requested"}, ["bob"])
+        self.as_root("PUT", "/v1/topics/t/shards/a", {})
+        self.grant(("bob", "read", "group", "g"), ("bob", "read", "topic", "t"))
+        # With such a session, only a keeper can free a shard in time.
+        command = self.command(self.cluster.workers(self.node % 3 + 1), "600000")
+        bob = self.ca.client("bob")
+        for login in ({"ROSTER_USER": "bob", "ROSTER_PASSWORD": PASSWORDS["bob"]},
+                      {"ROSTER_USER": "bob",
+                       "ROSTER_PASSWORD_FILE": self.file("password", PASSWORDS["bob"] + "\n")},
+                      {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bob.key},
+                      {"ROSTER_TOKEN_FILE": self.file("token", token("bob") + "\n")}):
+            worker = self.run_worker(command, **login)
+            self.assertRegex(worker.stdout.readline(), "t/a")
+            threading.Thread(target=worker.stdout.read, daemon=True).start()
+            if "ROSTER_TOKEN_FILE" in login:
+                self.file("token", token("root"))
+                self.list_tokens()
+                self.wait_log(self.cluster, self.node, "tokens_loaded count=1", 2)
+            worker.kill()
+            self.wait(lambda: not self.owners(), 30, "the keeper has not freed the shard")
+        wrong = self.run_worker(command, ROSTER_USER="bob", ROSTER_PASSWORD="wrong")
+        self.assertEqual(wrong.wait(60), 1)
+
+    def test_credentials_go_to_no_stranger(self):
+        self.prepare()
+        node, foreign = self.ca.node(), certificates.Authority(self.files / "other").node()
+        traps = self.lure(None), self.lure(node), self.lure(foreign)
+        lures = [self.lure(node, trap.url, body)
+                 for trap, body in zip(traps, ({"code": 41}, {"of": "a gateway"}, {"code": 41}))]
+        self.run_worker(self.command(",".join(lure.url for lure in lures), "2000"),
+                        ROSTER_TOKEN_FILE=self.file("token", "x"))
+        self.wait(lambda: all(len(lure.asked) > 2 for lure in lures), 30, "they are not asked")
+        self.assertEqual([trap.asked for trap in traps], [[], [], []])
+
+
+class Library(Workers, Case):
+    def command(self, nodes, session_ms):
+        return [*LIBRARY, nodes, "g", "t", session_ms, "plain"]
+
+
+class Work(Workers, Case):
+    def command(self, nodes, session_ms):
+        return [ROSTERCTL, "work", "-b", nodes, "--group", "g", "--topic", "t", "--quiet",
+                "--session-timeout-ms", session_ms, "--", "sh", "-c",
+                "env | grep -qE '^ROSTER_(PASSWORD|TOKEN|KEY|USER)' && kill $PPID; "
+                "echo t/a; exec sleep 600"]
+
+
+class Rosterctl(Case):
+    def test_messages(self):
+        self.begin(settings={"workers.security.protocol": "SASL_PLAINTEXT"})
+        ca = "--ca-file", self.ca.ca
+        bob = *ca, "--user", "bob", "--password-file", self.file("password", PASSWORDS["bob"])
+        at = f"127.0.0.1:{self.port()}"
+        for words, nodes, status, phrase in (
+                (ca, at, REFUSED, "--password-file"),
+                ((*ca, "--token-file", self.files / "password"), at, REFUSED, "login has failed"),
+                (bob, at, REFUSED, 'User:bob lacks the right describe on the topic "t"'),
+                ((), at, UNREACHABLE, "--ca-file"),
+                (bob, f"http://{at}", REFUSED, "write https://"),
+                (bob, self.cluster.workers(1), UNREACHABLE, "write http://"),
+                (("--user", "bob"), at, USAGE, "needs a password"),
+                (("--ca-file", "/no/file"), at, USAGE, "/no/file: No such file")):
+            self.assertIn(phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes,
+                                           status=status))
+
+    def test_a_restore_into_empty_nodes(self):
+        """They know no user, so it takes a token. Afterwards the old passwords count."""
+        self.begin()
+        root = "--ca-file", self.ca.ca, "--token-file", self.file("token", token("root"))
+        self.grant(("bob", "create", "topic", "t"))
+        self.ctl("backup", self.files / "backup", *root)
+        self.cluster.kill(1)
+        self.cluster.wipe(1)
+        restore = self.enterContext(subprocess.Popen(
+            [ROSTERCTL, "-b", f"127.0.0.1:{self.port()}", "restore", self.files / "backup", *root],
+            stderr=subprocess.PIPE, text=True))
+        self.addCleanup(restore.kill)
+        named = next(line for line in restore.stderr if "cluster.id=" in line)
+        self.cluster.reconfigure({"cluster.id": named.split("=")[1].strip(),
+                                  "scram.bootstrap.file": ""})
+        self.cluster.spawn(1)
+        self.assertEqual(restore.wait(60), 0)
+        self.ctl("topic", "create", "t", ROSTER_CA_FILE=self.ca.ca, ROSTER_USER="bob",
+                 ROSTER_PASSWORD=PASSWORDS["bob"])
+
+
+if __name__ == "__main__":
+    unittest.main()

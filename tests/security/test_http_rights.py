@@ -1,0 +1,179 @@
+"""Every route of both HTTP ports asks for a login and for its right, and shows only what the user
+may see."""
+
+import json
+import re
+import unittest
+import uuid
+
+import doors
+from doors import basic, bearer
+
+import test_openapi
+from described import routes
+
+# What each route needs, written down apart from routes.def. The first match counts.
+NEEDS = (
+    (r"GET /(livez|startedz|readyz|leaderz)", "nothing"),
+    (r"GET /(|web/.*|openapi.json|node|v1/(cluster|groups|topics))|POST /v1/expire/.*", "login"),
+    (r"POST /v1/topics|PUT /v1/beats", "login"),  # the body names the rest
+    (r"GET /(metrics|node/log|v1/users.*|v1/acls)", "describe cluster"),
+    (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),
+    (r"GET /v1/quotas", "describe_configs cluster"),
+    (r".* /v1/quotas.*", "alter_configs cluster"),
+    (r".* /v1/cluster/.*", "cluster_action cluster"),
+    (r"GET /v1/groups/.*|POST .*/plan", "describe group"),
+    (r"DELETE /v1/groups/{group}", "delete group"),
+    (r".* /v1/groups/.*", "read group"),
+    (r"GET /v1/topics/.*", "describe topic"),
+    (r"DELETE /v1/topics/{topic}", "delete topic"),
+    (r".* /v1/topics/.*", "alter topic"),
+)
+RIGHTS = sorted({right for _, right in NEEDS} - {"nothing", "login"})
+IMPLIES = {"read": "describe", "delete": "describe", "alter": "describe",
+           "alter_configs": "describe_configs"}
+NAMES = {"cluster": "kafka-cluster", "group": "g", "topic": "t"}
+
+
+def gives(held, needed):
+    operation, _, kind = held.partition(" ")
+    return needed in ("nothing", "login", held, f"{IMPLIES.get(operation)} {kind}")
+
+
+class Routes(doors.Case):
+    def test_every_route(self):
+        """Each user has the one right that is its name, and may read the topic "other"."""
+        self.begin(tokens=["none", *RIGHTS])
+        self.grant(*((right, *right.split(), NAMES[right.split()[1]]) for right in RIGHTS),
+                   *((right, "read", "topic", "other") for right in RIGHTS))
+        for door in "admin", "workers":
+            link = self.link(door)
+            self.api = self.as_root("GET", "/openapi.json", door=door).json
+            for method, path in routes(f"server/{door}/routes.def"):
+                with self.subTest(door=door, method=method, path=path):
+                    self.try_route(link, method, path)
+
+    def try_route(self, link, method, path):
+        needed = next(right for what, right in NEEDS if re.fullmatch(what, f"{method} {path}"))
+        names = {**NAMES, "member": uuid.uuid4(), "file": "app.js",
+                 **({"topic": "other"} if "/owners/" in path else {})}
+        target = re.sub(r"{(\w+)}", lambda found: str(names.get(found[1], 0)), path)
+        body = test_openapi.Conformance.body_for(method, path, "other")
+        body = None if path == "/v1/topics" else body
+        if path.endswith(("/shards", "/shards/{name}")):  # to make the topic needs CREATE
+            self.as_root("PUT", "/v1/topics/t/shards/z", {})
+        statuses = self.api["paths"][path][method.lower()]["responses"]
+        self.assertEqual("401" in statuses, needed != "nothing")
+        self.assertTrue("403" in statuses or needed in ("nothing", "login"))
+        for who in None, basic("root", "wrong"), bearer("stranger"):
+            answer = link.put(method, target, body, who).answer()
+            self.assertEqual(answer.status, 200 if needed == "nothing" else 401, answer)
+        for user in "none", *RIGHTS:
+            answer = link.put(method, target, body, bearer(user)).answer()
+            self.assertNotIn(answer.status, (401, 503), answer)
+            is_denied = answer.status == 403 and "AUTHORIZATION" in answer.json["error"]
+            self.assertEqual(is_denied, not gives(user, needed), (user, answer))
+
+
+class Sight(doors.Case):
+    def join(self, group, topics, who="root"):
+        path = f"/v1/groups/{group}/members/{uuid.uuid4()}"
+        beat = {"version": 0, "topics": topics, "session_ms": 600_000, "wait_ms": 0}
+
+        def shards():
+            told = self.send("PUT", path, beat, bearer(who), door="workers").json
+            return len(told["shards"]) == len(topics) and told
+
+        told = self.wait(shards, 10, "it gets no shards")
+        progress = {shard: {"owner_epoch": at["owner_epoch"], "offset": 1}
+                    for shard, at in told["shards"].items()}
+        self.as_root("PUT", path, {**beat, "progress": progress}, door="workers")
+        return path
+
+    def test_what_is_hidden(self):
+        self.begin(tokens=["ann", "monitor"])
+        many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a chore checks so many
+        for topic in "open", "hidden-topic", *many:
+            self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
+        self.grant(*((user, "read", "topic", topic) for user in ("ann", "monitor")
+                     for topic in ("open", *many)),
+                   *(("ann", "read", "group", group) for group in ("mixed", "own", "large")),
+                   ("monitor", "describe", "group", "mixed"),
+                   ("monitor", "describe", "cluster", "kafka-cluster"))
+        self.join("mixed", ["open", "hidden-topic"])
+        self.join("hidden-group", ["open"])
+        self.join("own", ["open"], "ann")
+        self.join("large", [*many, "hidden-topic"])
+        self.as_root("POST", "/v1/topics/open/shards/seal", {"shards": [{"name": "a", "end": 9}]})
+        for user, *paths in (
+                ("monitor", "/metrics"),
+                ("ann", "/v1/groups", "/v1/topics", "/v1/topics/open/shards/a/holders",
+                 *(f"/v1/groups/mixed{part}{query}" for query in ("", "?stale=true")
+                   for part in ("", "/offsets", "/owners", "/history")))):
+            for path in paths:
+                self.assertIn(b"hidden-", self.as_root("GET", path).body, path)
+                seen = self.send("GET", path, who=bearer(user))
+                self.assertRegex(seen.body, b'"(open|mixed)"', path)
+                self.assertNotIn(b"hidden-", seen.body, path)
+        ann = bearer("ann")
+        self.assertEqual(self.send("GET", "/v1/groups?topic=hidden-topic", who=ann).json["groups"],
+                         [])
+        self.assertIsNone(self.send("GET", "/node", who=ann).json["totals"])
+        seek = {"offsets": [{"topic": "hidden-topic", "partition": 0, "offset": 0}],
+                "dry_run": True}
+        beat = {"version": 0, "topics": ["open"], "wait_ms": 0}
+        for door, method, path, body in (
+                ("admin", "POST", "/v1/groups/mixed/offsets", seek),
+                ("admin", "POST", "/v1/topics", {"topic": "new"}),
+                ("workers", "GET", "/v1/groups/mixed/owners", None),
+                ("workers", "GET", "/v1/groups/large/owners", None),
+                ("workers", "GET", "/v1/groups/mixed/owners/hidden-topic/a", None),
+                ("workers", "PUT", f"/v1/groups/own/members/{uuid.uuid4()}",
+                 {**beat, "topics": ["hidden-topic"]})):
+            self.as_root(method, path, body, door=door)
+            self.assertEqual(self.send(method, path, body, ann, door=door).status, 403, path)
+        listed = {"beats": [{**beat, "group": group, "member": str(uuid.uuid4())}
+                            for group in ("own", "hidden-group")]}
+        answers = self.send("PUT", "/v1/beats", listed, ann, door="workers").json["answers"]
+        self.assertEqual([answer["status"] for answer in answers], [200, 403])
+        self.grant(("ann", "describe", "topic", "hidden-topic"))
+        owners = self.send("GET", "/v1/groups/large/owners", who=ann, door="workers").json["owners"]
+        self.assertEqual(len(owners), 4)
+
+    def test_a_watch_ends_with_its_right_and_its_login(self):
+        self.begin(tokens=["ann", "eve"])
+        self.as_root("PUT", "/v1/topics/t/shards/a", {})
+        self.grant(*((user, "describe", kind, "*") for user in ("ann", "bob", "eve")
+                     for kind in ("group", "topic")))
+        member = self.join("g", ["t"])
+        path = "/v1/groups/g/owners"
+        version = self.send("GET", path, who=basic("bob"), door="workers").json["version"]
+        ann, bob, eve, root = (
+            self.link("workers").put("GET", f"{path}?version={version}&wait_ms=25000", None, who)
+            for who in (bearer("ann"), basic("bob"), bearer("eve"), bearer("root")))
+        self.as_root("POST", "/v1/acls/delete", {"user": "ann"})
+        self.assertEqual(ann.answer().status, 403)
+        self.as_root("DELETE", "/v1/users/bob")
+        self.list_tokens("ann")
+        self.wait(lambda: self.send("GET", path, who=bearer("eve"), door="workers").status == 401,
+                  10, "the token still counts")
+        self.as_root("DELETE", member, door="workers")
+        self.assertEqual([link.answer().status for link in (bob, eve, root)], [401, 401, 200])
+
+    def test_the_audit_log(self):
+        self.begin()
+        self.send("GET", "/node", who=basic("bob", "hunter2"))
+        self.send("GET", "/v1/backup", who=basic("bob"))
+        self.send("GET", "/v1/backup", who=basic("root"))
+        self.cluster.stop()
+        text = (self.files / "audit").read_text()
+        for words in (("Basic", "bob", "wrong-password"), ("bob", "alter", "kafka-cluster"),
+                      ("root", "GET /v1/backup", "Success")):
+            lines = [json.dumps(json.loads(line)).lower() for line in text.splitlines()]
+            self.assertTrue(any(all(word.lower() in line for word in words) for line in lines),
+                            (words, text))
+        self.assertNotRegex(text + self.cluster.log(1).read_text(), "hunter2|a secret|a colon")
+
+
+if __name__ == "__main__":
+    unittest.main()
