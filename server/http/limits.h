@@ -16,7 +16,8 @@ enum {
      * this time. The request of a health probe arrives at once. */
     HTTP_SILENT_MS = 100,
     /* TLS needs some round trips first, so it gets this time. An address with more connections than
-     * HTTP_FEW_CONNECTIONS does not, or it could keep the port full with unfinished handshakes. */
+     * HTTP_FEW_CONNECTIONS does not, or it could keep the port full with unfinished handshakes.
+     * If it has more handshakes than that under way, further ones wait behind those of others. */
     HTTP_SHAKING_MS = 2000,
     HTTP_FEW_CONNECTIONS = 4,
     /* The part of a port's connections that may wait for the check of a password or a token. One

@@ -6,10 +6,11 @@
 
 struct quota {
     struct address address;
-    size_t conns_count;  /* that are served */
-    size_t excess_count; /* further connections, which only wait for their refusal */
-    size_t logins_count; /* its part of port.logins_count */
-    size_t queued_bytes; /* its part of port.queued_bytes */
+    size_t conns_count;   /* that are served */
+    size_t excess_count;  /* further connections, which only wait for their refusal */
+    size_t shaking_count; /* handshakes of TLS that have begun and not ended */
+    size_t logins_count;  /* its part of port.logins_count */
+    size_t queued_bytes;  /* its part of port.queued_bytes */
 };
 
 /* Whether the port may keep one more connection of the address, if only to refuse its request. */

@@ -9,6 +9,7 @@
 #include "rpc/ensure.h"
 #include "server/http/caller.h"
 #include "server/http/desk.h"
+#include "server/http/limits.h"
 #include "server/http/quota.h"
 #include "server/http/tunnel_end.h"
 #include "server/server.h"
@@ -68,6 +69,9 @@ static struct tls_door *door_of(const struct port *port)
 static void begin_session(struct tunnel *tunnel)
 {
     tunnel->session = tls_doors_accept(door_of(tunnel->caller->port), on_stepped, tunnel);
+    if (tunnel->caller->quota->shaking_count++ >= HTTP_FEW_CONNECTIONS) {
+        tls_session_set_crowded(tunnel->session);
+    }
     SSL *ssl = tls_session_ssl(tunnel->session);
     SSL_set_verify(ssl, SSL_get_verify_mode(ssl) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                    SSL_get_verify_callback(ssl));
@@ -80,6 +84,7 @@ static void count_handshake(struct tunnel *tunnel)
     address_format(&caller->quota->address, client);
     tls_doors_count(door_of(caller->port), tunnel->session, client);
     tunnel->is_counted = true;
+    caller->quota->shaking_count--;
     if (tls_session_state(tunnel->session) == TLS_FAILED) {
         audit_log_write(
             &(struct audit_event){.kind = AUDIT_LOGIN,
@@ -188,6 +193,7 @@ static bool has_work(const struct tunnel *tunnel)
 static void free_tunnel(struct tunnel *tunnel)
 {
     if (tunnel->session != NULL) {
+        tunnel->caller->quota->shaking_count -= !tunnel->is_counted;
         tls_session_free(tunnel->session);
     }
     tunnel_end_close(&tunnel->client);
