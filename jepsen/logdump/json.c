@@ -72,6 +72,9 @@ static void put_scalar(struct printer *p, enum kafka_kind kind, const uint8_t *a
         case KIND_bool:
             json_print(p->out, *(const bool *)(const void *)at ? "true" : "false");
             break;
+        case KIND_f64:
+            json_print(p->out, "%.17g", *(const double *)(const void *)at);
+            break;
         case KIND_uvarint:
             json_print(p->out, "%" PRIu64, (uint64_t)value_load(kind, at));
             break;
