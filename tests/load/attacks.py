@@ -422,6 +422,10 @@ ROUTES = (
     ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 3}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
+    ("GET", "/v1/acls", "", "", None),
+    *(("POST", path, "", "", lambda e, i: {
+        "user": "u", "allow": ["read"], "topics": [f"ruled{n}" for n in range(e.part(CHANGES))]})
+      for path in ("/v1/acls", "/v1/acls/delete")),
     ("GET", "/v1/quotas", "", "?limit=500", None),
     ("POST", "/v1/quotas", "", "", lambda e, i: {"user": "u" * 256, "request_percentage": None}),
     ("GET", "/v1/groups", "", "?limit=500&prefix=g199", None),
