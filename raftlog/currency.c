@@ -19,11 +19,12 @@ static void settle(struct raftlog *log)
 static void aim(struct raftlog *log, const struct peer *leader)
 {
     struct currency *currency = &log->currency;
-    bool is_done = currency->current_ms == currency->asked_ms || currency->term != leader->term;
+    bool is_done =
+        currency->current_ms == currency->asked_ms || currency->term != leader->answered_term;
     if (is_done && leader->alive_at_ms > currency->current_ms) {
         currency->asked_ms = leader->alive_at_ms;
-        currency->term = leader->term;
-        currency->last_index = leader->last_index;
+        currency->term = leader->answered_term;
+        currency->last_index = leader->answered_last_index;
     }
 }
 
@@ -37,12 +38,13 @@ bool raftlog_is_current(struct raftlog *log, uint64_t since_ms)
     }
     const struct peer *leader = peers_find(&log->peers, log->guard.leader_id);
     if (log->raft.state == RAFT_FOLLOWER && leader != NULL) {
+        bool is_of_term = leader->answered_term == log->raft.current_term;
         settle(log);
-        if (leader->is_known && leader->term == log->raft.current_term) {
+        if (is_of_term) {
             aim(log, leader);
             settle(log);
         }
-        if (leader->alive_at_ms <= since_ms || leader->term != log->raft.current_term) {
+        if (leader->alive_at_ms <= since_ms || !is_of_term) {
             peer_control_ask(&log->control, leader->id);
         }
     }

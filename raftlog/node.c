@@ -306,6 +306,8 @@ void raftlog_node_heard(void *ctx,
     }
     if (round_trip_ms >= 0) {
         peer->alive_at_ms = uv_now(log->loop) - (uint64_t)round_trip_ms;
+        peer->answered_term = status->term;
+        peer->answered_last_index = status->last_index;
     }
     raftlog_clocks_note_answer(log, peer, status->wall_ms, round_trip_ms);
     peer->is_disk_low = status->is_disk_low;

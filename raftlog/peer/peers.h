@@ -26,6 +26,9 @@ struct peer {
     bool is_disk_low;
     uint64_t heard_at_ms; /* monotonic */
     uint64_t alive_at_ms; /* when the last question was asked that it has answered */
+    /* Of that answer. [term] and [last_index] may be older, from a question that has come late. */
+    uint64_t answered_term;
+    uint64_t answered_last_index;
     /* What its wall clock showed, and when that was (monotonic; 0: never). The difference to our
      * own clock is not kept, since it would be wrong as soon as somebody sets ours. */
     int64_t clock_ms;

@@ -1,7 +1,9 @@
-/* When a node has caught up after its start. Only then may it say that something does not exist. */
+/* When a node has caught up after its start. Only then may it say that something does not exist.
+ * And when it is current. */
 #include <criterion/criterion.h>
 
 #include "raftlog/internal.h"
+#include "raftlog/node.h"
 
 enum { TERM = 5, LAST = 3 };
 
@@ -84,4 +86,38 @@ Test(caught_up, a_leader_has_caught_up_once_it_serves)
     cr_assert(raftlog_has_caught_up(&log_));
     log_.raft.state = RAFT_CANDIDATE;
     cr_assert(raftlog_has_caught_up(&log_), "it stays so");
+}
+
+/* A [round_trip_ms] of -1 makes the status a question. */
+static void hear(uint64_t term, uint64_t last_index, int64_t round_trip_ms)
+{
+    static uv_loop_t loop = {.time = 1000};
+    log_.loop = &loop;
+    raftlog_node_heard(&log_, 2, &(struct peer_status){.term = term, .last_index = last_index},
+                       round_trip_ms);
+}
+
+Test(caught_up, is_current_as_of_the_question_that_the_leader_has_answered)
+{
+    hear(TERM, LAST, -1);
+    cr_assert_not(raftlog_is_current(&log_, 0));
+    hear(TERM - 1, LAST, 20);
+    cr_assert_not(raftlog_is_current(&log_, 0));
+    hear(TERM, LAST, 10);
+    cr_assert(raftlog_is_current(&log_, 989));
+    cr_assert_not(raftlog_is_current(&log_, 990));
+}
+
+/* The leader's own questions come on another connection, and may be older than its answer. */
+Test(caught_up, a_late_question_does_not_make_it_current)
+{
+    hear(TERM, LAST + 1, 0);
+    hear(TERM, LAST, -1);
+    cr_assert_not(raftlog_is_current(&log_, 999));
+    entries[3].term = TERM;
+    log_.raft.log.front = 1;
+    log_.raft.log.offset = 1;
+    log_.raft.log.back = 0;
+    log_.raft.last_applied = LAST + 1;
+    cr_assert(raftlog_is_current(&log_, 999));
 }
