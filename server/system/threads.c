@@ -160,14 +160,21 @@ void threads_close(struct threads *threads)
     close(threads->bell);
 }
 
+static enum threads_kind kind_of(const struct threads_job *job)
+{
+    if (job->is_of_crowd) {
+        return job->is_sequel ? THREADS_CROWD_SEQUEL : THREADS_CROWD_FRESH;
+    }
+    return job->is_sequel ? THREADS_SEQUEL : THREADS_FRESH;
+}
+
 void threads_submit(struct threads *threads, struct threads_job *job)
 {
     if (threads->started == 0) {
         start(threads);
     }
     job->submitted_ms = clock_monotonic_ms();
-    enum threads_kind if_new = job->is_of_crowd ? THREADS_CROWD : THREADS_FRESH;
-    job->waits_in = &threads->waiting[job->is_sequel ? THREADS_SEQUEL : if_new];
+    job->waits_in = &threads->waiting[kind_of(job)];
     pthread_mutex_lock(&threads->lock);
     TAILQ_INSERT_TAIL(job->waits_in, job, link);
     pthread_mutex_unlock(&threads->lock);

@@ -4,10 +4,11 @@
  * The threads begin with the first job, so a node that has none has no thread and no descriptor
  * more. They run at a lower priority than the loop. Only the loop's thread calls these functions.
  *
- * Jobs that go on with work that was begun before come first, then new ones, then new ones of an
- * address that asks for many. Each kind leaves every fourth place to those behind it. New jobs run
- * in order. If the oldest has waited THREADS_OLD_MS, the newest runs first: in a crowd, clients
- * give up after a while, and to serve in order would serve nobody in time. */
+ * Sequels, which go on with work that was begun before, come first, then new jobs. Behind both come
+ * the sequels and then the new jobs of a crowd, which is an address that asks for many. Each kind
+ * leaves every fourth place to those behind it. New jobs run in order. If the oldest has waited
+ * THREADS_OLD_MS, the newest runs first: clients give up after a while, and to serve in order would
+ * serve nobody in time. */
 #ifndef SERVER_THREADS_H
 #define SERVER_THREADS_H
 
@@ -19,7 +20,13 @@
 
 enum { THREADS_MAX = 4, THREADS_OLD_MS = 250 };
 
-enum threads_kind { THREADS_SEQUEL, THREADS_FRESH, THREADS_CROWD, THREADS_KINDS };
+enum threads_kind {
+    THREADS_SEQUEL,
+    THREADS_FRESH,
+    THREADS_CROWD_SEQUEL,
+    THREADS_CROWD_FRESH,
+    THREADS_KINDS
+};
 
 TAILQ_HEAD(threads_queue, threads_job);
 

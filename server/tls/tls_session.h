@@ -42,7 +42,7 @@ struct tls_session *tls_session_new(SSL *ssl,
                                     void (*stepped)(void *ctx),
                                     void *ctx);
 /* Call this before the first read if the client's address has many handshakes under way. The
- * session's first step then waits behind those of others. */
+ * session's steps then wait behind those of others. */
 void tls_session_set_crowded(struct tls_session *session);
 /* May be called at any time, also while a thread works. stepped() is not called any more. */
 void tls_session_free(struct tls_session *session);

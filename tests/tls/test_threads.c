@@ -30,8 +30,8 @@ static void note(struct threads_job *job)
     order[strlen(order)] = (char)((job->is_sequel ? 'A' : 'a') + (job - jobs));
 }
 
-/* Small letters are new jobs, and capitals are sequels. An x is of a crowd. They wait behind one
- * that blocks. */
+/* Small letters are new jobs, and capitals are sequels. An x or X is of a crowd. They wait behind
+ * one that blocks. */
 static void submit(const char *letters)
 {
     cr_assert(uv_loop_init(&loop) == 0);
@@ -45,7 +45,7 @@ static void submit(const char *letters)
         jobs[i] = (struct threads_job){.run = idle,
                                        .done = note,
                                        .is_sequel = letters[i] < 'a',
-                                       .is_of_crowd = letters[i] == 'x'};
+                                       .is_of_crowd = letters[i] == 'x' || letters[i] == 'X'};
         threads_submit(&threads, &jobs[i]);
         jobs[i].submitted_ms += 3600000; /* so that no stall makes it old */
     }
@@ -71,6 +71,12 @@ Test(threads, a_crowd_waits_behind_others_but_not_for_ever)
 {
     submit("xxcdefg");
     cr_assert_str_eq(finish(), "cdeafgb");
+}
+
+Test(threads, the_sequels_of_a_crowd_come_first_only_in_the_crowd)
+{
+    submit("xXXdE");
+    cr_assert_str_eq(finish(), "EdBCa");
 }
 
 Test(threads, the_newest_comes_first_when_the_queue_is_old)
