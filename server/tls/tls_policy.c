@@ -6,6 +6,7 @@
 
 #include "rpc/buf.h"
 #include "rpc/ensure.h"
+#include "server/system/clock.h"
 
 /* For TLS 1.2. All suites of TLS 1.3 are as good. */
 #define STRONG_SUITES "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -83,8 +84,25 @@ static int is_not_resumable(SSL *ssl, int is_forward_secure)
     return SSL_version(ssl) < TLS1_3_VERSION;
 }
 
-/* Each resumption brings a new ticket, and nobody looks at the certificate. So a client could go on
- * for ever after its certificate has expired. */
+/* Each resumption brings a new ticket, and nobody looks at the certificates again. So tickets carry
+ * the earliest date of expiry in the client's chain. Only a full handshake has a chain; a resumed
+ * session keeps what its ticket has. */
+static int stamp_ticket(SSL *ssl, void *ctx)
+{
+    (void)ctx;
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
+    time_t end_s = 0;
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        struct tm fields;
+        if (!ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &fields)) {
+            return 0;
+        }
+        end_s = i == 0 || timegm(&fields) < end_s ? timegm(&fields) : end_s;
+    }
+    return chain == NULL ||
+           SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &end_s, sizeof end_s);
+}
+
 static SSL_TICKET_RETURN judge_ticket(SSL *ssl,
                                       SSL_SESSION *session,
                                       const unsigned char *key_name,
@@ -96,8 +114,13 @@ static SSL_TICKET_RETURN judge_ticket(SSL *ssl,
     if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
         return SSL_TICKET_RETURN_IGNORE_RENEW;
     }
-    const X509 *peer = SSL_SESSION_get0_peer(session);
-    bool has_expired = peer != NULL && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0;
+    void *stamp;
+    size_t len;
+    time_t end_s = 0;
+    if (SSL_SESSION_get0_ticket_appdata(session, &stamp, &len) && len == sizeof end_s) {
+        memcpy(&end_s, stamp, len);
+    }
+    bool has_expired = SSL_SESSION_get0_peer(session) != NULL && end_s <= clock_wall_ms() / 1000;
     return has_expired ? SSL_TICKET_RETURN_IGNORE_RENEW : SSL_TICKET_RETURN_USE_RENEW;
 }
 
@@ -110,7 +133,7 @@ static void allow_resumption(SSL_CTX *context)
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     ensure(SSL_CTX_set_num_tickets(context, 1));
     SSL_CTX_set_not_resumable_session_callback(context, is_not_resumable);
-    ensure(SSL_CTX_set_session_ticket_cb(context, NULL, judge_ticket, NULL));
+    ensure(SSL_CTX_set_session_ticket_cb(context, stamp_ticket, judge_ticket, NULL));
 }
 
 bool tls_policy_set(SSL_CTX *context,

@@ -204,22 +204,26 @@ class Principals(TlsTest):
         context = self.ca.context(self.ca.client("alice"))
         for version, resumes in (ssl.TLSVersion.TLSv1_3, True), (ssl.TLSVersion.TLSv1_2, False):
             context.maximum_version = version
-            first = self.client(context)
-            first.metadata()
-            second = self.client(context, session=first.socket.session)
-            self.assertEqual(self.user_of(second), "CN=alice")
-            self.assertEqual(second.socket.session_reused, resumes)
+            client = self.client(context)
+            client.metadata()
+            for _ in range(2):
+                client = self.client(context, session=client.socket.session)
+                self.assertEqual(self.user_of(client), "CN=alice")
+                self.assertEqual(client.socket.session_reused, resumes)
 
-    def test_a_session_ends_with_its_certificate(self):
-        self.begin(ssl_client_auth="required")
-        ends = time.time() + 4
-        context = self.ca.context(self.ca.client("brief", days=4 / certificates.DAY))
-        first = self.client(context)
-        first.metadata()
+    def test_a_session_ends_with_any_certificate_of_its_chain(self):
+        def visit(certificate):
+            """Returns the context, and a session that has been resumed once."""
+            context, session = self.ca.context(certificate), None
+            for _ in range(2):
+                client = self.client(context, session=session)
+                client.metadata()
+                session = client.socket.session
+            return context, session
 
-        def is_refused():
+        def is_refused(context, session):
             try:
-                with self.client(context, session=first.socket.session) as client:
+                with self.client(context, session=session) as client:
                     client.socket.sendall(API_VERSIONS)
                     client.socket.recv(1)
             except ssl.SSLError as error:
@@ -228,5 +232,10 @@ class Principals(TlsTest):
                 pass
             return False
 
-        time.sleep(max(0, ends - time.time()))
-        self.node.wait(is_refused, "the session outlives its certificate")
+        self.begin(ssl_client_auth="required")
+        brief = 4 / certificates.DAY
+        visits = [visit(self.ca.client("brief", days=brief)),
+                  visit(certificates.Authority(self.keys, "Brief", brief, self.ca).client("long"))]
+        time.sleep(4)  # until both have expired
+        for one in visits:
+            self.node.wait(lambda: is_refused(*one), "the session outlives a certificate")
