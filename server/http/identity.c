@@ -202,7 +202,8 @@ void identity_find(struct exchange *exchange)
 {
     const struct config_door *door = exchange->port->options.door;
     const struct tunnel *tunnel = exchange->caller->tunnel;
-    bool is_required = tunnel != NULL && strcasecmp(door->ssl_client_auth, "required") == 0;
+    /* The configuration would not do: it also has the values of a reload that TLS has refused. */
+    bool is_required = exchange->server->tls.door[door->index].facts.requires_certificate;
     struct span certified = tunnel != NULL ? tunnel_user(tunnel) : SPAN_NULL;
     if (is_required && !tunnel_has_certificate(tunnel)) {
         challenge(exchange, "This port needs a client certificate (ssl.client.auth).");

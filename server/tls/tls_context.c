@@ -210,7 +210,7 @@ static bool use_trusted(struct making *m)
 static bool ask_clients(struct making *m)
 {
     const char *asks = m->door->ssl_client_auth;
-    bool is_required = strcasecmp(asks, "required") == 0;
+    bool is_required = m->facts->requires_certificate = strcasecmp(asks, "required") == 0;
     if (is_required || strcasecmp(asks, "requested") == 0) {
         if (sk_X509_num(m->trusted.certificates) == 0) {
             return fail(m,
@@ -227,7 +227,7 @@ static bool ask_clients(struct making *m)
     char wrong[400];
     struct naming *naming = calloc(1, sizeof *naming);
     ensure(naming != NULL && SSL_CTX_set_ex_data(m->context, index_of_naming(), naming));
-    naming->is_optional = m->door->has_sasl;
+    naming->is_optional = m->door->has_sasl || m->door->index == CONFIG_DOOR_PEERS;
     naming->rules = tls_rules_new(span_from_cstr(m->door->ssl_mapping_rules), wrong, sizeof wrong);
     return naming->rules != NULL || fail(m, "ssl.principal.mapping.rules: %s", wrong);
 }

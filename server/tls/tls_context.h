@@ -23,9 +23,10 @@ enum {
 struct tls_facts {
     char subject[256];
     char serial[48];
-    int64_t chain_expires_s; /* the earliest of the own certificates */
-    int64_t trust_expires_s; /* the earliest of the trusted ones that are valid now; 0: none */
-    bool lacks_host;         /* clients that check door->host will refuse the certificate */
+    int64_t chain_expires_s;   /* the earliest of the own certificates */
+    int64_t trust_expires_s;   /* the earliest of the trusted ones that are valid now; 0: none */
+    bool lacks_host;           /* clients that check door->host will refuse the certificate */
+    bool requires_certificate; /* of clients */
 };
 
 /* Reads the door's files, which may take long. Returns NULL if anything is wrong; [message] then
@@ -36,7 +37,8 @@ SSL_CTX *tls_context_new(const struct config_door *door,
 
 /* For a server's finished handshake: appends the user's name that the client's certificate means,
  * if it has shown one and the context is one of tls_context_new(). Returns false if the rules give
- * no name; [user] then has the subject. On a door with SASL such a certificate counts as none. */
+ * no name; [user] then has the subject. Peers need no name, and on a door with SASL such a
+ * certificate counts as none. */
 bool tls_context_user(const SSL *ssl, struct buf *user);
 
 /* Writes a time of struct tls_facts as the log writes times, and returns [text]. */

@@ -2,6 +2,7 @@
 
 import os
 import select
+import signal
 import socket
 import ssl
 import subprocess
@@ -64,6 +65,12 @@ class Logins(doors.Case):
         for certificate in foreign, self.ca.client("root", days=-1):
             with self.assertRaises(OSError):
                 self.send("GET", "/node", context=self.ca.context(certificate))
+
+        config = self.cluster.config(1)
+        config.write_text(config.read_text().replace("auth=required", "auth=require"))
+        os.kill(self.cluster.pid(1), signal.SIGHUP)
+        self.wait_log(self.cluster, 1, "certificate_refused listener=admin")
+        self.assertEqual(self.send("GET", "/node").status, 401, "a mistake has opened the port")
 
     def test_both_a_certificate_and_a_login_and_public_metrics(self):
         self.begin(settings={"listener.name.admin.ssl.client.auth": "required",

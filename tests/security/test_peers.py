@@ -199,7 +199,9 @@ class Certificates(PeersTest):
 
         cluster = self.make(3)
         ca = certificates.Authority(cluster.directory)
-        own = {i: ca.node(days=10.5 * i) for i in cluster.ids}
+        # Some authorities leave the subject empty.
+        own = {i: ca.issue("/" if i == 2 else "/CN=x", ["127.0.0.1"], days=10.5 * i)
+               for i in cluster.ids}
         for i in 1, 2:
             self.set(i, own[i].settings("peer."))
         cluster.start()
@@ -208,6 +210,7 @@ class Certificates(PeersTest):
         cluster.kill(3, signal.SIGTERM)
         for i in 1, 2:
             self.reload(i, {"peer.tls": "require"})
+        self.assertNotIn("bad-tls", self.text(1))
         met = self.text(3).count("raftlog_peer_met")
         try_third({}, "reason='no-certificate'", "set peer.ssl.keystore.location there")
         foreign = certificates.Authority(cluster.directory, "Other CA").node()
