@@ -16,7 +16,9 @@ exports.urlOf = (node) => {
 
 exports.tls = () => {
   const cert = file('CERT_FILE');
-  return { ca: file('CA_FILE'), cert, key: file('KEY_FILE') ?? cert };
+  // In a list, an empty file trusts nobody. Alone it would stand for the machine's authorities.
+  const ca = setting('CA_FILE') && [file('CA_FILE')];
+  return { ca, cert, key: file('KEY_FILE') ?? cert };
 };
 
 exports.headers = () => {

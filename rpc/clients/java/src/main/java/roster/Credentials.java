@@ -41,8 +41,8 @@ final class Credentials {
         return setting(name).isEmpty() ? "" : Files.readString(Path.of(setting(name)));
     }
 
-    private static String secret(String name) throws IOException {
-        return file(name).lines().findFirst().orElse(setting("PASSWORD"));
+    private static String secret(String name, String otherwise) throws IOException {
+        return file(name).lines().findFirst().orElse(otherwise);
     }
 
     /** Credentials are sent in the clear only to a node that is written with http://. */
@@ -53,9 +53,10 @@ final class Credentials {
 
     static void apply(HttpURLConnection link) throws IOException {
         if (!setting("TOKEN_FILE").isEmpty()) {
-            link.setRequestProperty("Authorization", "Bearer " + file("TOKEN_FILE").strip());
+            link.setRequestProperty("Authorization", "Bearer " + secret("TOKEN_FILE", ""));
         } else if (!setting("USER").isEmpty()) {
-            byte[] login = (setting("USER") + ":" + secret("PASSWORD_FILE")).getBytes(UTF_8);
+            String password = secret("PASSWORD_FILE", setting("PASSWORD"));
+            byte[] login = (setting("USER") + ":" + password).getBytes(UTF_8);
             link.setRequestProperty("Authorization", "Basic " + Base64.getEncoder().encodeToString(login));
         }
         try {
@@ -83,7 +84,7 @@ final class Credentials {
         }
         var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         var identity = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-        trust.init(ca.isEmpty() ? null : trusted);
+        trust.init(setting("CA_FILE").isEmpty() ? null : trusted); // null: those of the machine
         identity.init(own, new char[0]);
         var context = SSLContext.getInstance("TLS");
         context.init(identity.getKeyManagers(), trust.getTrustManagers(), null);
