@@ -10,34 +10,13 @@ static bool is_of(const struct staged *staged, int32_t generation, enum record_t
     return staged->generation == generation && staged->type == type;
 }
 
-struct staged_bodies {
-    const void **bodies;
-    int count;
-};
-
-/* Decodes the chunks of this type that are staged for a generation of the group. The bodies borrow
- * from the chunks. */
-static struct staged_bodies bodies_of(const struct state *state,
-                                      struct arena *arena,
-                                      uint64_t group,
-                                      int32_t generation,
-                                      enum record_type type)
+/* The body borrows from the chunk. */
+static const void *body_of(const struct staged *staged, struct arena *arena)
 {
-    struct staged_bodies found = {NULL, 0};
-    size_t count = 0;
-    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
-        count += staged->group == group;
-    }
-    found.bodies = arena_alloc(arena, count * sizeof *found.bodies);
-    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
-        if (staged->group == group && is_of(staged, generation, type)) {
-            struct span bytes = span_of(staged->body, staged->len);
-            const void *body = record_decode(type, staged->version, bytes, arena);
-            ensure(body != NULL); /* it could be read when it was staged */
-            found.bodies[found.count++] = body;
-        }
-    }
-    return found;
+    struct span bytes = span_of(staged->body, staged->len);
+    const void *body = record_decode(staged->type, staged->version, bytes, arena);
+    ensure(body != NULL); /* it could be read when it was staged */
+    return body;
 }
 
 static struct staged *first_of(const struct state *state, uint64_t group)
@@ -62,9 +41,13 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
         return ready;
     }
     struct rehearsal *rehearsal = rehearsal_new(group, type);
-    struct staged_bodies chunks = bodies_of(state, &state->arena, group->id, generation, type);
-    for (int i = 0; i < chunks.count; i++) {
-        apply_rehearse(state, group, rehearsal, type, chunks.bodies[i]);
+    for (const struct staged *staged = first; staged != NULL; staged = staged->next) {
+        if (staged->group == group->id && is_of(staged, generation, type)) {
+            struct arena arena; /* all chunks together may exceed the limit of the state's arena */
+            arena_init(&arena, SIZE_MAX);
+            apply_rehearse(state, group, rehearsal, type, body_of(staged, &arena));
+            arena_close(&arena);
+        }
     }
     return rehearsal;
 }
@@ -98,7 +81,7 @@ static void stage_and_rehearse(struct apply *apply,
     struct state *state = apply->state;
     stage(apply, group->id, generation, type);
     struct staged *first = first_of(state, group->id);
-    if (first->next == NULL) { /* it is this chunk, since that stands last */
+    if (first->next == NULL) { /* the new chunk stands last, so it is the group's first */
         first->rehearsal = rehearsal_new(group, type);
     }
     if (rehearsal_holds(first->rehearsal, group)) {
@@ -156,10 +139,11 @@ void apply_part(struct apply *apply, const void *body)
     if (!record->is_last) {
         return;
     }
-    struct staged_bodies parts = bodies_of(state, &state->arena, group, 0, RECORD_PART);
-    for (int i = 0; i < parts.count; i++) {
-        const struct record_part *part = parts.bodies[i];
-        buf_append(&apply->whole, part->bytes.data, part->bytes.len);
+    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
+        if (staged->group == group && is_of(staged, 0, RECORD_PART)) {
+            const struct record_part *part = body_of(staged, &state->arena);
+            buf_append(&apply->whole, part->bytes.data, part->bytes.len);
+        }
     }
     state_drop_staged(state, group);
 }

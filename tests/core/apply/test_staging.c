@@ -3,6 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "rpc/errors.h"
+#include "rpc/limits.h"
+#include "server/core/limits.h"
 #include "tests/core/apply/trial.h"
 #include "tests/rpc/leaks.h"
 
@@ -199,6 +201,29 @@ Test(staging, new_members_get_their_ids_at_the_close)
     const struct group *group = trial_facts(&t, g);
     cr_assert_eq(group_member_by_id(group, before + 1), group->members[0]);
     cr_assert_not_null(group_pending(group, text("waiting")));
+}
+
+/* A node that has restored a snapshot has no rehearsal, so it reads all chunks at the close.
+ * Together they may be more than the memory for one record. */
+Test(staging, a_restored_node_reads_chunks_of_any_size)
+{
+    enum { CHUNKS = 3 };
+    static struct record_member_protocol protocols[LIMIT_PROTOCOLS];
+    static struct record_member members[RPC_CALL_ARENA_BYTES / CHUNKS / sizeof protocols];
+    int32_t count = sizeof members / sizeof members[0];
+    for (int32_t i = 0; i < count; i++) {
+        members[i] = (struct record_member){
+            .member_id = text("a"), .protocols = protocols, .protocols_count = LIMIT_PROTOCOLS};
+    }
+    uint64_t g = trial_group(&t, "g");
+    for (int i = 0; i < CHUNKS; i++) {
+        trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 1, members, count});
+    }
+    struct buf snapshot = trial_snapshot(&t);
+    cr_assert_eq(state_restore(t.state, buf_span(&snapshot)), 0);
+    buf_close(&snapshot);
+    close_generation(g, 1, "b");
+    cr_assert_eq(trial_facts(&t, g)->members_count, 2);
 }
 
 Test(staging, is_part_of_hash_and_snapshot)
