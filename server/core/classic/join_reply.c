@@ -1,6 +1,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
 #include "server/core/classic/join.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/seat_view.h"
 
 static void list_members(struct call *call,
@@ -51,6 +52,34 @@ void join_answer_current(struct coordinator *c,
         answer.members = seat_views(c, slot->live, &answer.members_count);
     }
     join_answer(c, call, &answer);
+}
+
+static void answer_follower(struct coordinator *c,
+                            const struct group_slot *slot,
+                            const struct member *member,
+                            struct call *call)
+{
+    const struct span *leader = call->response;
+    struct join_answer answer = {
+        .generation = slot->facts->generation,
+        .protocol_type = slot->facts->protocol_type,
+        .protocol_name = slot->facts->protocol_name,
+        .leader = *leader,
+        .member_id = member->member_id,
+    };
+    join_answer(c, call, &answer);
+}
+
+void join_answer_later(struct coordinator *c,
+                       const struct group *group,
+                       const struct member *member,
+                       struct span leader,
+                       struct call *call)
+{
+    struct span *kept = arena_alloc_raw(call->arena, sizeof *kept);
+    *kept = arena_copy(call->arena, leader); /* the facts forget a leader that leaves meanwhile */
+    call->response = kept;
+    backlog_add(c, group, member, call, answer_follower);
 }
 
 /* Finds the group, which may have changed during a pause. NULL: it has lost a member, or the

@@ -49,7 +49,7 @@ static void answer_joins(struct coordinator *c,
         } else if (i == lineup->leader) {
             join_answer_in_slices(c, group, join);
         } else {
-            backlog_add(c, group, view->member, join, join_answer_current);
+            join_answer_later(c, group, view->member, leader, join);
         }
         bool never_learns =
             join->gone && join_request_is_without_id(join) && view->seat->kind == SEAT_MEMBER;
@@ -65,7 +65,7 @@ static void dismiss_absent(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     if ((int32_t)live->by_id.count - live->pending == group->members_count) {
-        return; /* each member has a seat, so no other is left */
+        return; /* there are as many seats as members, so nobody is absent */
     }
     for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
         next = seat->next;

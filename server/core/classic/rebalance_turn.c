@@ -5,8 +5,9 @@
 #include "server/core/live/gate.h"
 
 /* Decides the calls that have waited for the gate, in order. One of them may close it again; then
- * those behind it go on waiting. Many calls are decided in slices. That would change their order
- * once one of them waits anew, and would hold up a removal. */
+ * those behind it go on waiting. After LIMIT_SLICE_ANSWERS calls the gate pauses, with two
+ * exceptions. A call that waits anew stands behind the rest, so a pause would let them overtake it.
+ * And a pause would delay a removal that is due. */
 static void admit_waiting(struct coordinator *c, struct live_group *live)
 {
     size_t count = live->waiting.count;
