@@ -165,6 +165,7 @@ PROGRAMS = {
     "core.snapshot": "test_snapshot",
     "core.snapshot.freeze": "check_freeze",
     "core.random": "sim_random",
+    "core.random.sliced": "sim_sliced",
     "local.unit": "test_local",
     "raftlog.unit": "test_raftlog",
     "raftlog.sim": "raftlog_sim",

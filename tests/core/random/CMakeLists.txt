@@ -1,5 +1,5 @@
 # Random lives of a cluster in one process; README.md.
-add_executable(sim_random
+add_library(random_lives OBJECT
     ../../sim/life/events.c
     cluster.c
     life.c
@@ -8,7 +8,17 @@ add_executable(sim_random
     pool.c
     simulate.c
     wire.c)
-target_link_libraries(sim_random PRIVATE core sim_shared)
+target_link_libraries(random_lives PRIVATE core)
+add_executable(sim_random)
+target_link_libraries(sim_random PRIVATE random_lives sim_shared core)
+
+# The same lives with small_limits.h. The linker prefers these objects to those of the archive.
+set(SLICED classic/lineup.c classic/rebalance_turn.c classic/removal.c classic/sync_assignment.c
+    live/backlog.c)
+list(TRANSFORM SLICED PREPEND ${PROJECT_SOURCE_DIR}/server/core/)
+add_executable(sim_sliced ${SLICED})
+target_compile_options(sim_sliced PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/small_limits.h)
+target_link_libraries(sim_sliced PRIVATE random_lives sim_shared core)
 
 # core.random.KIND lives a few lives of that kind, random.KIND the many that follow them.
 function(random_test kind few many)
@@ -20,6 +30,8 @@ endfunction()
 random_test(classic 3 147)
 random_test(subscribers 3 97 --subscribers)
 random_test(mixed 3 97 --mixed)
+add_test(NAME core.random.sliced COMMAND sim_sliced 1 6)
+add_test(NAME core.random.sliced_mixed COMMAND sim_sliced --mixed 1 3)
 
 # Run by hand and without sanitizers, for a group of 10,000 members.
 add_executable(measure_large EXCLUDE_FROM_ALL measure_large.c)

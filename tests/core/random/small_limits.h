@@ -1,0 +1,13 @@
+/* The groups of a life are small. With these limits they take the paths of large ones: chunks, the
+ * backlog, pauses of the gate, and removals in several records. CMakeLists.txt compiles the files
+ * that use them once more, with this header in front. */
+#ifndef TESTS_CORE_RANDOM_SMALL_LIMITS_H
+#define TESTS_CORE_RANDOM_SMALL_LIMITS_H
+
+#include "server/core/limits.h"
+
+#define LIMIT_CHUNK_MEMBERS 2
+#define LIMIT_REMOVED_SEATS 1
+#define LIMIT_SLICE_ANSWERS 1
+
+#endif
