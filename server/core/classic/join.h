@@ -54,7 +54,8 @@ void join_answer_later(struct coordinator *c,
                        struct span leader,
                        struct call *call);
 /* Answers the leader of a large group, whose list of members is made in slices. If the members
- * change meanwhile, it gets REBALANCE_IN_PROGRESS. */
+ * change meanwhile, it gets REBALANCE_IN_PROGRESS. A client that has joined without an id then does
+ * not learn it, as if the answer had been lost. */
 void join_answer_in_slices(struct coordinator *c, const struct group *group, struct call *call);
 /* Answers with an error and this member id; SPAN_EMPTY: none. */
 void join_refuse(struct coordinator *c, struct call *call, int16_t error, struct span member_id);
