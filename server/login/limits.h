@@ -16,6 +16,9 @@ enum {
     LOGIN_PATIENCE_MS = 1000,
     /* A connection may log in again this often at most: ILLEGAL_SASL_STATE. */
     LOGIN_RENEWAL_MS = 1000,
+    /* A connection stays open so long after its refusal. kafka-python drops a reply that it reads
+     * together with the connection's end, and would never tell of a wrong password. */
+    LOGIN_LINGER_MS = 100,
 
     LOGIN_RECALLED = 20000, /* claims that a node remembers; it forgets the oldest */
     LOGIN_TURN_STEPS = 50,  /* logins that go on, or sessions that are closed, in one turn */

@@ -1,6 +1,7 @@
 /* The replies of an exchange, and what follows from its outcome. */
 #include <stdlib.h>
 
+#include "server/login/limits.h"
 #include "server/login/session.h"
 #include "server/net/conn.h"
 #include "server/net/conn_pipeline.h"
@@ -144,10 +145,13 @@ void session_end_now(void *ctx, struct deadline *deadline)
 {
     struct session *session = container_of(deadline, struct session, closing);
     struct request *request = session->request;
+    const void *farewell = session->farewell;
     (void)ctx;
-    if (session->farewell != NULL) {
-        session->request = NULL;
-        conn_reply(request, session->farewell);
+    if (farewell == NULL) {
+        conn_end(session->conn);
+        return;
     }
-    conn_end(session->conn);
+    session->request = NULL;
+    session_end_with(session, NULL, LOGIN_LINGER_MS);
+    conn_reply(request, farewell);
 }

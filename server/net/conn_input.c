@@ -53,7 +53,7 @@ static bool may_read(struct conn *conn)
         return false;
     }
     if (must_log_in(conn)) {
-        return conn->pending == 0 && conn->unsent < request_bytes_max(conn);
+        return conn->pending == 0 && !conn->is_held && conn->unsent < request_bytes_max(conn);
     }
     size_t pending = conn->pending;
     return pending < conns->limits.pipeline_max && conn->unsent < conns->limits.unsent_bytes_max;
