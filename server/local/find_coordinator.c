@@ -49,7 +49,9 @@ static void answer(const struct local_context *ctx,
 {
     if (key_type == KEY_GROUP && ctx->leader_id == ctx->node_id &&
         local_permit(ctx, call, ACL_DESCRIBE, ACL_GROUP, out->key, KAFKA_NONE) != KAFKA_NONE) {
-        refuse(out, KAFKA_GROUP_AUTHORIZATION_FAILED, "This user may not describe the group.");
+        /* librdkafka shows this text in place of its own, so it begins as Kafka's does. */
+        refuse(out, KAFKA_GROUP_AUTHORIZATION_FAILED,
+               "Group authorization failed: this user may not describe the group.");
     } else if (key_type == KEY_GROUP) {
         answer_group(cluster, out);
     } else if (key_type == KEY_TRANSACTION) {
