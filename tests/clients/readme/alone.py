@@ -11,10 +11,12 @@ SHELL = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "-
          "--mount-proc", "bash", "-ec"]
 LIMIT_S = 300
 
-SCRIPT = """
+PRELUDE = """
 ip link set lo up
+sees() { echo "waiting for $*"; until "${@:2}" | grep -E "$1" >/dev/null; do sleep 0.1; done; }
+"""
+SCRIPT = """
 export no_proxy=localhost
-sees() {{ echo "waiting for $*"; until "${{@:2}}" | grep -E "$1" >/dev/null; do sleep 0.1; done; }}
 crew() {{ curl -s localhost:9094/v1/groups/crew/$1; }}
 {node}
 {workers}
@@ -53,8 +55,12 @@ def follow(readme, root, binary, rosterctl):
     script = examples.replaced(SCRIPT.format(**blocks), {
         "/tmp/roster": f"{place}/roster",
         r"\$\(dirname .*\):": f"{binary.parent}:{rosterctl.parent}:"})
+    run("a single node", place, script)
+
+
+def run(what, place, script):
     with open(place / "log", "wb") as log:
-        done = subprocess.run(["timeout", "-s", "KILL", str(LIMIT_S), *SHELL, script], cwd=place,
-                              stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        done = subprocess.run(["timeout", "-s", "KILL", str(LIMIT_S), *SHELL, PRELUDE + script],
+                              cwd=place, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
     if done.returncode != 0:
-        raise examples.ExampleError(f"a single node, in {place}:\n{(place / 'log').read_text()}")
+        raise examples.ExampleError(f"{what}, in {place}:\n{(place / 'log').read_text()}")

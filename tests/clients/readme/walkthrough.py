@@ -1,0 +1,112 @@
+"""Follows docs/SECURITY.md as printed, in one shell, and tries each cell of its table of roles.
+
+The three machines are three addresses of this one, each with folders of its own.
+"""
+
+import re
+import shlex
+import shutil
+import uuid
+
+import alone
+import clients
+import examples
+import timing
+
+GROUPS_TOOL = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
+SCRIPT = """
+export no_proxy='*' PATH={programs}:$PATH
+printf '127.0.0.1%s roster-%s\\n' 1 1 2 2 3 3 >hosts
+mount --bind hosts /etc/hosts
+kafka-consumer-groups.sh() {{ {groups_tool} "$@"; }}
+start() {{
+    sed -i -E "s#/(etc|var/lib|var/log)/roster#$PWD/roster-$1#; s#^data.dir=.*#&/data#;
+               s#0.0.0.0#roster-$1#" roster-$1/roster.properties
+    printf '%s\\n' peer.listen=127.0.0.1$1 raft.election.timeout.ms={election_ms} \\
+        >>roster-$1/roster.properties
+    {node} 2>roster-$1/log &
+}}
+answers() {{ # USER REGEX METHOD PORT/PATH BODY
+    status=$(curl -s --cacert ca.pem -u "$1:$(cat $1.password)" --location-trusted -X $3 \\
+             ${{5:+--json "$5"}} -o answer -w '%{{http_code}}' https://roster-1:$4)
+    [[ $status =~ $2 ]] || {{ echo "$*: $status $(cat answer)"; exit 1; }}
+}}
+{certificates}
+{nodes}
+start 1; start 2; start 3
+for i in 1 2 3; do
+    sees 200 curl -s -w '%{{http_code}}' --cacert ca.pem https://roster-$i:9094/readyz
+done
+{admin}
+{users}
+{worker}
+sees 'jobs +11 +1 ' rosterctl group describe crawl-news
+{{ {curl} }} >owners
+grep '"jobs/11"' owners
+{librdkafka}
+sees 'crawl-shops.*Stable' rosterctl groups
+{{ {java} }} >listed
+test "$(sort listed | xargs)" = 'crawl-news crawl-shops'
+if {denied} then exit 1; fi
+audit() {{ {audit} }}
+sees {line} audit
+rosterctl topic create other
+{roles}
+if grep -aE 'ERROR|not_secured|WARN certificate' roster-*/log; then exit 1; fi
+"""
+BLOCKS = {"certificates": "umask", "nodes": "head -c 32", "node": "rosterd ", "admin": "export",
+          "users": "rosterctl user add", "curl": "curl", "librdkafka": "cat > librdkafka",
+          "worker": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password \\",
+          "denied": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password rosterctl",
+          "java": "cat > java", "audit": "jq"}
+
+USERS = ("crawler", "prometheus", "ops", "admin")  # in the order of the table's columns
+OWN, OTHERS = {"GROUP": "crawl-more", "TOPIC": "jobs"}, {"GROUP": "others", "TOPIC": "other"}
+ALLOWED, DENIED = "^(2..|400|404|409|422)$", "^403$"  # rules are asked first
+# The requests for each row of the table, by the row's first words.
+REQUESTS = {
+    "join": [("PUT", "9095/v1/groups/GROUP/members/UUID", '{"version": 0, "topics": ["TOPIC"]}'),
+             ("PUT", "9094/v1/groups/GROUP/start", '{"start": "earliest"}')],
+    "see": [("GET", "9094/v1/groups/GROUP/offsets", ""), ("GET", "9094/v1/topics/TOPIC", "")],
+    "read": [("GET", "9094/metrics", "")],
+    "create": [("POST", "9094/v1/topics", '{"topic": "TOPIC", "partitions": 1}')],
+    "delete": [("DELETE", "9094/v1/topics/TOPIC-none", ""),
+               ("DELETE", "9094/v1/topics/TOPIC/shards/none", ""),
+               ("PUT", "9094/v1/topics/TOPIC/partitions", '{"partitions": 1}'),
+               ("DELETE", "9094/v1/groups/GROUP-none", "")],
+    "move": [("POST", "9094/v1/cluster/leader", "{}"), ("POST", "9094/v1/cluster/nodes", "{}")],
+    "change": [("DELETE", "9094/v1/users/none", ""), ("GET", "9094/v1/backup", "")],
+}
+
+
+def roles(page):
+    """Yields a line of shell for each request of each cell."""
+    table = re.search(r"^\| may \|.*\n.*\n((?:\|.*\n)+)", page, re.M)[1]
+    for row in table.splitlines():
+        what, *cells = (cell.strip() for cell in row.split("|")[1:-1])
+        for user, cell in zip(USERS, cells, strict=True):
+            for names in OWN, OTHERS:
+                is_denied = cell == "–" or cell.startswith("its") and names is OTHERS
+                for request in REQUESTS[what.split()[0]]:
+                    line = shlex.join(["answers", user, DENIED if is_denied else ALLOWED, *request])
+                    for word, name in {**names, "UUID": str(uuid.uuid4())}.items():
+                        line = line.replace(word, name)
+                    yield line
+
+
+def follow(root, binary, rosterctl):
+    page = (root / "docs/SECURITY.md").read_text()
+    place = examples.PLACE / "security"
+    shutil.rmtree(place, ignore_errors=True)
+    place.mkdir(parents=True)
+    blocks = {name: examples.indented(page, beginning) for name, beginning in BLOCKS.items()}
+    if len(blocks) != page.count("\n\n    "):
+        raise examples.ExampleError("docs/SECURITY.md has commands that this test does not run")
+    blocks["node"] = examples.replaced(blocks["node"], {"/etc/roster": "roster-$1"}).strip()
+    blocks["audit"] = examples.replaced(blocks["audit"], {"/var/log/roster": "roster-*"})
+    line = examples.replaced(re.escape(examples.fenced(page, "json", "crawler")),
+                             {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"})
+    alone.run("docs/SECURITY.md", place, SCRIPT.format(
+        **blocks, programs=f"{binary.parent}:{rosterctl.parent}", election_ms=timing.ELECTION_MS,
+        groups_tool=shlex.join([*clients.KAFKA_TOOLS.command, GROUPS_TOOL]),
+        line=shlex.quote(line), roles="\n".join(roles(page))))
