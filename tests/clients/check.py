@@ -14,6 +14,8 @@ About a member:
     restarted    it has the instance id of an earlier member, which owned `partitions`
     cut          its coordinator is gone, and its library cannot follow to another one; until it is
                  assigned anew, the partitions that it believes to own do not count
+    intruder     it has a flaw, and must be refused with an error that matches `known`
+    logged       what its library has written to standard error
 
 About the group:
 
@@ -23,9 +25,12 @@ About the group:
     calm, calm-over   in between nothing may happen to `members`
     idle         what the proxies have counted
     called       the keys of the APIs that the members have used
+    logins       how often each connection has logged in, and whether a node has cut it
 
 Each rule is a function that returns complaints about a record. check() applies them all.
 """
+
+import re
 
 # the events of two programs reach the harness through two pipes, so their order is not exact
 TOLERANCE_S = 0.3
@@ -40,6 +45,9 @@ FENCING_TEXTS = ("CommitFailed", "IllegalGeneration", "ILLEGAL_GENERATION", "Unk
 
 # Texts of errors with which a library gives up by itself, because a node refused its connections.
 REFUSED_TEXTS = ("connection refused", "ECONNREFUSED")
+
+# Errors that say that a member may not log in, or lacks a right.
+DENIAL = re.compile(r"authenticat|authoriz|certificate|Ssl\w*Exception|SSL handshake", re.I)
 
 GONE = ("killed", "left", "exited", "stopped", "cut")
 
@@ -392,6 +400,67 @@ def rule_protocol(record):
                 yield f"joined by APIs {sorted(used)}, should have by {sorted(allowed)}"
 
 
+def _errors(record):
+    """Yields (member, text) for each error that an application has got."""
+    for event in record:
+        if event["event"] == "error" or "error" in event:
+            yield event["member"], event.get("error", event)["text"]
+
+
+def refusal(record, intruder):
+    """Returns (the text by which this member has learned of its flaw, whether this is only in its
+    log), or None."""
+    name = intruder["member"]
+    texts = [(text, False) for member, text in _errors(record) if member == name]
+    texts += [(event["text"], True) for event in record
+              if event["event"] == "logged" and event["member"] == name]
+    for text, is_logged in texts:
+        if found := re.search(intruder["known"], text):
+            return found[0], is_logged
+    return None
+
+
+def rule_refused(record):
+    """A member with a flaw gets no partition, and sees the error that its library's users know. It
+    does not run out of memory."""
+    for intruder in (event for event in record if event["event"] == "intruder"):
+        name = intruder["member"]
+        own = [event for event in record if event.get("member") == name]
+        if any(event["event"] == "assigned" and event["partitions"] for event in own):
+            yield f"{name} has got partitions"
+        if any("OutOfMemory" in event.get("text", "") for event in own):
+            yield f"{name} has run out of memory"
+        if not refusal(record, intruder):
+            told = [text for _, text in _errors(own)]
+            yield f"{name} has not seen {intruder['known']!r}, but {told[:2]}"
+
+
+def rule_admitted(record):
+    """A member without a flaw is never refused, not even once: some libraries would end for
+    good."""
+    intruders = {event["member"] for event in record if event["event"] == "intruder"}
+    for member, text in sorted(set(_errors(record))):
+        if member not in intruders and DENIAL.search(text):
+            yield f"{member} was refused: {text}"
+
+
+def rule_relogin(record):
+    """Logins end while members work. A library that "keeps" its connections logs in again on them,
+    at least twice on one, and none is cut. The node cuts connections of every other library."""
+    for event in record:
+        if event["event"] != "logins":
+            continue
+        cut = [connection["client"] for connection in event["connections"] if connection["is_cut"]]
+        most = max((connection["logins"] for connection in event["connections"]), default=0)
+        if event["expected"] != "keeps":
+            if not cut:
+                yield "no connection was cut when its login ended"
+        elif cut:
+            yield f"connections of {cut} were cut"
+        elif most < 3:
+            yield f"no connection has logged in more than {most} times"
+
+
 # The events that a record must have, scene by scene, if the client can do these things. Without
 # them the scene has tested nothing.
 NEEDED = {
@@ -401,6 +470,10 @@ NEEDED = {
     "static": {"settled": 3, "restarted": 2},
     "shards": {"settled": 4, "left": 1, "committed": 7},
     "migration": {"settled": 14, "left": 5, "killed": 1, "committed": 14, "fetched something": 1},
+    **dict.fromkeys(("scram", "mutual", "logins"),
+                    {"settled": 1, "committed": 2, "fetched something": 1}),
+    "relogin": {"settled": 1, "committed": 2, "fetched something": 1, "logins": 1},
+    "refused": {"intruder": 4},
 }
 
 
@@ -449,7 +522,7 @@ def rule_lively(record):
 
 RULES = (rule_settled, rule_shares, rule_exclusive, rule_status, rule_generations, rule_offsets,
          rule_calm, rule_static, rule_zombie, rule_answered, rule_failover, rule_idle,
-         rule_protocol, rule_lively)
+         rule_protocol, rule_refused, rule_admitted, rule_relogin, rule_lively)
 
 
 def check(record):

@@ -1,6 +1,7 @@
 """Runs one client program as a member of a group, and records what it and the harness do."""
 
 import asyncio
+import contextlib
 import json
 import os
 import signal
@@ -98,7 +99,8 @@ class Member:
 
     def signal(self, number):
         if self.process is not None and self.process.returncode is None:
-            os.killpg(self.process.pid, number)
+            with contextlib.suppress(ProcessLookupError):  # it has just ended by itself
+                os.killpg(self.process.pid, number)
 
     def stop(self):
         self.signal(signal.SIGSTOP)

@@ -1,11 +1,21 @@
 // What the JavaScript client programs share: it reads arguments and commands, and writes events
 // (README.md).
 'use strict'
+const fs = require('fs')
 const readline = require('readline')
 
 const args = Object.fromEntries(
   process.argv.slice(2).map(word => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)])
 )
+// The arguments set.NAME=VALUE as { NAME: VALUE }.
+const properties = Object.fromEntries(
+  Object.entries(args).filter(([key]) => key.startsWith('set.')).map(([key, value]) => [key.slice('set.'.length), value])
+)
+// The options for Node's TLS and for SASL, each undefined if the arguments do not ask for it.
+const own = args.certificate && fs.readFileSync(args.certificate)
+const tls = args.ca && { ca: [fs.readFileSync(args.ca)], ...(own && { key: own, cert: own }) }
+const sasl = args.mechanism && { mechanism: args.mechanism, username: args.user, password: args.password }
+
 const emit = (event, fields = {}) => process.stdout.write(JSON.stringify({ event, ...fields }) + '\n')
 
 // "topic:partition" and back.
@@ -59,4 +69,4 @@ function run(member, library) {
     .on('close', () => process.exit(0))
 }
 
-module.exports = { args, emit, name, failure, run }
+module.exports = { args, properties, tls, sasl, emit, name, failure, run }

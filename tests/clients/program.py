@@ -5,6 +5,7 @@
 import json
 import os
 import queue
+import ssl
 import sys
 import threading
 import time
@@ -15,6 +16,25 @@ POLL_S = 0.1
 def arguments():
     """name=value arguments as a dict."""
     return dict(argument.split("=", 1) for argument in sys.argv[1:])
+
+
+def properties(args):
+    """The arguments set.NAME=VALUE as {NAME: VALUE}."""
+    return {name.removeprefix("set."): value for name, value in args.items()
+            if name.startswith("set.")}
+
+
+def security(args):
+    """The settings for TLS and SASL, by the names that kafka-python and aiokafka share."""
+    settings = {"security_protocol": args.get("security", "PLAINTEXT")}
+    if "ca" in args:
+        settings["ssl_context"] = ssl.create_default_context(cafile=args["ca"])
+    if "certificate" in args:
+        settings["ssl_context"].load_cert_chain(args["certificate"])
+    if "mechanism" in args:
+        settings.update(sasl_mechanism=args["mechanism"], sasl_plain_username=args["user"],
+                        sasl_plain_password=args["password"])
+    return settings
 
 
 def emit(event, **fields):
@@ -55,6 +75,15 @@ def names(partitions):
 def failure(error, code=None):
     """An exception as it is reported: Kafka's code, if the library tells it, and the text."""
     return {"code": code, "text": f"{type(error).__name__}: {error}"}
+
+
+def start(kind, args):
+    """Makes the client. Some libraries connect at once, and raise an error if they cannot."""
+    try:
+        return kind(args)
+    except Exception as error:
+        emit("error", **failure(error, getattr(error, "errno", None)))
+        os._exit(1)
 
 
 def run(client, poll_s=POLL_S):

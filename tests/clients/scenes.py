@@ -12,6 +12,7 @@ import urllib.request
 
 import timing
 from member import Member, Record, until
+from secured import Login
 
 SESSION_MS = 10_000
 STATIC_SESSION_MS = 30_000
@@ -47,9 +48,14 @@ class Scene:
         self.record = Record(name, client.can, client.protocol)
         self.members, self.topics, self.consumed = {}, {}, []
         self.offset, self.is_over = 0, False
+        self.login = Login()  # of its members, unless they are given another one
 
     def can(self, what):
         return what in self.client.can
+
+    def is_watched(self):
+        """Whether the proxies can read what members of this scene send."""
+        return not self.login.is_tls()
 
     def live(self):
         return [m for m in self.members.values() if m.is_alive()]
@@ -62,10 +68,10 @@ class Scene:
             self.topics[name] = partitions
         return name
 
-    async def start(self, name, client=None, is_urgent=False, **more):
+    async def start(self, name, client=None, is_urgent=False, login=None, **more):
         """Starts a member that subscribes to the scene's topics, or to `pattern`."""
         client = client or self.client
-        words = {"bootstrap": self.cluster.bootstrap(), "group": self.group,
+        words = {**self.cluster.words(login or self.login, client), "group": self.group,
                  "client": f"{self.group}-{name}", "session_ms": SESSION_MS,
                  "heartbeat_ms": HEARTBEAT_MS, "protocol": client.protocol,
                  "topics": ",".join(self.topics), **more}
@@ -76,7 +82,8 @@ class Scene:
         # must not cause this. A member that must be back within a session goes first, too.
         command = ["nice", "-n", "0" if is_urgent else "10", *client.command,
                    *(f"{key}={value}" for key, value in words.items())]
-        member = Member(name, self.record, command, client.environment,
+        member = Member(name, self.record, command,
+                        {**client.environment, **self.cluster.environment},
                         self.directory / f"{self.group}-{name}.log")
         self.members[name] = member
         await member.start()
@@ -351,7 +358,7 @@ async def idle(scenes, seconds, proxies):
         since = asyncio.get_running_loop().time()
         await asyncio.sleep(seconds)
         counts = [count for proxy in proxies.values() for count in proxy.counts(since)]
-        for scene in scenes:
+        for scene in filter(Scene.is_watched, scenes):
             own = [count for count in counts if count["client"].startswith(f"{scene.group}-")]
             scene.record.add("idle", seconds=seconds, connections=own)
 
@@ -396,10 +403,10 @@ async def join_anew(scene):
     await scene.commit()
 
 
-async def keep_committing(scene):
-    """Commits again and again until the calm has lasted long enough."""
+async def keep_committing(scene, seconds=CALM_AFTER_FAILOVER_S):
+    """Commits again and again for this long."""
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + CALM_AFTER_FAILOVER_S
+    deadline = loop.time() + seconds
     while loop.time() < deadline:
         await scene.commit()
         await asyncio.sleep(COMMIT_PAUSE_S)

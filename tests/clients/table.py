@@ -1,7 +1,9 @@
 """Writes docs/CLIENTS.md, which says what each client did in a run of all clients."""
 
-from check import check
-from clients import EVERY, HERE, MIGRATION
+import re
+
+from check import check, refusal
+from clients import EVERY, HERE
 
 PAGE = HERE.parent.parent / "docs" / "CLIENTS.md"
 HEAD = """# Clients
@@ -18,62 +20,123 @@ the new consumer group protocol (KIP-848), in which the server assigns the parti
 - **failover**: the leader is killed. *follows* means that no member notices, and commits go on.
   *joins anew* means that the library cannot follow to another coordinator. Its members then join
   again and find their offsets.
+- **SCRAM**: members log in over TLS with SCRAM-SHA-256 and SCRAM-SHA-512, commit, and go through
+  the failover. They have only the rights of `kafka-acls --consumer`. Their password has `,`, `=`,
+  `"` and blanks, and their name has `,`, `=` and a blank, if the library can escape them.
+- **mutual TLS**: the same with a client's certificate in place of a password.
+- **re-login**: a login ends after 20 s, again and again, while members commit. *keeps* means that
+  the library logs in again on the same connection. *reconnects* means that the node cuts the
+  connection, and the group notices nothing. *joins anew* means that this costs a rebalance.
 
 "yes" means that the test passed, "FAILED" that it did not, and "–" that the library cannot do this.
 
-`tests/clients/run --all --write` writes this page, and `tests/clients/run --write CLIENT` the row
+`tests/clients/run --all --write` writes this page, and `tests/clients/run --write CLIENT` the rows
 of one client, so do not edit it by hand. [tests/clients](../tests/clients/README.md) explains how
 the clients are installed, and what the tests do.
 
 """
 MIGRATED = ("Old and new members share one group, which changes to the new protocol and back while"
             " they work")
+REFUSED = """
+## When a client is refused
+
+A member has a wrong password, an expired certificate, or lacks the right on its group or on its
+topic. The cells have a part of the error that the application gets. *log* means that these words
+were only in the library's log, or in an error that the library passes on for information. A Java
+client without TLS at a port with TLS logs "Bootstrap broker … disconnected", and does not run out
+of memory. The last column says which clients were also tried with PLAIN and OAUTHBEARER.
+
+"""
 COLUMNS = ["client", "release", "protocol", "churn", "pattern", "static", "idle", "failover",
-           "notes"]
+           "SCRAM", "mutual TLS", "re-login", "notes"]
+FLAWS = {"password": "wrong password", "certificate": "expired certificate",
+         "group": "no right on the group", "topic": "no right on the topic"}
+REFUSED_COLUMNS = ["client", *FLAWS.values(), "PLAIN, OAUTHBEARER"]
+PLAIN_SCENES = ("churn", "pattern", "static", "shards")
+RELOGINS = {"keeps": "keeps", "cut": "reconnects", "rejoins": "joins anew"}
 
 
 def write(scenes):
-    """Writes the page with new rows for the clients that have played. The other rows stay."""
-    lines = _written()
+    """Writes the page with new cells for what was played. The other cells stay."""
+    text = PAGE.read_text() if PAGE.exists() else ""
+    rows = _written(text)
+    migrated = re.search(rf"\n{MIGRATED}\n.*\n", text)
+    sentence = migrated[0] if migrated else ""
     for client in EVERY:
         mine = [scene for scene in scenes if scene.client is client]
-        if mine:
-            lines[client.name] = migration(mine) if client.both else _line(row(client, mine))
-    rows = [lines[client.name] for client in EVERY if client.name in lines]
-    PAGE.write_text("\n".join([HEAD + _line(COLUMNS), _line(["---"] * len(COLUMNS)), *rows, ""]))
+        if mine and client.both:
+            sentence = migration(mine)
+        elif mine:
+            rows.setdefault(client.name, {}).update(row(client, mine))
+    rows = [rows[client.name] for client in EVERY if client.name in rows]
+    PAGE.write_text(HEAD + _table(COLUMNS, rows) + sentence
+                    + REFUSED + _table(REFUSED_COLUMNS, rows))
 
 
-def _written():
-    """Reads the page as it is. Returns {client: its line}."""
-    text = PAGE.read_text() if PAGE.exists() else ""
-    lines = {line.split(" | ")[0].strip("| "): line for line in text.splitlines() if " | " in line}
-    if MIGRATED in text:
-        lines[MIGRATION.name] = "\n" + MIGRATED + text.split(MIGRATED)[1].rstrip()
-    return lines
+def _written(text):
+    """Reads the tables of the page. Returns {client: {column: cell}}."""
+    rows, columns = {}, []
+    for line in text.splitlines():
+        cells = [cell.strip() for cell in line.split("|")[1:-1]]
+        if cells[:1] == ["client"]:
+            columns = cells
+        elif cells:
+            rows.setdefault(cells[0], {}).update(zip(columns, cells))
+    return rows
 
 
-def _line(cells):
-    return f"| {' | '.join(cells)} |"
+def _table(columns, rows):
+    lines = [columns, ["---"] * len(columns),
+             *([cells.get(column, "") for column in columns] for cells in rows)]
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in lines)
 
 
 def row(client, scenes):
+    """Returns {column: cell}, for the columns about which these scenes say something."""
     events = [event for scene in scenes for event in scene.record.events]
-    releases = _releases(events)
+    cells = {"client": client.name, "release": "; ".join(_releases(events)),
+             "protocol": client.protocol, "notes": "; ".join(client.notes)}
+    if plain := [scene for scene in scenes if scene.name in PLAIN_SCENES]:
+        cells |= _plain(client, plain)
+    for scene in scenes:
+        cells |= _secure(scene)
+    return cells
+
+
+def _plain(client, scenes):
     played = {scene.name: not check(scene.record.events) for scene in scenes}
-    cells = [_seen(played[name]) if name in played else "–"
-             for name in ("churn", "pattern", "static")]
     is_clean = all(played.values())
-    notes = client.notes or [""]
-    return [client.name, "; ".join(releases), client.protocol, *cells,
-            _seen(is_clean and _has(scenes, "idle")), _failover(client, scenes, is_clean),
-            "; ".join(notes)]
+    return {**{name: _seen(played[name]) if name in played else "–"
+               for name in ("churn", "pattern", "static")},
+            "idle": _seen(is_clean and _has(scenes, "idle")),
+            "failover": _failover(client, scenes, is_clean)}
+
+
+def _secure(scene):
+    events = scene.record.events
+    is_clean = not check(events)
+    if scene.name in ("scram", "mutual"):
+        column = "SCRAM" if scene.name == "scram" else "mutual TLS"
+        return {column: _seen(is_clean and _has([scene], "failover"))}
+    if scene.name == "logins":
+        return {"PLAIN, OAUTHBEARER": _seen(is_clean)}
+    if scene.name == "relogin":
+        expected = [event["expected"] for event in events if event["event"] == "logins"]
+        return {"re-login": RELOGINS[expected[0]] if is_clean else "FAILED"}
+    return {FLAWS[event["member"]]: _refused(events, event) if is_clean else "FAILED"
+            for event in events if event["event"] == "intruder" and event["member"] in FLAWS}
+
+
+def _refused(events, intruder):
+    text, is_logged = refusal(events, intruder)
+    return f"*log*: `{text}`" if is_logged else f"`{text}`"
 
 
 def migration(scenes):
     """The sentence about members of both protocols in one group."""
     releases = _releases(event for scene in scenes for event in scene.record.events)
     is_clean = not any(check(scene.record.events) for scene in scenes)
-    return f"\n{MIGRATED}\n({'; '.join(releases)}): {_seen(is_clean)}."
+    return f"\n{MIGRATED}\n({'; '.join(releases)}): {_seen(is_clean)}.\n"
 
 
 def _releases(events):

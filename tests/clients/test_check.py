@@ -523,6 +523,71 @@ class Lively(RuleTest):
                  "fetched something")
 
 
+class Refused(RuleTest):
+    rule = staticmethod(check.rule_refused)
+    INTRUDER = at(0, "intruder", "x", known="Sasl[A-Za-z]+")
+    KNOWN = at(1, "error", "x", code=58, text="SaslAuthenticationException: no")
+
+    def test_the_known_error(self):
+        self.good([self.INTRUDER, self.KNOWN, own(2, "x")])
+        self.assertEqual(check.refusal([self.KNOWN], self.INTRUDER),
+                         ("SaslAuthenticationException", False))
+
+    def test_only_in_the_log(self):
+        record = [self.INTRUDER, at(1, "logged", "x", text="one\nSaslFailed\n")]
+        self.good(record)
+        self.assertEqual(check.refusal(record, self.INTRUDER), ("SaslFailed", True))
+
+    def test_another_error(self):
+        self.bad([self.INTRUDER, at(1, "error", "x", **TIMED_OUT)], "timed out")
+
+    def test_the_error_of_another_member(self):
+        self.bad([self.INTRUDER, {**self.KNOWN, "member": "y"}], "has not seen")
+
+    def test_got_in_later(self):
+        self.bad([self.INTRUDER, self.KNOWN, own(2, "x", "t:0")], "has got partitions")
+
+    def test_out_of_memory(self):
+        self.bad([self.INTRUDER, self.KNOWN, at(2, "logged", "x", text="OutOfMemoryError")],
+                 "memory")
+
+
+class Admitted(RuleTest):
+    rule = staticmethod(check.rule_admitted)
+    DENIED = {"code": 30, "text": "Broker: Group authorization failed"}
+
+    def test_other_errors(self):
+        self.good(pair(at(2, "error", "a", **DISCONNECTED), commit(3, "a", 1, ILLEGAL, t_0=1)))
+
+    def test_an_intruder(self):
+        self.good([at(0, "intruder", "x", known="."), at(1, "error", "x", **self.DENIED)])
+
+    def test_refused_once(self):
+        self.bad(pair(at(2, "error", "a", code=None, text="SslAuthenticationException")), "a was")
+        self.bad(pair(commit(3, "b", 1, self.DENIED, t_1=1)), "b was")
+
+
+class Relogin(RuleTest):
+    rule = staticmethod(check.rule_relogin)
+
+    def logins(self, expected, *connections):
+        return [at(9, "logins", expected=expected, connections=[
+            {"client": "a", "logins": count, "is_cut": is_cut} for count, is_cut in connections])]
+
+    def test_keeps(self):
+        self.good(self.logins("keeps", (1, False), (3, False)))
+
+    def test_should_keep(self):
+        self.bad(self.logins("keeps", (1, True), (3, False)), "were cut")
+
+    def test_logins_do_not_end(self):
+        self.bad(self.logins("keeps", (2, False)), "more than 2")
+        self.bad(self.logins("cut", (1, False)), "no connection was cut")
+
+    def test_cut(self):
+        self.good(self.logins("cut", (1, True), (1, False)))
+
+
 class Together(unittest.TestCase):
     def test_every_rule_is_tested(self):
         tested = {cls.rule for cls in RuleTest.__subclasses__()}

@@ -44,6 +44,11 @@ class Requests(unittest.TestCase):
         data = struct.pack(">hhih", 12, 0, 7, -1)
         self.assertEqual(self.count(data)["client"], "")
 
+    def test_logins_are_counted_and_bare_tokens_ignored(self):
+        handshake = frame(17, 0, "me", b"")
+        found = self.count(handshake, b"n,,n=somebody,r=a nonce", handshake)
+        self.assertEqual((self.traffic.logins, found["client"]), (2, "me"))
+
     def test_rubbish_is_ignored(self):
         self.assertEqual(self.count(b"\0\1")["others"], 0)
 

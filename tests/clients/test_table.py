@@ -7,7 +7,7 @@ import unittest
 import unittest.mock
 
 import table
-from clients import Client
+from clients import MIGRATION, Client
 
 
 def scene(client, name, *events):
@@ -28,7 +28,8 @@ FAILOVER = {"t": 4, "event": "failover", "node": 1, "committers": []}
 class Row(unittest.TestCase):
     def row(self, can, *events, notes=()):
         client = Client("one", [], can, notes=list(notes))
-        return table.row(client, [scene(client, "pattern", *events)])
+        cells = table.row(client, [scene(client, "pattern", *events)])
+        return [cells[column] for column in table.COLUMNS if column in cells]
 
     def test_all_seen(self):
         row = self.row(["pattern", "failover"], READY, OWN, SETTLED, IDLE, FAILOVER,
@@ -58,12 +59,26 @@ class Row(unittest.TestCase):
                 unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"):
             first, second = table.EVERY[0], table.EVERY[1]
             table.write([scene(first, "pattern", READY), scene(second, "pattern", READY),
-                         scene(table.MIGRATION, "migration", READY)])
+                         scene(MIGRATION, "migration", READY)])
             before = table.PAGE.read_text()
             table.write([scene(second, "pattern", {**READY, "library": "library 2"})])
             self.assertEqual(before.replace("library 1.2", "library 2", 2),
                              table.PAGE.read_text().replace("library 1.2", "library 2", 1))
             self.assertEqual(table.PAGE.read_text().count("library 2"), 1)
+
+    def test_cells_of_other_scenes_stay(self):
+        client = table.EVERY[0]
+        flaws = [event for flaw in table.FLAWS for event in (
+            {"t": 1, "event": "intruder", "member": flaw, "known": "no [a-z]+"},
+            {"t": 2, "event": "logged" if flaw == "topic" else "error", "member": flaw,
+             "text": f"it says no {flaw}!"})]
+        with tempfile.TemporaryDirectory() as folder, \
+                unittest.mock.patch.object(table, "PAGE", pathlib.Path(folder) / "page.md"):
+            table.write([scene(client, "pattern", READY, OWN, SETTLED, IDLE, FAILOVER)])
+            table.write([scene(client, "scram", READY), scene(client, "refused", *flaws)])
+            page = table.PAGE.read_text()
+        self.assertIn("| classic | – | yes | – | yes | follows | FAILED |  |  |", page)
+        self.assertIn("| `no password` | `no certificate` | `no group` | *log*: `no topic` |", page)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ only the output counts.
 """
 
 import asyncio
+import os
 import re
 
 from clients import KAFKA_TOOLS
@@ -26,13 +27,24 @@ class Tools:
         self.protocol = member.protocol
         self.group, self.topic = f"{member.name}-{name}", f"{member.name}-{name}-jobs"
         self.log = open(directory / f"kafka-{self.group}.log", "w")
+        self.file, self.options = directory / f"kafka-{self.group}.properties", []
+
+    def log_in(self, bootstrap, properties):
+        """From now on the tools connect to these addresses, with these properties."""
+        self.file.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
+        self.bootstrap, self.options = bootstrap, ["--command-config", str(self.file)]
 
     async def run(self, tool, *words, expect=(), refuse=()):
-        """Runs a tool. Each regular expression of `expect` must match a line, and none of `refuse`
-        may."""
         head, *rest = KAFKA_TOOLS.command
+        await self.call(f"{tool.rpartition('.')[2]} {' '.join(words)}",
+                        [head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap,
+                         *self.options, *words], expect, refuse)
+
+    async def call(self, what, command, expect=(), refuse=(), environment=None):
+        """Runs a program. Each regular expression of `expect` must match a line, and none of
+        `refuse` may."""
         process = await asyncio.create_subprocess_exec(
-            head, QUIET, *rest, tool, "--bootstrap-server", self.bootstrap, *words,
+            *command, env={**os.environ, **(environment or {})},
             stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT)
         try:
@@ -41,7 +53,6 @@ class Tools:
             process.kill()
             output = b"no end"
         lines = [" ".join(line.split()) for line in output.decode().splitlines()]
-        what = f"{tool.rpartition('.')[2]} {' '.join(words)}"
         print(f"# {what}", *lines, sep="\n", file=self.log, flush=True)
         for pattern in expect:
             if not any(re.fullmatch(pattern, line) for line in lines):

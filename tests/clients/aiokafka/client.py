@@ -9,7 +9,7 @@ import aiokafka
 from aiokafka import AIOKafkaConsumer, ConsumerRebalanceListener, TopicPartition
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, emit, failure, names, run  # noqa: E402
+from program import arguments, emit, failure, names, run, security, start  # noqa: E402
 
 CALL_TIMEOUT_S = 10
 
@@ -38,7 +38,7 @@ class Client:
             session_timeout_ms=int(args["session_ms"]),
             heartbeat_interval_ms=int(args["heartbeat_ms"]), enable_auto_commit=False,
             auto_offset_reset="earliest", group_instance_id=args.get("instance"),
-            metadata_max_age_ms=int(args.get("metadata_ms", 300_000)))
+            metadata_max_age_ms=int(args.get("metadata_ms", 300_000)), **security(args))
         if "pattern" in args:
             consumer.subscribe(pattern=args["pattern"], listener=Listener())
         else:
@@ -78,6 +78,6 @@ class Client:
 
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO)  # to stderr, which is kept as the member's log
-    client = Client(arguments())
+    client = start(Client, arguments())
     emit("ready", library=f"aiokafka {aiokafka.__version__}")
     run(client)

@@ -4,10 +4,10 @@ import pathlib
 import sys
 
 import confluent_kafka
-from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, emit, failure, names, run  # noqa: E402
+from program import arguments, emit, failure, names, properties, run  # noqa: E402
 
 CALL_TIMEOUT_S = 10
 
@@ -19,6 +19,8 @@ class Client:
             "group.id": args["group"],
             "client.id": args["client"],
             "enable.auto.commit": False,
+            "error_cb": self.report,
+            **properties(args),
         }
         if args.get("protocol") == "consumer":
             config["group.protocol"] = "consumer"
@@ -35,6 +37,13 @@ class Client:
         self.consumer.subscribe(topics, on_assign=self.reporter("assigned"),
                                 on_revoke=self.reporter("revoked"),
                                 on_lost=self.reporter("lost"))
+
+    def report(self, error):
+        """librdkafka reports lost connections only for information, and connects again."""
+        if error.fatal() or error.code() in (KafkaError._AUTHENTICATION, KafkaError._SSL):
+            emit("error", code=error.code(), text=str(error))
+        else:
+            print(error, file=sys.stderr)
 
     def reporter(self, event):
         return lambda _, partitions: emit(event, partitions=names(partitions))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"roster.test/clients/program"
 )
@@ -115,6 +116,15 @@ func options(args map[string]string) []kgo.Opt {
 		kgo.OnPartitionsAssigned(reporter("assigned")),
 		kgo.OnPartitionsRevoked(reporter("revoked")),
 		kgo.OnPartitionsLost(reporter("lost")),
+	}
+	if config := program.TLS(args); config != nil {
+		options = append(options, kgo.DialTLSConfig(config))
+	}
+	switch user := (scram.Auth{User: args["user"], Pass: args["password"]}); args["mechanism"] {
+	case "SCRAM-SHA-256":
+		options = append(options, kgo.SASL(user.AsSha256Mechanism()))
+	case "SCRAM-SHA-512":
+		options = append(options, kgo.SASL(user.AsSha512Mechanism()))
 	}
 	if args["protocol"] == "consumer" {
 		options = append(options, kgo.ServerSideBalancer())

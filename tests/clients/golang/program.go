@@ -4,6 +4,8 @@ package program
 
 import (
 	"bufio"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -108,6 +110,27 @@ func Arguments() map[string]string {
 		args[name] = value
 	}
 	return args
+}
+
+// TLS is the configuration that the arguments ask for, or nil.
+func TLS(args map[string]string) *tls.Config {
+	if args["ca"] == "" {
+		return nil
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	authority, err := os.ReadFile(args["ca"])
+	if err != nil {
+		panic(err)
+	}
+	config.RootCAs.AppendCertsFromPEM(authority)
+	if file := args["certificate"]; file != "" {
+		own, err := tls.LoadX509KeyPair(file, file)
+		if err != nil {
+			panic(err)
+		}
+		config.Certificates = []tls.Certificate{own}
+	}
+	return config
 }
 
 // Milliseconds parses a duration argument.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/sasl"
+	"github.com/segmentio/kafka-go/sasl/scram"
 
 	"roster.test/clients/program"
 )
@@ -137,6 +139,12 @@ func (m *member) live(generation *kafka.Generation) {
 	})
 }
 
+// isRefusal tells the errors that an application must look at from those that pass.
+func isRefusal(err error) bool {
+	return errors.Is(err, kafka.SASLAuthenticationFailed) || errors.Is(err, kafka.GroupAuthorizationFailed) ||
+		strings.Contains(err.Error(), "tls:")
+}
+
 func (m *member) join() {
 	for {
 		program.Polls.Add(1)
@@ -146,16 +154,34 @@ func (m *member) join() {
 		}
 		if err != nil {
 			log.Print(err)
+			if isRefusal(err) {
+				program.ReportError(err)
+			}
 			continue
 		}
 		m.live(generation)
 	}
 }
 
+// login is the mechanism that the arguments ask for, or nil.
+func login(args map[string]string) sasl.Mechanism {
+	hashes := map[string]scram.Algorithm{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}
+	hash, given := hashes[args["mechanism"]]
+	if !given {
+		return nil
+	}
+	mechanism, err := scram.Mechanism(hash, args["user"], args["password"])
+	if err != nil {
+		panic(err)
+	}
+	return mechanism
+}
+
 func main() {
 	args := program.Arguments()
 	brokers := strings.Split(args["bootstrap"], ",")
-	dialer := &kafka.Dialer{ClientID: args["client"], Timeout: program.CallTimeout}
+	dialer := &kafka.Dialer{ClientID: args["client"], Timeout: program.CallTimeout,
+		TLS: program.TLS(args), SASLMechanism: login(args)}
 	group, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{ID: args["group"], Brokers: brokers,
 		Dialer: dialer, Topics: strings.Split(args["topics"], ","),
 		HeartbeatInterval: program.Milliseconds(args["heartbeat_ms"]),
@@ -165,7 +191,8 @@ func main() {
 		program.ReportError(err)
 		os.Exit(1)
 	}
-	client := &kafka.Client{Addr: kafka.TCP(brokers...), Transport: &kafka.Transport{ClientID: args["client"]}}
+	client := &kafka.Client{Addr: kafka.TCP(brokers...), Transport: &kafka.Transport{ClientID: args["client"],
+		TLS: dialer.TLS, SASL: dialer.SASLMechanism}}
 	m := &member{group: group, client: client, dialer: dialer, args: args}
 	go m.join()
 	program.Run(m, "kafka-go "+program.Version("github.com/segmentio/kafka-go"))

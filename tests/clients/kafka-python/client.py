@@ -8,7 +8,7 @@ import kafka
 from kafka import ConsumerRebalanceListener, KafkaConsumer, OffsetAndMetadata, TopicPartition
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import POLL_S, arguments, emit, failure, names, run  # noqa: E402
+from program import POLL_S, arguments, emit, failure, names, run, security, start  # noqa: E402
 
 # With a pattern, kafka-python 3.0 joins only if it gets fresh metadata within the same poll().
 PATTERN_POLL_S = 4.0
@@ -37,6 +37,7 @@ class Client:
             "session_timeout_ms": int(args["session_ms"]),
             "heartbeat_interval_ms": int(args["heartbeat_ms"]),
             "enable_auto_commit": args.get("auto_commit") == "true",
+            **security(args),
         }
         if "instance" in args:
             config["group_instance_id"] = args["instance"]
@@ -85,7 +86,7 @@ class Client:
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO)  # to stderr, which is kept as the member's log
     args = arguments()
-    client = Client(args)
+    client = start(Client, args)
     emit("ready", library=f"kafka-python {kafka.__version__}")
     if "instance" in args:
         client.poll(FIRST_STATIC_POLL_S)

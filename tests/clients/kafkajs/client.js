@@ -6,7 +6,7 @@
 'use strict'
 const { Kafka, logLevel } = require('kafkajs')
 const { version } = require('kafkajs/package.json')
-const { args, emit, name, failure, run } = require('../program.js')
+const { args, tls, sasl, emit, name, failure, run } = require('../program.js')
 
 const names = byTopic =>
   Object.entries(byTopic).flatMap(([topic, list]) => list.map(partition => name({ topic, partition }))).sort()
@@ -16,6 +16,10 @@ const log = () => ({ level, namespace, log: { message, error } }) =>
 const kafka = new Kafka({
   clientId: args.client,
   brokers: args.bootstrap.split(','),
+  ssl: tls,
+  sasl,
+  // By default it gives up a connection after a second, which its side of TLS may take on a busy machine.
+  ...(tls && { connectionTimeout: 10000 }),
   logLevel: logLevel.INFO,
   logCreator: log,
 })

@@ -11,7 +11,7 @@ import sys
 import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent))
-from program import arguments, commands, emit  # noqa: E402
+from program import arguments, commands, emit, properties  # noqa: E402
 
 # % Group g rebalanced (memberid m): assigned: t [0], t [1]
 REBALANCED = re.compile(r"% Group \S+ rebalanced \(memberid (\S*)\): (assigned|revoked):?(.*)")
@@ -26,7 +26,7 @@ PARTITION = re.compile(r"(\S+) \[(\d+)\]")
 
 class Kcat:
     def __init__(self, args):
-        settings = {"client.id": args["client"]}
+        settings = {"client.id": args["client"], **properties(args)}
         if args.get("protocol") == "consumer":
             settings["group.protocol"] = "consumer"
         else:

@@ -130,6 +130,8 @@ static void report(rd_kafka_t *kafka, int code, const char *reason, void *opaque
     char text[TEXT_MAX_BYTES];
     if (code == RD_KAFKA_RESP_ERR__FATAL)
         emit_error(rd_kafka_fatal_error(kafka, text, sizeof text), text);
+    else if (code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL)
+        emit_error(code, reason);
     else
         fprintf(stderr, "%s: %s\n", rd_kafka_err2name(code), reason);
 }
@@ -239,6 +241,20 @@ static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
     exit(EXIT_FAILURE);
 }
 
+/* Sets the property NAME for each argument set.NAME=VALUE. */
+static void set_given(rd_kafka_conf_t *conf, const struct args *args)
+{
+    static const char prefix[] = "set.";
+    for (int i = 1; i < args->count; i++) {
+        if (strncmp(args->words[i], prefix, strlen(prefix)) != 0)
+            continue;
+        const char *word = args->words[i] + strlen(prefix);
+        char *name = strndup(word, strcspn(word, "="));
+        set(conf, name, word + strlen(name) + 1);
+        free(name);
+    }
+}
+
 static rd_kafka_t *create(const struct args *args)
 {
     char text[TEXT_MAX_BYTES];
@@ -257,6 +273,7 @@ static rd_kafka_t *create(const struct args *args)
         set(conf, "session.timeout.ms", argument(args, "session_ms"));
         set(conf, "heartbeat.interval.ms", argument(args, "heartbeat_ms"));
     }
+    set_given(conf, args);
     rd_kafka_conf_set_rebalance_cb(conf, rebalance);
     rd_kafka_conf_set_error_cb(conf, report);
     rd_kafka_t *kafka = rd_kafka_new(RD_KAFKA_CONSUMER, conf, text, sizeof text);

@@ -3,11 +3,11 @@
 'use strict'
 const library = require(process.env.LIBRARY)
 const { version } = require(`${process.env.LIBRARY}/package.json`)
-const { args, emit, name, failure, run } = require('../program.js')
+const { args, properties, emit, name, failure, run } = require('../program.js')
 
 const CALL_TIMEOUT_MS = 10000
 const POLL_MS = 100
-const { ERR__ASSIGN_PARTITIONS, ERR__REVOKE_PARTITIONS } = library.CODES.ERRORS
+const { ERR__ASSIGN_PARTITIONS, ERR__REVOKE_PARTITIONS, ERR__AUTHENTICATION, ERR__SSL } = library.CODES.ERRORS
 
 const consumer = new library.KafkaConsumer({
   'bootstrap.servers': args.bootstrap,
@@ -19,6 +19,7 @@ const consumer = new library.KafkaConsumer({
     : { 'session.timeout.ms': Number(args.session_ms), 'heartbeat.interval.ms': Number(args.heartbeat_ms) }),
   ...(args.instance && { 'group.instance.id': args.instance }),
   ...(args.metadata_ms && { 'topic.metadata.refresh.interval.ms': Number(args.metadata_ms) }),
+  ...properties,
   // the library itself takes and gives up partitions, and "rebalance" tells which
   rebalance_cb: true,
 }, { 'auto.offset.reset': 'earliest' })
@@ -39,7 +40,7 @@ consumer.on('rebalance', (error, partitions) => {
 })
 consumer.on('rebalance.error', error => emit('error', failure(error)))
 // librdkafka reports lost connections only for information, and connects again.
-consumer.on('event.error', error => (error.code > 0 || error.isFatal
+consumer.on('event.error', error => (error.code > 0 || error.isFatal || [ERR__AUTHENTICATION, ERR__SSL].includes(error.code)
   ? emit('error', failure(error))
   : console.error(error.message)))
 consumer.on('event.log', event => console.error(event.message))

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
 
 const require = createRequire(import.meta.url)
-const { args, emit, name, failure, run } = require('../program.js')
+const { args, tls, sasl, emit, name, run } = require('../program.js')
 const { Consumer } = await import(pathToFileURL(require.resolve('@platformatic/kafka')))
 const { version } = require(`${process.env.NODE_PATH}/@platformatic/kafka/package.json`)
 
@@ -19,6 +19,9 @@ const consumer = new Consumer({
   bootstrapBrokers: args.bootstrap.split(','),
   groupId: args.group,
   autocommit: false,
+  ...(args.retries && { retries: Number(args.retries) }),
+  ...(tls && { tls }),
+  ...(sasl && { sasl }),
   ...(isNew
     ? { groupProtocol: 'consumer' }
     : { sessionTimeout: Number(args.session_ms), heartbeatInterval: Number(args.heartbeat_ms) }),
@@ -33,10 +36,8 @@ const places = assignments =>
 // The library's errors nest, one for each try; the last of Kafka's codes tells why it gave up.
 const codes = error => [...(error.errors || []).flatMap(codes), ...(error.cause ? codes(error.cause) : []),
   ...(typeof error.apiCode === 'number' ? [error.apiCode] : [])]
-const coded = error => {
-  const code = codes(error).at(-1)
-  return code === undefined ? failure(error) : { code, text: `${error.name}: ${error.message}` }
-}
+const texts = error => [error.message, ...(error.errors || []).flatMap(texts), ...(error.cause ? texts(error.cause) : [])]
+const coded = error => ({ code: codes(error).at(-1) ?? null, text: `${error.name}: ${[...new Set(texts(error))].join(' ')}` })
 const identity = () => ({ member_id: consumer.memberId, ...(isNew ? {} : { generation: consumer.generationId }) })
 
 function look() {

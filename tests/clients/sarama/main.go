@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/xdg-go/scram"
 
 	"roster.test/clients/program"
 )
@@ -164,6 +165,20 @@ func (m *member) Fetch(partitions map[string][]int32) (program.Offsets, error) {
 	return found, err
 }
 
+// login does SCRAM, which sarama leaves to the application.
+type login struct {
+	*scram.ClientConversation
+	hash scram.HashGeneratorFcn
+}
+
+func (l *login) Begin(user, password, authzID string) error {
+	client, err := l.hash.NewClient(user, password, authzID)
+	if err == nil {
+		l.ClientConversation = client.NewConversation()
+	}
+	return err
+}
+
 func configuration(args map[string]string) *sarama.Config {
 	config := sarama.NewConfig()
 	config.ClientID = args["client"]
@@ -175,6 +190,15 @@ func configuration(args map[string]string) *sarama.Config {
 	config.Consumer.Group.Session.Timeout = program.Milliseconds(args["session_ms"])
 	config.Consumer.Group.Heartbeat.Interval = program.Milliseconds(args["heartbeat_ms"])
 	config.Consumer.Group.InstanceId = args["instance"]
+	config.Net.TLS.Config = program.TLS(args)
+	config.Net.TLS.Enable = config.Net.TLS.Config != nil
+	hashes := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}
+	if hash, given := hashes[args["mechanism"]]; given {
+		config.Net.SASL.Enable = true
+		config.Net.SASL.Mechanism = sarama.SASLMechanism(args["mechanism"])
+		config.Net.SASL.User, config.Net.SASL.Password = args["user"], args["password"]
+		config.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &login{hash: hash} }
+	}
 	return config
 }
 
@@ -184,6 +208,9 @@ func (m *member) consume(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := m.group.Consume(ctx, strings.Split(m.args["topics"], ","), m); err != nil {
 			log.Print(err)
+			if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+				program.ReportError(err)
+			}
 			time.Sleep(joinPause)
 		}
 		program.Polls.Add(1)

@@ -183,6 +183,11 @@ fn configuration(args: &HashMap<String, String>) -> ClientConfig {
     if let Some(age) = args.get("metadata_ms") {
         config.set("topic.metadata.refresh.interval.ms", age);
     }
+    for (name, value) in args {
+        if let Some(property) = name.strip_prefix("set.") {
+            config.set(property, value);
+        }
+    }
     config
 }
 

@@ -60,6 +60,11 @@ public class Client implements ConsumerRebalanceListener {
         if (args.containsKey("metadata_ms")) {
             config.put("metadata.max.age.ms", args.get("metadata_ms"));
         }
+        args.forEach((name, value) -> {
+            if (name.startsWith("set.")) {
+                config.put(name.substring("set.".length()), value);
+            }
+        });
         consumer = new KafkaConsumer<>(config);
         if (args.containsKey("pattern")) {
             subscribe(args.get("pattern"), isNew);
@@ -186,7 +191,7 @@ public class Client implements ConsumerRebalanceListener {
     private static String failure(Exception error) {
         boolean isKafkas = error instanceof ApiException;
         return "\"code\":" + (isKafkas ? String.valueOf(Errors.forException(error).code()) : "null")
-            + ",\"text\":" + quote(error.toString());
+            + ",\"text\":" + quote(error + (error.getCause() == null ? "" : "; " + error.getCause()));
     }
 
     private static TopicPartition place(String word) {
