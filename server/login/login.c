@@ -222,6 +222,14 @@ static void on_run(struct threads_job *job)
     login_next(logins);
 }
 
+struct salted login_decoy(const struct logins *logins, int8_t mechanism, struct span name)
+{
+    const struct config_secrets *shared = &logins->config->secrets;
+    struct span secret = shared->count > 0 ? span_of(shared->bytes[0], shared->len[0])
+                                           : span_of(logins->own_secret, sizeof logins->own_secret);
+    return scram_keys_decoy(driver_state(logins->driver), secret, mechanism, name);
+}
+
 /* A name that nobody has is checked against keys like those of the oldest user. */
 static void prepare_password(struct login *login)
 {
@@ -231,7 +239,7 @@ static void prepare_password(struct login *login)
     const struct user *oldest = user_next(state, &at);
     int8_t mechanism = oldest != NULL ? oldest->credentials[0].mechanism : USER_SHA_256;
     login->keys[0] = user != NULL ? scram_keys_copy(&user->credentials[0])
-                                  : scram_keys_decoy(state, mechanism, login->claim.name);
+                                  : login_decoy(login->logins, mechanism, login->claim.name);
     login->result.grant.user = user != NULL ? user->id : 0;
     login->basis = user != NULL ? user->hash : 0;
 }

@@ -4,6 +4,7 @@
 #include "server/login/alter_users.h"
 #include "server/login/session.h"
 #include "server/server.h"
+#include "server/system/entropy.h"
 
 enum { THREADS = 2 };
 
@@ -66,6 +67,7 @@ bool logins_open(struct logins *logins, struct server *server, char *message, si
     threads_init(&logins->threads, &server->loop, THREADS);
     vigils_init(&logins->vigils, &server->driver, config->bootstrap_file[0] != '\0');
     recall_init(&logins->recall);
+    entropy_fill(logins->own_secret, sizeof logins->own_secret);
     fair_queue_init(&logins->queue);
     fair_queue_init(&logins->keyless);
     deadlines_init(&logins->deadlines);

@@ -17,6 +17,7 @@
 #include "server/login/first_users.h"
 #include "server/login/key_source.h"
 #include "server/login/recall.h"
+#include "server/login/scram_keys.h"
 #include "server/login/vigil.h"
 
 struct server;
@@ -51,6 +52,7 @@ struct logins {
     struct recall recall;
     struct key_source key_source;
     struct first_users first_users;
+    uint8_t own_secret[32]; /* for decoys, if the node has no peer.secret.file */
 
     struct fair_queue queue;    /* logins that wait for the thread, */
     struct fair_queue keyless;  /* and those that wait for a newer key set */
@@ -80,6 +82,8 @@ static inline void logins_set_deadline(struct logins *logins,
     alarm_ask(&logins->alarm, at_ms);
 }
 
+/* login.c: the credential for a name that has none (scram_keys_decoy()). */
+struct salted login_decoy(const struct logins *logins, int8_t mechanism, struct span name);
 /* login.c: gives the thread the next login, if it has none. */
 void login_next(struct logins *logins);
 /* login.c: key_source.arrived. */

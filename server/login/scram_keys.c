@@ -64,17 +64,20 @@ struct salted scram_keys_draw_salt(int8_t mechanism)
     return with_salt(mechanism, random);
 }
 
-/* The oldest user's key is a secret that all nodes share. The decoy's keys are zeroes, and nobody
- * knows a text with that hash. */
-struct salted scram_keys_decoy(const struct state *state, int8_t mechanism, struct span name)
+/* Anybody can ask for a decoy's salt, and compare it with what a guess would give. So it rests on
+ * two things that he must guess together: [secret], and the oldest user's key. The decoy's keys are
+ * zeroes, and nobody knows a text with that hash. */
+struct salted scram_keys_decoy(const struct state *state,
+                               struct span secret,
+                               int8_t mechanism,
+                               struct span name)
 {
     uint64_t at = 0;
     const struct user *oldest = user_next(state, &at);
-    uint8_t random[USER_KEY_BYTES_MAX];
-    struct span secret = oldest != NULL ? oldest->credentials[0].server_key : SPAN_LITERAL("none");
     uint8_t key[USER_KEY_BYTES_MAX];
-    /* A name must not be signed with the user's key itself: it could be a SCRAM transcript. */
-    scram_keys_hmac(USER_SHA_512, secret, SPAN_LITERAL("decoy"), key);
+    uint8_t random[USER_KEY_BYTES_MAX];
+    scram_keys_hmac(USER_SHA_512, secret,
+                    oldest != NULL ? oldest->credentials[0].server_key : SPAN_LITERAL("none"), key);
     scram_keys_hmac(mechanism, span_of(key, sizeof key), name, random);
     struct salted decoy = with_salt(mechanism, random);
     decoy.rounds = oldest != NULL ? oldest->credentials[0].rounds : decoy.rounds;

@@ -25,9 +25,13 @@ struct salted scram_keys_copy(const struct record_credential *credential);
 
 /* Begins a credential with a random salt and the usual rounds. */
 struct salted scram_keys_draw_salt(int8_t mechanism);
-/* Makes a credential for a name that has none, which no password fits. It is the same on all nodes
- * and at each try, and has the rounds of the oldest user. So it does not tell who exists. */
-struct salted scram_keys_decoy(const struct state *state, int8_t mechanism, struct span name);
+/* Makes a credential for a name that has none, which no password fits. It is the same at each try
+ * and on all nodes that have the same [secret], and has the rounds of the oldest user. So it does
+ * not tell who exists. */
+struct salted scram_keys_decoy(const struct state *state,
+                               struct span secret,
+                               int8_t mechanism,
+                               struct span name);
 
 /* These fill in the two keys. The second takes milliseconds. */
 void scram_keys_from_salted(struct salted *salted, struct span salted_password);

@@ -85,8 +85,7 @@ static void challenge(struct vigil *vigil, enum vigil_end end)
         return;
     }
     const struct user *user = user_of(session);
-    struct salted keys =
-        scram_keys_decoy(driver_state(session->logins->driver), hash_of(session), name);
+    struct salted keys = login_decoy(session->logins, hash_of(session), name);
     if (user != NULL) {
         keys = scram_keys_copy(user_credential(user, hash_of(session)));
     }

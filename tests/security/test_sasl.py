@@ -131,6 +131,21 @@ class Mechanisms(sasl.SaslTest):
         self.plain()
         self.odd_characters()
 
+    def test_the_salt_of_an_unknown_name_does_not_follow_from_a_password(self):
+        """Anybody can ask for that salt, and could then try passwords at home."""
+        def salt_after_restart():
+            self.cluster.kill(1)
+            self.cluster.start()
+            return self.challenge("nobody")["s"]
+
+        self.begin()
+        first = self.challenge("nobody")["s"]
+        self.assertEqual(salt_after_restart(), first)
+        (self.cluster.directory / "peer.secret").write_text("another secret of this cluster")
+        self.assertNotEqual(salt_after_restart(), first)
+        self.configure({"peer.secret.file": ""})
+        self.assertNotEqual(salt_after_restart(), salt_after_restart())
+
     def client_first(self):
         for options in ({"header": "y,,"}, {"header": "n,a=alice,"}, {"more": ",x=y"},
                         {"more": ",tokenauth=false"}, {"nonce": "!~=" + "-" * 253}):
