@@ -62,12 +62,13 @@ static void visit(struct search *search, const struct kafka_schema *schema, cons
     }
 }
 
-/* The group of a call that an operator makes in the way of a member; null for any other call. */
+/* The group of a call that an operator makes in the way of a member; null for any other call. An
+ * empty group takes a commit without a generation, whatever member it names. */
 static struct span group_of_outsider(const struct call *call)
 {
     if (call->api_key == API_OffsetCommit) {
         const struct offset_commit_request *commit = call->request;
-        return commit->member_id.len == 0 ? commit->group_id : SPAN_NULL;
+        return commit->generation_id_or_member_epoch < 0 ? commit->group_id : SPAN_NULL;
     }
     const struct leave_group_request *leave = call->request;
     bool is_removal = call->api_key == API_LeaveGroup && leave->members_count > 0 &&

@@ -6,9 +6,11 @@
 
 #include "rpc/api.h"
 #include "server/core/call/call.h"
+#include "server/driver/portions.h"
 
-/* So many failures of one reply are told. The search ends after so many of its items. */
-enum { AUDIT_REPLY_FAILURES = 20, AUDIT_REPLY_ITEMS = 2000 };
+/* So many failures of one reply are told. The search ends after so many of its items, which is
+ * enough for a whole portion of a commit. */
+enum { AUDIT_REPLY_FAILURES = 20, AUDIT_REPLY_ITEMS = PORTIONS_TOPICS + PORTIONS_PARTITIONS };
 
 void audit_reply_write(const struct api *api, const struct call *call, const void *response);
 

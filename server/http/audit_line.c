@@ -39,12 +39,25 @@ static bool is_stray(const struct exchange *exchange)
            exchange->status == MHD_HTTP_UNAUTHORIZED || exchange->status == MHD_HTTP_FORBIDDEN;
 }
 
+static bool has_password(const struct exchange *exchange)
+{
+    return strncmp(exchange->route->path, "/v1/users", strlen("/v1/users")) == 0;
+}
+
 /* A body is shown only where it is known to have no secret. */
 static struct span body_to_show(const struct exchange *exchange)
 {
     bool is_hidden = exchange->body.len == 0 || exchange->has_backup || exchange->route == NULL ||
-                     strncmp(exchange->route->path, "/v1/users", strlen("/v1/users")) == 0;
+                     has_password(exchange);
     return is_hidden ? SPAN_EMPTY : buf_span(&exchange->body);
+}
+
+/* The complaint about a malformed body quotes a part of it. */
+static struct span why_to_show(const struct exchange *exchange)
+{
+    return has_password(exchange) && exchange->error == KAFKA_INVALID_REQUEST
+               ? SPAN_LITERAL("The request is malformed.")
+               : exchange->why;
 }
 
 static enum audit_kind kind_of(const char *method)
@@ -97,7 +110,7 @@ static void write_event(struct exchange *exchange)
         .resource_type = SPAN_LITERAL("path"),
         .resource = exchange->target,
         .detail = body_to_show(exchange),
-        .why = outcome == AUDIT_DONE ? SPAN_NULL : exchange->why,
+        .why = outcome == AUDIT_DONE ? SPAN_NULL : why_to_show(exchange),
         .error = exchange->error,
         .is_frequent = outcome != AUDIT_DONE,
     });
@@ -108,6 +121,7 @@ void audit_line_write(struct exchange *exchange)
     bool is_write = exchange->route == NULL || exchange->route->kind == ROUTE_UPLOAD
                         ? strcmp(exchange->method, "GET") != 0
                         : exchange->route->kind == ROUTE_WRITE;
+    exchange->is_logged = true;
     if (audit_log_is_open() && needs_event(exchange, is_write)) {
         write_event(exchange);
     }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "rpc/ensure.h"
+#include "server/http/audit_line.h"
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
 #include "server/http/incoming.h"
@@ -130,6 +131,9 @@ static void on_completed(void *ctx,
     (void)connection;
     (void)code;
     if (exchange != NULL) {
+        if (exchange->is_answered && !exchange->is_logged) {
+            audit_line_write(exchange); /* the client has hung up, but its change may be made */
+        }
         caller_give_time(exchange->caller, false);
         if (exchange->caller->tunnel != NULL) {
             tunnel_wake(exchange->caller->tunnel);

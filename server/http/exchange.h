@@ -53,6 +53,7 @@ struct exchange {
     bool is_suspended;  /* the coordinator works on the call, or a chore on the answer */
     bool was_suspended; /* the call may be in the log, even if it failed */
     bool is_answered;
+    bool is_logged;  /* audit_line_write() has been called */
     bool has_backup; /* it has set server_backups.is_in_transit; backup.c answers it */
     struct call call;
     char client_host[ADDRESS_TEXT_BYTES];

@@ -1,5 +1,6 @@
 """The audit log of real nodes: each line is parsed."""
 
+import http.client
 import json
 import os
 import pathlib
@@ -88,6 +89,31 @@ class Audit(AuditTest):
         self.assertEqual(stat.S_IMODE(self.path.stat().st_mode), 0o600)
         self.assertNotIn("the-secret", self.path.read_text() + base.log_text(self.cluster, 1))
 
+    def test_nobody_sets_offsets_unseen(self):
+        """An empty group takes a commit without a generation, whatever member it names."""
+        self.begin()
+        self.cluster.create_topic("jobs", 1)
+        with groups.connect(self.cluster, 1) as client:
+            client.commit("named", {("jobs", 0): 7}, member="anybody")
+            client.commit("buried", {**{("jobs", i): 7 for i in range(1, 2000)}, ("jobs", 0): 7})
+            for group in "named", "buried":
+                self.assertEqual(client.fetch(group), (0, {("jobs", 0): 7}))
+        self.assertLessEqual({("OffsetCommit", group, "Success") for group in ("named", "buried")},
+                             {brief(line)[1:4] for line in self.end()})
+
+    def test_a_change_is_written_although_its_client_hangs_up(self):
+        self.begin()
+        self.cluster.create_topic("jobs", 1)
+        body = json.dumps({"offsets": [{"topic": "jobs", "partition": 0, "offset": 3}]})
+        paths = {f"/v1/groups/g{i}/offsets" for i in range(10)}
+        for path in paths:
+            link = http.client.HTTPConnection("127.0.0.1", self.cluster.admin_ports[1])
+            link.request("POST", path, body, {"Content-Type": "application/json"})
+            link.close()
+        self.until(lambda: len(ask.get(self.cluster, 1, "/v1/groups").json["groups"]) == 10)
+        self.assertEqual(sorted(brief(line)[2] for line in self.end() if brief(line)[0] == "admin"),
+                         sorted(paths))
+
     def test_sighup_opens_the_file_anew(self):
         self.begin()
         self.until(self.path.read_text)
@@ -159,6 +185,8 @@ class Secured(doors.Case):
         logins.alter(root, [logins.upsertion("carl", "x")], [logins.deletion("nobody")])
         self.as_root("POST", "/v1/users", {"user": "dora", "password": "a new password"})
         self.send("POST", "/v1/users", {"user": "dora", "password": "a second password"},
+                  doors.bearer("root"))
+        self.send("PUT", "/v1/users/dora/password", rb'{"password": "bad password\x"}',
                   doors.bearer("root"))
         self.as_root("POST", "/v1/quotas", {"user": "bob", "request_percentage": 50})
         self.as_root("GET", "/v1/backup")
