@@ -7,7 +7,6 @@
 #include "server/core/facts/state.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/http/answer.h"
-#include "server/http/clearance.h"
 #include "server/http/exchange.h"
 #include "server/http/refusal.h"
 #include "server/http/shape.h"
@@ -64,9 +63,6 @@ void shard_holders_show(struct exchange *exchange, const void *response)
     json_t *groups = shape_array();
     for (int32_t i = 0; i < found->groups_count; i++) {
         const struct shard_holders_response_group *of = &found->groups[i];
-        if (!clearance_shows(exchange, ACL_GROUP, of->group_id)) {
-            continue;
-        }
         json_t *group = shape_object();
         shape_set(group, "group", shape_text(of->group_id));
         shape_set(group, "committed", shape_known(of->committed_offset));

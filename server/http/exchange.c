@@ -7,6 +7,7 @@
 #include "server/core/groups/read.h"
 #include "server/http/answer.h"
 #include "server/http/caller.h"
+#include "server/http/clearance.h"
 #include "server/http/limits.h"
 #include "server/http/quota.h"
 #include "server/http/ration.h"
@@ -174,6 +175,8 @@ static void on_answered(struct call *call, const void *response)
     const struct read_response *read = response;
     if (call->api_key == CALL_READ && read->error_code != KAFKA_NONE) {
         refusal_by_coordinator(exchange, read->error_code, SPAN_NULL);
+    } else if (call->api_key == CALL_READ && clearance_refuse_route(exchange)) {
+        /* A new leader may have judged the request before it had applied the newest rules. */
     } else if (exchange->route->kind == ROUTE_READ) {
         exchange->response = response;
         exchange_show_in_slices(exchange, exchange->route->show);

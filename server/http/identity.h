@@ -20,7 +20,7 @@ struct port;
  * 503 if the node cannot tell now. */
 void identity_find(struct exchange *exchange);
 
-/* For a request that has waited long. If its user was deleted or its token has ended meanwhile,
+/* For a request that may have waited. If its user was deleted or its token has ended meanwhile,
  * answers 401 and returns true. */
 bool identity_has_ended(struct exchange *exchange);
 

@@ -187,7 +187,8 @@ static void read_json(struct exchange *exchange, const void *response)
     }
 }
 
-/* A follower redirects before it asks for rights, since it may lack the newest rules. */
+/* A follower redirects before it asks for rights, since it may lack the newest rules. The login
+ * is looked at again, because the client may have held its body back. */
 static void serve(struct exchange *exchange)
 {
     const struct route *route = exchange->route;
@@ -196,7 +197,7 @@ static void serve(struct exchange *exchange)
         answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
                      "A request with the method %s must not have a body here.", route->method);
     } else if ((!is_local && !exchange->query.is_stale && refusal_by_follower(exchange)) ||
-               clearance_refuse_route(exchange)) {
+               identity_has_ended(exchange) || clearance_refuse_route(exchange)) {
         return;
     } else if (is_local) {
         route->show(exchange, NULL);

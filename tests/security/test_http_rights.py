@@ -160,6 +160,27 @@ class Sight(doors.Case):
         self.as_root("DELETE", member, door="workers")
         self.assertEqual([link.answer().status for link in (bob, eve, root)], [401, 401, 200])
 
+    def test_a_login_must_last_until_the_body_has_come(self):
+        """Otherwise a user who is being deleted could hold back a request that adds him again."""
+        self.begin()
+        self.grant(("bob", "alter", "cluster", "kafka-cluster"))
+        body = json.dumps({"user": "bob", "password": "again"}).encode()
+        link = self.link().put("POST", "/v1/users", None, basic("bob"),
+                               {"Content-Length": len(body), "Expect": "100-continue"})
+        self.assertIn(b" 100 ", link.sock.recv(100))
+        self.as_root("DELETE", "/v1/users/bob")
+        link.send(body)
+        self.assertEqual(link.answer().status, 401)
+
+    def test_create_is_enough_for_all_first_shards(self):
+        """The coordinator decides about 250 names at a time."""
+        self.begin(tokens=["ann"])
+        self.grant(("ann", "create", "topic", "t"))
+        for prefix, status in ("first", 200), ("later", 403):
+            answer = self.send("POST", "/v1/topics/t/shards",
+                               {"create": [f"{prefix}-{i}" for i in range(251)]}, bearer("ann"))
+            self.assertEqual(answer.status, status, answer)
+
     def test_the_audit_log(self):
         self.begin()
         self.send("GET", "/node", who=basic("bob", "hunter2"))

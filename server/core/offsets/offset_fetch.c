@@ -79,6 +79,7 @@ static void fill_asked(struct fetch *fetch,
                      !access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE,
                                    ACL_TOPIC, known != NULL ? known->name : asked->name);
     uint64_t id = known == NULL || is_denied ? 0 : known->id;
+    pace_steps(fetch->pace, access_is_on(&fetch->c->access) ? ACCESS_STEPS : 0);
     fetch->bytes += TOPIC_BYTES + (int64_t)asked->name.len;
     topic->name = asked->name;
     topic->topic_id = asked->topic_id;

@@ -237,7 +237,9 @@ static bool is_denied(struct coordinator *c, struct call *call)
     const struct topic *topic = state_topic(c->state, request->topic);
     bool may_create = permit_is_given(c, call, ACL_CREATE, ACL_TOPIC, request->topic) ||
                       permit_is_given(c, call, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME);
-    bool creates = topic == NULL && (request->create_count > 0 || request->remove_count == 0);
+    /* From its second portion on, the call finds the topic that it has made itself. */
+    bool creates = topic == NULL ? request->create_count > 0 || request->remove_count == 0
+                                 : uuid_equal(topic->uuid, topics_make_uuid(call, 0));
     if (may_create && (creates || (topic != NULL && is_done_already(request, topic)))) {
         return false;
     }
