@@ -78,6 +78,7 @@ add_library(shell STATIC
     system/disposal.c
     system/entropy.c
     system/hint.c
+    system/ip_text.c
     system/log.c
     system/ocsf.c
     system/signals.c

@@ -1,10 +1,10 @@
 #include "server/driver/denial_log.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 
 #include "server/core/store/key.h"
 #include "server/system/audit_log.h"
+#include "server/system/ip_text.h"
 
 enum { RULE_BYTES = 3 * sizeof(struct log_text) + 80 };
 
@@ -20,15 +20,6 @@ static const char *print_rule(char text[RULE_BYTES], const struct acl *rule)
              acl_word(ACL_FIELD_PATTERN, rule->pattern),
              acl_word(ACL_FIELD_RESOURCE, rule->resource), log_text(&name, rule->name));
     return text;
-}
-
-static const char *print_address(char text[INET6_ADDRSTRLEN], const struct principal *principal)
-{
-    struct in6_addr address;
-    memcpy(&address, principal->address, sizeof address);
-    return IN6_IS_ADDR_V4MAPPED(&address)
-               ? inet_ntop(AF_INET, &address.s6_addr[12], text, INET6_ADDRSTRLEN)
-               : inet_ntop(AF_INET6, &address, text, INET6_ADDRSTRLEN);
 }
 
 void denial_log_write(struct denial_log *log, int64_t now_ms, const struct access_denial *denial)
@@ -54,10 +45,11 @@ void denial_log_write(struct denial_log *log, int64_t now_ms, const struct acces
         return;
     }
     struct log_text user, name;
-    char address[INET6_ADDRSTRLEN];
+    char address[IP_TEXT_BYTES];
     log_limited(&log->recent.rate, LOG_LEVEL_INFO,
                 "access_denied user=\"%s\" host=%s operation=%s %s=\"%s\" rule=\"%s\"",
-                log_text(&user, denial->principal->name), print_address(address, denial->principal),
-                operation, acl_word(ACL_FIELD_RESOURCE, (int)denial->resource),
-                log_text(&name, denial->name), print_rule(rule, denial->rule));
+                log_text(&user, denial->principal->name),
+                ip_text(address, denial->principal->address), operation,
+                acl_word(ACL_FIELD_RESOURCE, (int)denial->resource), log_text(&name, denial->name),
+                print_rule(rule, denial->rule));
 }

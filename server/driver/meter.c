@@ -1,16 +1,10 @@
 #include "server/driver/meter.h"
 
-#include <arpa/inet.h>
+#include "server/system/ip_text.h"
 
 void meter_close(struct meter *meter)
 {
     buckets_close(&meter->buckets);
-}
-
-static const char *print_address(char text[INET6_ADDRSTRLEN], const uint8_t *address)
-{
-    inet_ntop(AF_INET6, address, text, INET6_ADDRSTRLEN);
-    return strncmp(text, "::ffff:", 7) == 0 && strchr(text, '.') != NULL ? text + 7 : text;
 }
 
 int32_t meter_throttle_ms(struct meter *meter,
@@ -25,13 +19,13 @@ int32_t meter_throttle_ms(struct meter *meter,
         return 0;
     }
     struct log_text user, client;
-    char host[INET6_ADDRSTRLEN];
+    char host[IP_TEXT_BYTES];
     meter->counters.limit_request_percentage++;
     log_limited(&meter->request_lines, LOG_LEVEL_WARN,
                 "limit key=request_percentage effect=throttled quota=%g user=\"%s\" "
                 "client_id=\"%s\" host=%s remedy=\"slow the client down, or rosterctl quota set\"",
                 share.value, log_text(&user, who->name), log_text(&client, client_id),
-                print_address(host, who->address));
+                ip_text(host, who->address));
     return over_ms < METER_WINDOW_MS ? (int32_t)over_ms : METER_WINDOW_MS;
 }
 
@@ -53,11 +47,11 @@ bool meter_admits(struct meter *meter,
         buckets_take(&meter->buckets, share.bucket, now_ms, share.value, METER_WINDOW_MS) == 0) {
         return true;
     }
-    char host[INET6_ADDRSTRLEN];
+    char host[IP_TEXT_BYTES];
     meter->counters.limit_connection_rate++;
     log_limited(&meter->connection_lines, LOG_LEVEL_WARN,
                 "limit key=connection_creation_rate effect=refused quota=%g host=%s "
                 "remedy=\"let the client keep its connections, or rosterctl quota set\"",
-                share.value, print_address(host, address));
+                share.value, ip_text(host, address));
     return false;
 }

@@ -1,6 +1,5 @@
 #include "server/net/addresses.h"
 
-#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -8,6 +7,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/store/key.h"
+#include "server/system/ip_text.h"
 
 struct addresses_entry {
     struct address address;
@@ -36,10 +36,8 @@ struct address address_of(const struct sockaddr *from)
 
 void address_format(const struct address *address, char text[ADDRESS_TEXT_BYTES])
 {
-    bool is_v4 = memcmp(address->bytes, mapped, sizeof mapped) == 0;
-    const uint8_t *bytes = address->bytes + (is_v4 ? sizeof mapped : 0);
     text[0] = '/';
-    ensure(inet_ntop(is_v4 ? AF_INET : AF_INET6, bytes, text + 1, ADDRESS_TEXT_BYTES - 1) != NULL);
+    ip_text(text + 1, address->bytes);
 }
 
 void addresses_init(struct addresses *addresses)

@@ -1,6 +1,5 @@
 #include "server/system/ocsf.h"
 
-#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,6 +8,7 @@
 #include "rpc/build.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/system/ip_text.h"
 
 enum { AUTHENTICATION = 3002, LIFECYCLE = 6002, API_ACTIVITY = 6003, OTHER = 99 };
 
@@ -143,10 +143,8 @@ static void put_parties(struct buf *line, const struct audit_event *event)
     if (event->who == NULL) {
         put(line, ",\"src_endpoint\":{\"name\":\"rosterd\"}");
     } else {
-        char text[INET6_ADDRSTRLEN];
-        inet_ntop(AF_INET6, event->who->address, text, sizeof text);
-        bool is_v4 = strncmp(text, "::ffff:", 7) == 0 && strchr(text, '.') != NULL;
-        put(line, ",\"src_endpoint\":{\"ip\":\"%s\"}", is_v4 ? text + 7 : text);
+        char text[IP_TEXT_BYTES];
+        put(line, ",\"src_endpoint\":{\"ip\":\"%s\"}", ip_text(text, event->who->address));
     }
     put_name(line, ",\"dst_endpoint\":{\"name\":\"rosterd\",\"svc_name\":", event->door, "}");
 }
