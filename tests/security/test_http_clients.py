@@ -1,10 +1,12 @@
 """rosterctl and a library for workers, with secured nodes. tests/libraries/run sets LIBRARY to the
 command of each other library's counter."""
 
+import contextlib
 import http.server
 import json
 import os
 import shlex
+import signal
 import ssl
 import subprocess
 import threading
@@ -133,11 +135,24 @@ class Rosterctl(Case):
             self.assertIn(phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes,
                                            status=status))
 
+    def listens(self):
+        with contextlib.suppress(ConnectionRefusedError):
+            return self.send("GET", "/livez").status == 200
+
     def test_a_restore_into_empty_nodes(self):
-        """They know no user, so it takes a token. Afterwards the old passwords count."""
-        self.begin()
+        """They know no user, so it takes a token. Afterwards all is as in the backup."""
+        self.begin(tokens=["ann"])
         root = "--ca-file", self.ca.ca, "--token-file", self.file("token", token("root"))
-        self.grant(("bob", "create", "topic", "t"))
+        self.grant(("bob", "create", "topic", "t*"), ("ann", "alter", "cluster", "kafka-cluster"))
+        self.as_root("POST", "/v1/acls", {"user": "*", "deny": ["all"], "topics": ["taboo"],
+                                          "host": "127.0.0.0/8"})
+        self.as_root("POST", "/v1/quotas", {"user": "bob", "controller_mutation_rate": 0.5})
+        self.as_root("DELETE", "/v1/users/root")
+
+        def lists():
+            return [self.as_root("GET", f"/v1/{what}").json for what in ("users", "acls", "quotas")]
+
+        saved = lists()
         self.ctl("backup", self.files / "backup", *root)
         self.cluster.kill(1)
         self.cluster.wipe(1)
@@ -146,12 +161,23 @@ class Rosterctl(Case):
             stderr=subprocess.PIPE, text=True))
         self.addCleanup(restore.kill)
         named = next(line for line in restore.stderr if "cluster.id=" in line)
+        restore.send_signal(signal.SIGSTOP)
         self.cluster.reconfigure({"cluster.id": named.split("=")[1].strip(),
-                                  "scram.bootstrap.file": ""})
+                                  "allow.everyone.if.no.acl.found": "true"})
         self.cluster.spawn(1)
+        self.wait(self.listens, 20, "the node does not listen")
+        backup = (self.files / "backup").read_bytes()
+        self.assertEqual([self.send("PUT", "/node/backup", backup, who).status
+                          for who in (None, doors.basic("root"), doors.bearer("ann"))],
+                         [401, 503, 503])
+        restore.send_signal(signal.SIGCONT)
         self.assertEqual(restore.wait(60), 0)
-        self.ctl("topic", "create", "t", ROSTER_CA_FILE=self.ca.ca, ROSTER_USER="bob",
-                 ROSTER_PASSWORD=PASSWORDS["bob"])
+        self.wait(lambda: self.send("GET", "/v1/cluster", who=doors.bearer("root")).status == 200,
+                  20, "the restored node does not lead")
+        self.assertEqual(lists(), saved)
+        for user, topic, status in ("bob", "t", 201), ("bob", "taboo", 403), ("root", "u", 401):
+            answer = self.send("POST", "/v1/topics", {"topic": topic}, doors.basic(user))
+            self.assertEqual(answer.status, status, answer)
 
 
 if __name__ == "__main__":
