@@ -222,16 +222,23 @@ static struct refusal check_request(struct call *call)
                : shard_calls_check_names(call, request->remove, request->remove_count);
 }
 
-/* Whether the call makes sure that one shard exists, and that is so. */
-static bool is_done_already(const struct shard_names_request *request, const struct topic *topic)
+/* Whether the call only makes sure that shards exist, and those of its portion do. The names are
+ * looked up only in the call's turn, since many calls may wait for theirs. */
+static bool may_be_done_already(const struct call *call, const struct topic *topic, bool has_turn)
 {
-    return request->create_count == 1 && request->remove_count == 0 && request->weight < 0 &&
-           topic->labels != NULL && shard_names_find(topic, request->create[0]) >= 0;
+    const struct shard_names_request *request = call->request;
+    struct portion portion = portion_of(call);
+    bool is_done = topic != NULL && topic->labels != NULL && request->create_count > 0 &&
+                   request->remove_count == 0 && request->weight < 0;
+    for (int32_t i = 0; is_done && has_turn && i < portion.count; i++) {
+        is_done = shard_names_find(topic, portion.names[i]) >= 0;
+    }
+    return is_done;
 }
 
-/* To create the topic needs CREATE, and to change it ALTER. Each holder of a lock declares its
- * topic, whether it comes first or not, so CREATE is also enough to repeat that. */
-static bool is_denied(struct coordinator *c, struct call *call)
+/* To create the topic needs CREATE, and to change it ALTER. A worker declares its shards at each
+ * start, whether it comes first or not, so CREATE is also enough to repeat that. */
+static bool is_denied(struct coordinator *c, struct call *call, bool has_turn)
 {
     const struct shard_names_request *request = call->request;
     const struct topic *topic = state_topic(c->state, request->topic);
@@ -240,7 +247,7 @@ static bool is_denied(struct coordinator *c, struct call *call)
     /* From its second portion on, the call finds the topic that it has made itself. */
     bool creates = topic == NULL ? request->create_count > 0 || request->remove_count == 0
                                  : uuid_equal(topic->uuid, topics_make_uuid(call, 0));
-    if (may_create && (creates || (topic != NULL && is_done_already(request, topic)))) {
+    if (may_create && (creates || may_be_done_already(call, topic, has_turn))) {
         return false;
     }
     return permit_refuses(c, call, ACL_ALTER, ACL_TOPIC, request->topic) ||
@@ -290,7 +297,7 @@ static bool takes_turn(struct coordinator *c, const struct call *call)
 
 void shard_naming_handle(struct coordinator *c, struct call *call)
 {
-    if (is_denied(c, call)) {
+    if (is_denied(c, call, false)) {
         return;
     }
     if (call->attempts++ == 0) {
@@ -307,6 +314,9 @@ void shard_naming_handle(struct coordinator *c, struct call *call)
     }
     if (!takes_turn(c, call)) {
         confirm_then(c, call, call_decide);
+        return;
+    }
+    if (is_denied(c, call, true)) {
         return;
     }
     struct audit *audit = audit_new(c, call, (void *)(uintptr_t)call->response);
