@@ -40,6 +40,7 @@ add_library(shell STATIC
     config/config_reload.c
     config/config_secrets.c
     config/endpoint.c
+    config/roles.c
     driver/admission.c
     driver/audit_reply.c
     driver/compute.c

@@ -32,7 +32,6 @@ add_library(admin STATIC
     shard_holders.c
     grant.c
     rights.c
-    roles.c
     shards.c
     topic.c
     topic_change.c

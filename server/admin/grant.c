@@ -2,7 +2,7 @@
 
 #include "rpc/errors.h"
 #include "server/admin/limits.h"
-#include "server/admin/roles.h"
+#include "server/config/roles.h"
 #include "server/core/limits.h"
 #include "server/http/answer.h"
 #include "server/http/body.h"

@@ -2,6 +2,7 @@
 add_subdirectory(work)
 add_executable(rosterctl
     ../config/cluster_id.c
+    ../config/roles.c
     ../system/backup_file.c
     backup.c
     client.c

@@ -154,7 +154,7 @@ static enum outcome explain(struct client *client, long status)
     snprintf(text, sizeof text, "HTTP status %ld; is this a node's admin port?", status);
     if (message != NULL) {
         snprintf(client->complaint, sizeof client->complaint, "%s%s", message,
-                 credentials_advice(CURLE_OK, status));
+                 credentials_advice_on_status(status));
     } else {
         complain_of(client, client->asked, text);
     }
@@ -185,7 +185,7 @@ static enum outcome miss(struct client *client,
         return WRONG_PORT;
     }
     /* A node's own answer says more than the silence of another node. */
-    const char *advice = credentials_advice(code, 0);
+    const char *advice = credentials_advice_on_failure(code, client->error);
     if (advice[0] != '\0') {
         snprintf(client->complaint, sizeof client->complaint, "%s: %s.%s", node, client->error,
                  advice);
@@ -353,8 +353,9 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
                              client->complaint);
             } else {
                 ctl_complain(
-                    "no node answered within %lld s; the last one tried: %s\nOther machines reach "
-                    "an admin port only if the node's admin.listen allows it.",
+                    "no node answered within %lld s; the last one tried: %s\nName the nodes with "
+                    "--bootstrap or ROSTER_BOOTSTRAP. Other machines reach an admin port only if "
+                    "the node's admin.listen allows it.",
                     (long long)(client->timeout_ms / 1000), client->complaint);
             }
             return CTL_UNREACHABLE;

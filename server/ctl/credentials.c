@@ -137,7 +137,7 @@ void credentials_apply(CURL *curl)
     }
 }
 
-const char *credentials_advice(CURLcode code, long status)
+const char *credentials_advice_on_failure(CURLcode code, const char *error)
 {
     switch (code) {
         case CURLE_PEER_FAILED_VERIFICATION:
@@ -150,10 +150,26 @@ const char *credentials_advice(CURLcode code, long status)
                    "in PEM.";
         case CURLE_SSL_CONNECT_ERROR:
             return " If this port has no TLS, write http:// before the node.";
-        default:
-            return status == 401 && value_of(USER) == NULL && value_of(TOKEN_FILE) == NULL
-                       ? " rosterctl takes --user and --password-file, --token-file, or "
-                         "--cert-file."
+        case CURLE_RECV_ERROR: /* with TLS 1.3 the refusal comes after the client's handshake */
+            return value_of(CERT_FILE) != NULL && strstr(error, " alert ") != NULL
+                       ? " The node has refused the certificate of --cert-file; its log line "
+                         "handshake_failed says why."
                        : "";
+        default:
+            return "";
     }
+}
+
+const char *credentials_advice_on_status(long status)
+{
+    if (status == 403) {
+        return " A super user grants rights with rosterctl acl add.";
+    }
+    if (status != 401 || value_of(USER) != NULL || value_of(TOKEN_FILE) != NULL) {
+        return "";
+    }
+    return value_of(CERT_FILE) == NULL
+               ? " rosterctl takes --user and --password-file, --token-file, or --cert-file."
+               : " A certificate is enough only if the node has "
+                 "listener.name.NAME.ssl.client.auth=requested for this port.";
 }

@@ -49,8 +49,9 @@ bool credentials_has_entry(const char *entry);
  * content if the file is gone or empty. */
 void credentials_apply(CURL *curl);
 
-/* What to do about a failed TLS handshake or a status of 401, as a sentence with a blank in front
- * of it. For any other outcome it is empty. */
-const char *credentials_advice(CURLcode code, long status);
+/* What to do about a failed TLS handshake, or about a status of 401 or 403, as a sentence with a
+ * blank in front of it. For any other outcome it is empty. [error] is libcurl's text. */
+const char *credentials_advice_on_failure(CURLcode code, const char *error);
+const char *credentials_advice_on_status(long status);
 
 #endif

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/config/roles.h"
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/list.h"
@@ -51,11 +52,28 @@ static enum ctl_status set_password(struct ctl *ctl, const char *user, bool is_n
     return status;
 }
 
+/* The node would say the same, but only after it has added the user. */
+static const char *check_role(const struct ctl *ctl)
+{
+    if (ctl->role == NULL) {
+        bool has_names = ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL;
+        return has_names ? "--group, --topic and --host need a --role" : NULL;
+    }
+    const struct role *role = roles_find(span_from_cstr(ctl->role));
+    if (role == NULL) {
+        return "--role must be " ROLES_NAMES;
+    }
+    return role->needs_names && (ctl->group == NULL || ctl->topic == NULL)
+               ? "this role needs --group and --topic; '*' means all"
+               : NULL;
+}
+
 enum ctl_status user_add_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
-    if (ctl->role == NULL && (ctl->group != NULL || ctl->topic != NULL || ctl->host != NULL)) {
-        ctl_complain("--group, --topic and --host need a --role");
+    const char *wrong = check_role(ctl);
+    if (wrong != NULL) {
+        ctl_complain("%s", wrong);
         return CTL_USAGE;
     }
     enum ctl_status status = set_password(ctl, argv[0], true);

@@ -58,7 +58,7 @@ bool clearance_refuse(struct exchange *exchange,
     }
     access_check(access, exchange->principal, operation, resource, name); /* for the audit log */
     answer_error(exchange, MHD_HTTP_FORBIDDEN, access_error(resource),
-                 "User:%.*s lacks the right %s on the %s \"%.*s\". rosterctl acl grants it.",
+                 "The user \"%.*s\" lacks the right \"%s\" on the %s \"%.*s\".",
                  (int)(user.len < 200 ? user.len : 200), (const char *)user.data,
                  acl_word(ACL_FIELD_OPERATION, (int)operation),
                  acl_word(ACL_FIELD_RESOURCE, (int)resource),

@@ -84,6 +84,16 @@ static void challenge(struct exchange *exchange, const char *message)
     answer_error(exchange, MHD_HTTP_UNAUTHORIZED, KAFKA_SASL_AUTHENTICATION_FAILED, "%s", message);
 }
 
+/* curl -L leaves the password behind when a follower redirects it. */
+static void ask_for_login(struct exchange *exchange)
+{
+    bool is_curl = strncmp(exchange->agent, "curl/", 5) == 0;
+    answer_error(exchange, MHD_HTTP_UNAUTHORIZED, KAFKA_SASL_AUTHENTICATION_FAILED,
+                 "This port needs a login: send a user and a password (Basic), or a token "
+                 "(Bearer).%s",
+                 is_curl ? " curl needs --location-trusted in place of -L." : "");
+}
+
 static void put_off(struct exchange *exchange, const char *why)
 {
     exchange->retry_later = true;
@@ -157,7 +167,7 @@ static void check(struct exchange *exchange, const struct login_claim *claim)
     if (server->stop_phase == STOP_CLOSING) {
         refusal_by_stop(exchange);
     } else if (claim->kind == LOGIN_PASSWORD && !driver_has_caught_up(&server->driver)) {
-        put_off(exchange, "it does not know the users yet");
+        put_off(exchange, "it does not know the users yet; /readyz says what it waits for");
     } else if (login_recall(server->logins, claim, &login)) {
         conclude(exchange, &login);
     } else if (!may_wait(exchange)) {
@@ -210,9 +220,7 @@ void identity_find(struct exchange *exchange)
     } else if (door->has_sasl && log_in(exchange)) {
         return;
     } else if (door->has_sasl && (is_required || span_is_null(certified))) {
-        challenge(exchange,
-                  "This port needs a login: send a user and a password (Basic), or a token "
-                  "(Bearer).");
+        ask_for_login(exchange);
     } else if (!span_is_null(certified)) {
         admit(exchange, "certificate", &(struct login_result){LOGIN_ACCEPTED, .name = certified});
     }

@@ -151,9 +151,7 @@ struct span refusal_of_rights(int16_t code)
     bool is_denial = code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
                      code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
                      code == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    return is_denial ? SPAN_LITERAL(
-                           "The user lacks a right for this. The leader's log names it, "
-                           "and rosterctl acl grants it.")
+    return is_denial ? SPAN_LITERAL("The user lacks a right for this. The leader's log names it.")
                      : SPAN_NULL;
 }
 
@@ -217,8 +215,8 @@ void refusal_by_coordinator(struct exchange *exchange, int16_t code, struct span
             break;
         default:
             if (!span_is_null(refusal_of_rights(code))) {
-                message = span_is_null(exchange->call.denial) ? refusal_of_rights(code)
-                                                              : exchange->call.denial;
+                message = span_is_null(exchange->call.denial) ? message : exchange->call.denial;
+                message = span_is_empty(message) ? refusal_of_rights(code) : message;
             }
             if (span_is_empty(message)) {
                 message = SPAN_LITERAL("The request was refused; \"error\" says why.");

@@ -105,13 +105,14 @@ static void write_refusals(struct exchange *exchange,
 
 void beat_answer_write(struct exchange *exchange,
                        const struct beat_request *request,
-                       const struct worker_beat_response *response)
+                       const struct worker_beat_response *response,
+                       struct span message)
 {
     struct buf *out = &exchange->text;
     if (response->error_code != KAFKA_NONE) {
         writer_set_text(out, "error", span_from_cstr(kafka_error_name(response->error_code)));
         writer_set_number(out, "code", response->error_code);
-        writer_set_text(out, "message", explain(response->error_code, response->error_message));
+        writer_set_text(out, "message", explain(response->error_code, message));
         return;
     }
     writer_set_number(out, "version", response->version);

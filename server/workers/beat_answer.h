@@ -10,9 +10,10 @@ unsigned beat_answer_status(int16_t error);
 void beat_answer_refuse(struct exchange *exchange, int16_t error, struct span message);
 
 /* Adds the members of the answer, or of the error, to the open object of exchange->text. May pause.
- */
+ * [message] is that of the error, and may be null. */
 void beat_answer_write(struct exchange *exchange,
                        const struct beat_request *request,
-                       const struct worker_beat_response *response);
+                       const struct worker_beat_response *response,
+                       struct span message);
 
 #endif

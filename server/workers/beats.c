@@ -42,6 +42,11 @@ struct round {
 
 /* ---- The answer ---- */
 
+static struct span message_of(const struct beat *beat)
+{
+    return span_is_null(beat->call.denial) ? beat->response->error_message : beat->call.denial;
+}
+
 static void write_answer(struct exchange *exchange, const void *unused)
 {
     const struct round *round = exchange->context;
@@ -57,7 +62,7 @@ static void write_answer(struct exchange *exchange, const void *unused)
         if (round->is_list) {
             writer_set_number(out, "status", beat_answer_status(beat->response->error_code));
         }
-        beat_answer_write(exchange, &beat->request, beat->response);
+        beat_answer_write(exchange, &beat->request, beat->response, message_of(beat));
         writer_end_object(out);
     }
     if (round->is_list) {
@@ -80,7 +85,7 @@ static void finish(struct round *round)
         const struct worker_beat_response *response = beat->response;
         int16_t error = response->error_code;
         if (round->is_list ? error == KAFKA_NOT_COORDINATOR : error != KAFKA_NONE) {
-            beat_answer_refuse(exchange, error, response->error_message);
+            beat_answer_refuse(exchange, error, message_of(beat));
             exchange_resume(exchange);
             return;
         }

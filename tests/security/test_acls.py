@@ -305,6 +305,8 @@ class Commands(ask.AdminTest):
     def test_a_deleted_user_leaves_no_rights_unnoticed(self):
         self.cluster = self.start(1)
         add = "user", "add", "ann", "--generate"
+        for role, complaint in ("boss", "worker, operator or monitor"), ("worker", "--group"):
+            self.assertIn(complaint, self.ctl(*add, "--role", role, status=2).stderr)
         self.assertNotIn("older", self.ctl(*add, "--role", "operator").stderr)
         denial = self.acl("add", "ann", "--deny", "delete", "--topic", "t")
         self.assertIn("5 ACLs removed", self.ctl("user", "delete", "ann").stdout)

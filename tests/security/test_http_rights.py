@@ -131,11 +131,14 @@ class Sight(doors.Case):
                 ("workers", "PUT", f"/v1/groups/own/members/{uuid.uuid4()}",
                  {**beat, "topics": ["hidden-topic"]})):
             self.as_root(method, path, body, door=door)
-            self.assertEqual(self.send(method, path, body, ann, door=door).status, 403, path)
+            refused = self.send(method, path, body, ann, door=door)
+            self.assertEqual(refused.status, 403, path)
+        self.assertIn('"read" on the topic "hidden-topic"', refused.json["message"])
         listed = {"beats": [{**beat, "group": group, "member": str(uuid.uuid4())}
                             for group in ("own", "hidden-group")]}
         answers = self.send("PUT", "/v1/beats", listed, ann, door="workers").json["answers"]
         self.assertEqual([answer["status"] for answer in answers], [200, 403])
+        self.assertIn('"read" on the group "hidden-group"', answers[1]["message"])
         self.grant(("ann", "describe", "topic", "hidden-topic"))
         owners = self.send("GET", "/v1/groups/large/owners", who=ann, door="workers").json["owners"]
         self.assertEqual(len(owners), 4)
@@ -176,10 +179,12 @@ class Sight(doors.Case):
         """The coordinator decides about 250 names at a time."""
         self.begin(tokens=["ann"])
         self.grant(("ann", "create", "topic", "t"))
-        for prefix, status in ("first", 200), ("later", 403):
+        for count, status in (251, 200), (251, 200), (252, 403):  # a worker may start again
             answer = self.send("POST", "/v1/topics/t/shards",
-                               {"create": [f"{prefix}-{i}" for i in range(251)]}, bearer("ann"))
+                               {"create": [f"shard-{i}" for i in range(count)]}, bearer("ann"))
             self.assertEqual(answer.status, status, answer)
+        answer = self.send("POST", "/v1/topics", {"topic": "u", "partitions": 1}, bearer("ann"))
+        self.assertIn('"create" on the topic "u"', answer.json["message"])
 
     def test_the_audit_log(self):
         self.begin()

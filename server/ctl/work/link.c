@@ -17,6 +17,7 @@ enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, ANSWER_BYTES_MAX = 256 << 20 };
 struct transfer {
     CURL *curl; /* NULL: none is under way */
     struct buf answer;
+    char error[CURL_ERROR_SIZE];
 };
 
 struct link {
@@ -67,10 +68,33 @@ static void adapt_patience(struct link *link, bool is_late)
     link->patience_ms = ms < least_ms ? least_ms : ms > 4 * least_ms ? 4 * least_ms : ms;
 }
 
+/* What has gone wrong, and what to do about it. */
+static void describe(char *text,
+                     size_t size,
+                     const struct transfer *transfer,
+                     CURLcode code,
+                     const struct link_answer *answer)
+{
+    const char *message = json_string_value(json_object_get(answer->body, "message"));
+    const char *advice = credentials_advice_on_failure(code, transfer->error);
+    if (code == CURLE_OK) {
+        snprintf(text, size, "%s%s", message == NULL ? "" : message,
+                 credentials_advice_on_status(answer->status));
+    } else if (advice[0] != '\0') {
+        snprintf(text, size, "%s.%s", transfer->error, advice);
+    } else {
+        snprintf(text, size, "%s", curl_easy_strerror(code));
+    }
+    for (char *quote = text; (quote = strchr(quote, '"')) != NULL;) {
+        *quote = '\''; /* the log would write \x22 */
+    }
+}
+
 static void give_answer(struct link *link, const struct transfer *transfer, CURLcode code)
 {
     struct link_answer answer = {.node = link->node};
     struct log_sentence sentence;
+    char text[1024];
     const char *location = NULL;
     if (code == CURLE_OK) {
         curl_easy_getinfo(transfer->curl, CURLINFO_RESPONSE_CODE, &answer.status);
@@ -78,13 +102,7 @@ static void give_answer(struct link *link, const struct transfer *transfer, CURL
         answer.body = json_loadb((const char *)transfer->answer.data, transfer->answer.len,
                                  JSON_ALLOW_NUL, NULL);
     }
-    const char *message = code == CURLE_OK
-                              ? json_string_value(json_object_get(answer.body, "message"))
-                              : curl_easy_strerror(code);
-    const char *advice = credentials_advice(code, answer.status);
-    char text[1024];
-    snprintf(text, sizeof text, "%s%s%s", message == NULL ? "" : message,
-             code != CURLE_OK && advice[0] != '\0' ? "." : "", advice);
+    describe(text, sizeof text, transfer, code, &answer);
     answer.message = log_sentence(&sentence, span_from_cstr(text));
     answer.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_patience(link, code == CURLE_OPERATION_TIMEDOUT);
@@ -234,6 +252,7 @@ void link_send(struct link *link, const struct link_request *request)
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);        /* never waits for a name server */
     curl_easy_setopt(curl, CURLOPT_DNS_CACHE_TIMEOUT, 1L); /* a pod comes back at another address */
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)(request->wait_ms + link->patience_ms));
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->error);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->answer);
     credentials_apply(curl);

@@ -1,8 +1,8 @@
 /* Roles: sets of rights for people who do not want to learn ACLs (docs/security/ACLS.md).
  *
  * A role is no fact. It only stands for the ACLs that are made when a user is given it. */
-#ifndef SERVER_ADMIN_ROLES_H
-#define SERVER_ADMIN_ROLES_H
+#ifndef SERVER_CONFIG_ROLES_H
+#define SERVER_CONFIG_ROLES_H
 
 #include "server/core/facts/acl.h"
 
