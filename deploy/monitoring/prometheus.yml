@@ -7,5 +7,10 @@ rule_files:
   - alerts.yml
 scrape_configs:
   - job_name: roster
+    # For a secured cluster, with the token of a user who has the role monitor (docs/security/HTTP.md).
+    # A password works too, with basic_auth.
+    #scheme: https
+    #tls_config: {ca_file: ca.pem}
+    #authorization: {credentials_file: token}
     static_configs:
       - targets: ["roster-1:9094", "roster-2:9094", "roster-3:9094"]
