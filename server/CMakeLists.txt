@@ -101,7 +101,7 @@ add_library(tls STATIC
     tls/tls_session.c
     tls/tls_store.c
     tls/tls_subject.c)
-target_link_libraries(tls PUBLIC shell PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
+target_link_libraries(tls PUBLIC shell roster_options PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
 
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC
