@@ -7,23 +7,23 @@
 
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
+#include "rpc/network.h"
 
 struct peer_listener_pending {
     struct peer_listener_pending *next;
     struct peer_listener *listener;
     struct handshake *handshake;
     char from[INET6_ADDRSTRLEN + 8];
-    size_t host_len; /* of [from], without the port */
-    size_t kin;      /* other handshakes from the same host */
+    uint8_t network[NETWORK_BYTES];
+    size_t kin; /* other handshakes from the same network */
 };
 
-/* Tells the others from the same host that [pending] comes, or goes. */
+/* Tells the others from the same network that [pending] comes, or goes. */
 static void count_kin(struct peer_listener_pending *pending, bool comes)
 {
     for (struct peer_listener_pending *other = pending->listener->pending; other != NULL;
          other = other->next) {
-        if (other->host_len == pending->host_len &&
-            memcmp(other->from, pending->from, pending->host_len) == 0) {
+        if (memcmp(other->network, pending->network, NETWORK_BYTES) == 0) {
             other->kin = comes ? other->kin + 1 : other->kin - 1;
             pending->kin++;
         }
@@ -76,7 +76,7 @@ static void drop_one(struct peer_listener *listener)
     free(oldest);
 }
 
-static void describe_source(const uv_tcp_t *tcp, char *text, size_t len)
+static void note_source(struct peer_listener_pending *pending, const uv_tcp_t *tcp)
 {
     struct sockaddr_storage address;
     int address_len = sizeof address;
@@ -87,13 +87,16 @@ static void describe_source(const uv_tcp_t *tcp, char *text, size_t len)
             const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)&address;
             uv_ip6_name(v6, host, sizeof host);
             port = ntohs(v6->sin6_port);
+            memcpy(pending->network, &v6->sin6_addr, NETWORK_BYTES);
+            network_from_address(pending->network);
         } else {
             const struct sockaddr_in *v4 = (const struct sockaddr_in *)&address;
             uv_ip4_name(v4, host, sizeof host);
             port = ntohs(v4->sin_port);
+            memcpy(pending->network, &v4->sin_addr, sizeof v4->sin_addr);
         }
     }
-    snprintf(text, len, "%s:%u", host, port);
+    snprintf(pending->from, sizeof pending->from, "%s:%u", host, port);
 }
 
 static void on_connection(uv_stream_t *server, int status)
@@ -114,8 +117,7 @@ static void on_connection(uv_stream_t *server, int status)
     struct peer_listener_pending *pending = calloc(1, sizeof *pending);
     ensure(pending != NULL);
     pending->listener = listener;
-    describe_source(&socket->tcp, pending->from, sizeof pending->from);
-    pending->host_len = (size_t)(strrchr(pending->from, ':') - pending->from);
+    note_source(pending, &socket->tcp);
     count_kin(pending, true);
     pending->next = listener->pending;
     listener->pending = pending;

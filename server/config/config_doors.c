@@ -173,6 +173,17 @@ void config_doors_fill(struct config *config)
     }
 }
 
+static void check_client_auth(const struct config_door *door, struct buf *errors)
+{
+    const char *asks = door->ssl_client_auth;
+    if (door->has_tls && strcasecmp(asks, "none") != 0 && strcasecmp(asks, "requested") != 0 &&
+        strcasecmp(asks, "required") != 0) {
+        config_error(errors,
+                     "TLS of %s: ssl.client.auth=%.60s: must be none, requested or required",
+                     door->name, asks);
+    }
+}
+
 void config_doors_check(struct config *config, struct buf *errors)
 {
     memset(config->door, 0, sizeof config->door);
@@ -203,4 +214,7 @@ void config_doors_check(struct config *config, struct buf *errors)
         check_override(config, at, errors);
     }
     config_doors_fill(config);
+    for (size_t i = 0; i < CONFIG_DOOR_PEERS; i++) {
+        check_client_auth(&config->door[i], errors);
+    }
 }

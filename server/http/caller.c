@@ -10,6 +10,7 @@
 #include "server/http/quota.h"
 #include "server/http/tunnel.h"
 #include "server/server.h"
+#include "server/tls/tls_record.h"
 
 static void stop_time(struct caller *caller)
 {
@@ -95,6 +96,26 @@ void caller_end(struct caller *caller)
         tunnel_cut(caller->tunnel);
     } else {
         shutdown(caller->fd, SHUT_RDWR);
+    }
+}
+
+void caller_refuse_tls(struct caller *caller)
+{
+    uint8_t first[2];
+    if (caller->has_spoken || caller->tunnel != NULL) {
+        return;
+    }
+    ssize_t count = recv(caller->fd, first, sizeof first, MSG_PEEK);
+    caller->has_spoken = count > 0;
+    if (count > 0 && tls_record_begins(span_of(first, (size_t)count), TLS_RECORD_HANDSHAKE)) {
+        struct port *port = caller->port;
+        char client[ADDRESS_TEXT_BYTES];
+        address_format(&caller->quota->address, client);
+        log_limited(&port->in_clear, LOG_LEVEL_WARN,
+                    "tls_unexpected listener=%s client=%s effect=closed reason=\"the client speaks "
+                    "TLS, and this port speaks %s\"",
+                    port->options.name, client, port->options.door->protocol);
+        caller_end(caller);
     }
 }
 

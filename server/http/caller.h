@@ -28,6 +28,7 @@ struct caller {
     bool is_served;   /* its request has arrived, so it does not count as silent */
     bool is_too_soon; /* it is beyond connection_creation_rate, and ends after one answer */
     bool is_excess;   /* its address had all the connections that it may have */
+    bool has_spoken;  /* its first bytes have been seen */
     bool has_hung_up;
     bool is_end_untold; /* the library may not know that it has hung up */
     TAILQ_ENTRY(caller) link;
@@ -45,6 +46,9 @@ void caller_free(struct caller *caller);
 void caller_give_time(struct caller *caller, bool is_served);
 /* Closes the connection. Its desk frees it later. */
 void caller_end(struct caller *caller);
+/* Closes the connection if it begins with TLS at a port without it. The library would wait for the
+ * end of a line. Call this before each run of the desk. */
+void caller_refuse_tls(struct caller *caller);
 /* Makes the library notice that the client has hung up. Call this after each run of the desk. */
 void caller_tell_end(struct caller *caller);
 

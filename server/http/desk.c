@@ -62,9 +62,10 @@ static void hide_query(const char *target)
 static void *on_target(void *ctx, const char *target, struct MHD_Connection *connection)
 {
     (void)ctx;
-    struct exchange *exchange = exchange_new(
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context,
-        target);
+    struct caller *caller =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    struct exchange *exchange = exchange_new(caller, target);
+    caller->has_spoken = true;
     hide_query(target);
     return exchange;
 }
@@ -234,6 +235,10 @@ void desk_run_next(struct port *port)
     }
     TAILQ_REMOVE(&port->busy_desks, desk, busy_link);
     desk->is_busy = false;
+    for (struct caller *caller = LIST_FIRST(&desk->callers); caller != NULL;
+         caller = LIST_NEXT(caller, desk_link)) {
+        caller_refuse_tls(caller);
+    }
     ensure(MHD_run(desk->daemon) == MHD_YES);
     for (struct caller *caller = LIST_FIRST(&desk->callers); caller != NULL;
          caller = LIST_NEXT(caller, desk_link)) {

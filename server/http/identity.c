@@ -131,7 +131,7 @@ static void end_wait(struct exchange *exchange)
 {
     LIST_REMOVE(exchange, login_link);
     exchange->port->logins_count--;
-    exchange->caller->quota->logins_count--;
+    exchange->caller->quota->crowd->logins_count--;
     exchange->login = NULL;
     exchange->is_suspended = false;
     caller_resume(exchange->caller);
@@ -157,7 +157,7 @@ static bool may_wait(const struct exchange *exchange)
 {
     size_t most = exchange->port->options.connections_max * HTTP_LOGINS_PERCENT;
     return exchange->port->logins_count * 100 < most &&
-           exchange->caller->quota->logins_count * 200 < most;
+           exchange->caller->quota->crowd->logins_count * 200 < most;
 }
 
 static void check(struct exchange *exchange, const struct login_claim *claim)
@@ -177,7 +177,7 @@ static void check(struct exchange *exchange, const struct login_claim *claim)
                                       on_checked, exchange);
         LIST_INSERT_HEAD(&exchange->port->logging_in, exchange, login_link);
         exchange->port->logins_count++;
-        exchange->caller->quota->logins_count++;
+        exchange->caller->quota->crowd->logins_count++;
         exchange->is_suspended = true;
     }
 }

@@ -167,6 +167,12 @@ void incoming_body(struct exchange *exchange, const char *data, size_t len)
         refuse_body(exchange);
         return;
     }
+    if (!route_has_body(exchange->route)) { /* a probe needs no login, so it must hold no memory */
+        answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
+                     "A request with the method %s must not have a body here.",
+                     exchange->route->method);
+        return;
+    }
     buf_append(&exchange->body, data, len);
     if (!exchange_charge(exchange)) {
         refusal_by_memory(exchange);
@@ -193,11 +199,8 @@ static void serve(struct exchange *exchange)
 {
     const struct route *route = exchange->route;
     bool is_local = route->kind == ROUTE_LOCAL || route->kind == ROUTE_UPLOAD;
-    if (exchange->body.len > 0 && !route_has_body(route)) {
-        answer_error(exchange, MHD_HTTP_BAD_REQUEST, KAFKA_INVALID_REQUEST,
-                     "A request with the method %s must not have a body here.", route->method);
-    } else if ((!is_local && !exchange->query.is_stale && refusal_by_follower(exchange)) ||
-               identity_has_ended(exchange) || clearance_refuse_route(exchange)) {
+    if ((!is_local && !exchange->query.is_stale && refusal_by_follower(exchange)) ||
+        identity_has_ended(exchange) || clearance_refuse_route(exchange)) {
         return;
     } else if (is_local) {
         route->show(exchange, NULL);

@@ -20,6 +20,9 @@ enum {
      * If it has more handshakes than that under way, further ones wait behind those of others. */
     HTTP_SHAKING_MS = 2000,
     HTTP_FEW_CONNECTIONS = 4,
+    /* At a port with TLS or logins, such an address gets less than HTTP_SILENT_MS if the
+     * connections that wait in the kernel could not all have their turn in this time. */
+    HTTP_BACKLOG_MS = 500,
     /* The part of a port's connections that may wait for the check of a password or a token. One
      * address gets half of that. Further such requests are answered with status 503. */
     HTTP_LOGINS_PERCENT = 50,

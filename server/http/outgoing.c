@@ -55,6 +55,17 @@ static void add_challenges(struct MHD_Response *response, const struct config_do
     }
 }
 
+/* While the port is full, only a beat keeps its connection. Otherwise anybody could keep all of
+ * them with a probe now and then, and nobody else would come in. */
+static bool is_last(const struct exchange *exchange)
+{
+    bool is_beat = exchange->status < MHD_HTTP_BAD_REQUEST && exchange->route != NULL &&
+                   exchange->route->kind == ROUTE_BEAT;
+    return exchange->caller->is_excess || exchange->caller->is_too_soon ||
+           exchange->server->stop_phase != STOP_RUNNING ||
+           (!exchange->port->is_accepting && !is_beat);
+}
+
 bool outgoing_queue(struct exchange *exchange)
 {
     if (!exchange_charge(exchange) && exchange->text.len > HTTP_PIECE_BYTES) {
@@ -89,8 +100,7 @@ bool outgoing_queue(struct exchange *exchange)
         snprintf(seconds, sizeof seconds, "%d", exchange->call.throttle_ms / 1000 + 1);
         MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, seconds);
     }
-    if (exchange->caller->is_excess || exchange->caller->is_too_soon ||
-        exchange->server->stop_phase != STOP_RUNNING) {
+    if (is_last(exchange)) {
         MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
     MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");

@@ -1,6 +1,8 @@
 #include "server/http/port.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -91,22 +93,50 @@ static void accept_some(struct port_source *source)
     }
 }
 
+/* How long a connection of a crowd may be silent while the port is full. */
+static int64_t crowd_ms_of(const struct port *port)
+{
+    struct tcp_info info; /* of a listening socket, tcpi_unacked counts the connections that wait */
+    socklen_t len = sizeof info;
+    if (!(port->options.door->has_tls || port->options.door->has_sasl) ||
+        getsockopt(port->fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0) {
+        return HTTP_SILENT_MS;
+    }
+    size_t ms = 1 + HTTP_BACKLOG_MS * port->options.connections_max / (info.tcpi_unacked + 1);
+    return ms < HTTP_SILENT_MS ? (int64_t)ms : HTTP_SILENT_MS;
+}
+
+/* A stranger counts as silent even if an answer waits for it, since it may never read that. */
+static bool must_give_way(const struct caller *caller, int64_t age_ms)
+{
+    if (caller->is_served && (caller->user != NULL || !caller->port->options.door->has_sasl)) {
+        return false;
+    }
+    return caller->quota->crowd->conns_count > HTTP_FEW_CONNECTIONS ||
+           age_ms >= (caller->tunnel != NULL ? HTTP_SHAKING_MS : HTTP_SILENT_MS);
+}
+
 /* Silent connections must not keep a health probe out. So while all are in use, those whose request
- * has not arrived have only HTTP_SILENT_MS. */
+ * has not arrived have little time. */
 static void end_late(struct port *port)
 {
+    int64_t crowd_ms = crowd_ms_of(port);
+    if (is_full(port) && crowd_ms < HTTP_SILENT_MS) {
+        log_limited(&port->floods, LOG_LEVEL_WARN,
+                    "crowd_hurried listener=%s silent_ms=%d reason=\"the port is full, and many "
+                    "connections wait\"",
+                    port->options.name, (int)crowd_ms);
+    }
     struct caller *next = TAILQ_FIRST(&port->timed);
     for (int closed = 0; next != NULL && closed < CLOSES_AT_ONCE;) {
         struct caller *caller = next;
         int64_t age_ms = now_of(port) - caller->since_ms;
         bool is_late = age_ms >= port->options.timeout_ms;
-        if (!is_late && (!is_full(port) || age_ms < HTTP_SILENT_MS)) {
+        if (!is_late && (!is_full(port) || age_ms < crowd_ms)) {
             return;
         }
         next = TAILQ_NEXT(caller, link);
-        bool may_shake = caller->tunnel != NULL && age_ms < HTTP_SHAKING_MS &&
-                         caller->quota->conns_count <= HTTP_FEW_CONNECTIONS;
-        if (is_late || (!caller->is_served && !may_shake)) {
+        if (is_late || must_give_way(caller, age_ms)) {
             ++*(is_late ? &port->counters.limit_time : &port->counters.limit_silent);
             caller_end(caller);
             closed++;
@@ -123,7 +153,7 @@ static void set_alarm(struct port *port)
         alarm_ask(&port->alarm, due_ms > now_of(port) ? due_ms : now_of(port) + 1);
     }
     if (!port->is_accepting) {
-        alarm_ask(&port->alarm, now_of(port) + HTTP_SILENT_MS);
+        alarm_ask(&port->alarm, now_of(port) + crowd_ms_of(port));
     }
 }
 
@@ -241,6 +271,7 @@ void port_close(struct port *port)
     buf_close(&port->scratch);
     ensure(port->conns_count == 0);
     table_close(&port->quotas);
+    table_close(&port->crowds);
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);
     uv_close((uv_handle_t *)&port->gathering, NULL);

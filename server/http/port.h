@@ -102,16 +102,18 @@ struct port {
     struct tokens tokens;
     TAILQ_HEAD(, caller) timed; /* in the order in which their time ends */
     struct table quotas;        /* by address */
+    struct table crowds;        /* by network */
     size_t conns_count;
     size_t held_count;   /* requests that had to wait, until their answer has left */
     size_t queued_bytes; /* of large requests and answers */
     struct port_counters counters;
     struct log_rate complaints; /* limits the lines that pass on the library's complaints */
     struct log_rate limits;
+    struct log_rate floods;
     struct log_rate hosts;
     struct log_rate wrong_logins;
-    struct log_rate in_clear;
-    struct log_rate strays; /* requests that have not reached their route */
+    struct log_rate in_clear; /* and the opposite: TLS at a port without it */
+    struct log_rate strays;   /* requests that have not reached their route */
 };
 
 /* Takes over [fd], which listen_open() has given. [port] must live until the loop has ended. */

@@ -4,13 +4,20 @@
 
 #include "server/http/port.h"
 
-struct quota {
-    struct address address;
-    size_t conns_count;   /* that are served */
-    size_t excess_count;  /* further connections, which only wait for their refusal */
+/* What all addresses of a network (rpc/network.h) have. */
+struct quota_crowd {
+    struct address network;
+    size_t conns_count;
     size_t shaking_count; /* handshakes of TLS that have begun and not ended */
     size_t logins_count;  /* its part of port.logins_count */
-    size_t queued_bytes;  /* its part of port.queued_bytes */
+};
+
+struct quota {
+    struct address address;
+    size_t conns_count;  /* that are served */
+    size_t excess_count; /* further connections, which only wait for their refusal */
+    size_t queued_bytes; /* its part of port.queued_bytes */
+    struct quota_crowd *crowd;
 };
 
 /* Whether the port may keep one more connection of the address, if only to refuse its request. */

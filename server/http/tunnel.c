@@ -69,7 +69,7 @@ static struct tls_door *door_of(const struct port *port)
 static void begin_session(struct tunnel *tunnel)
 {
     tunnel->session = tls_doors_accept(door_of(tunnel->caller->port), on_stepped, tunnel);
-    if (tunnel->caller->quota->shaking_count++ >= HTTP_FEW_CONNECTIONS) {
+    if (tunnel->caller->quota->crowd->shaking_count++ >= HTTP_FEW_CONNECTIONS) {
         tls_session_set_crowded(tunnel->session);
     }
     SSL *ssl = tls_session_ssl(tunnel->session);
@@ -84,7 +84,7 @@ static void count_handshake(struct tunnel *tunnel)
     address_format(&caller->quota->address, client);
     tls_doors_count(door_of(caller->port), tunnel->session, client);
     tunnel->is_counted = true;
-    caller->quota->shaking_count--;
+    caller->quota->crowd->shaking_count--;
     if (tls_session_state(tunnel->session) == TLS_FAILED) {
         audit_log_write(
             &(struct audit_event){.kind = AUDIT_LOGIN,
@@ -193,7 +193,7 @@ static bool has_work(const struct tunnel *tunnel)
 static void free_tunnel(struct tunnel *tunnel)
 {
     if (tunnel->session != NULL) {
-        tunnel->caller->quota->shaking_count -= !tunnel->is_counted;
+        tunnel->caller->quota->crowd->shaking_count -= !tunnel->is_counted;
         tls_session_free(tunnel->session);
     }
     tunnel_end_close(&tunnel->client);

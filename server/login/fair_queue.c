@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "rpc/network.h"
 #include "server/core/store/editions.h"
 #include "server/core/store/key.h"
 
@@ -38,9 +39,9 @@ void fair_queue_push(struct fair_queue *queue,
                      const uint8_t address[PRINCIPAL_ADDRESS_BYTES],
                      struct fair_place *place)
 {
-    static const uint8_t mapped[] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-    uint8_t key[PRINCIPAL_ADDRESS_BYTES] = {0};
-    memcpy(key, address, memcmp(address, mapped, sizeof mapped) == 0 ? sizeof key : sizeof key / 2);
+    uint8_t key[PRINCIPAL_ADDRESS_BYTES];
+    memcpy(key, address, sizeof key);
+    network_from_address(key);
     struct fair_line *line = table_find(&queue->by_address, hash_of(key), has_address, key);
     if (line == NULL) {
         line = memory_new(sizeof *line);

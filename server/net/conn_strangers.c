@@ -4,11 +4,12 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "rpc/network.h"
 #include "server/core/store/key.h"
 
-/* The strangers of one address. */
+/* The strangers of one network. */
 struct conn_clan {
-    struct address address;
+    struct address network;
     struct conn_queue conns; /* the oldest first */
     int64_t count;
     struct deadline rank; /* The heap of deadlines sorts clans: a larger one is due earlier. */
@@ -19,15 +20,16 @@ static uint64_t hash_of(const struct address *address)
     return key_hash(span_of(address->bytes, sizeof address->bytes));
 }
 
-static bool has_address(const void *clan, const void *address)
+static bool has_network(const void *clan, const void *network)
 {
-    return memcmp(&((const struct conn_clan *)clan)->address, address, sizeof(struct address)) == 0;
+    return memcmp(&((const struct conn_clan *)clan)->network, network, sizeof(struct address)) == 0;
 }
 
 static struct conn_clan *find(const struct conn *conn)
 {
-    return table_find(&conn->conns->strangers.clans, hash_of(&conn->address), has_address,
-                      &conn->address);
+    struct address network = conn->address;
+    network_from_address(network.bytes);
+    return table_find(&conn->conns->strangers.clans, hash_of(&network), has_network, &network);
 }
 
 static void rank(struct conns_strangers *strangers, struct conn_clan *clan)
@@ -48,10 +50,11 @@ void conn_strangers_enter(struct conn *conn)
     if (clan == NULL) {
         clan = calloc(1, sizeof *clan);
         ensure(clan != NULL);
-        clan->address = conn->address;
+        clan->network = conn->address;
+        network_from_address(clan->network.bytes);
         TAILQ_INIT(&clan->conns);
         deadline_init(&clan->rank, on_largest);
-        table_put(&strangers->clans, hash_of(&clan->address), clan);
+        table_put(&strangers->clans, hash_of(&clan->network), clan);
     }
     conn->clan = clan;
     conn->accepted_ms = (int64_t)uv_now(conn->conns->loop);
@@ -78,7 +81,7 @@ void conn_strangers_leave(struct conn *conn)
         return;
     }
     deadline_clear(&strangers->ranks, &clan->rank);
-    table_remove(&strangers->clans, hash_of(&clan->address), clan);
+    table_remove(&strangers->clans, hash_of(&clan->network), clan);
     free(clan);
 }
 
@@ -90,7 +93,11 @@ bool conn_strangers_is_in_crowd(const struct conn *conn)
 struct conn *conn_strangers_neighbour(const struct conn *conn)
 {
     struct conn_clan *clan = find(conn);
-    return clan == NULL ? NULL : TAILQ_FIRST(&clan->conns);
+    struct conn *other = clan == NULL ? NULL : TAILQ_FIRST(&clan->conns);
+    while (other != NULL && memcmp(&other->address, &conn->address, sizeof conn->address) != 0) {
+        other = TAILQ_NEXT(other, in_clan);
+    }
+    return other;
 }
 
 struct conn *conn_strangers_worst(struct conns *conns)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "rpc/network.h"
 #include "server/core/store/key.h"
 
 /* An event with its repeats, or a source with its omitted events. */
@@ -26,18 +27,30 @@ static uint64_t add_name(uint64_t hash, struct span name)
     return key_hash_pair(hash, key_hash(name.len == 0 ? SPAN_EMPTY : name));
 }
 
-static uint64_t hash_of_source(const struct principal *who)
+static uint64_t hash_of_who(const struct principal *who)
 {
     return who == NULL ? 1
                        : add_name(key_hash(span_of(who->address, sizeof who->address)), who->name);
 }
 
-static uint64_t hash_of_event(uint64_t source, const struct audit_event *event)
+/* Strangers count by network, or one of them could use up the sources and hide all others. */
+static uint64_t hash_of_source(const struct principal *who)
+{
+    if (who == NULL || principal_is_user(who)) {
+        return hash_of_who(who);
+    }
+    uint8_t network[NETWORK_BYTES];
+    memcpy(network, who->address, sizeof network);
+    network_from_address(network);
+    return key_hash(span_of(network, sizeof network));
+}
+
+static uint64_t hash_of_event(uint64_t who, const struct audit_event *event)
 {
     struct span names[] = {event->claimed, event->door, event->action, event->resource_type,
                            event->resource};
-    uint64_t hash = key_hash_pair(source, (uint64_t)(uint16_t)event->error << 16 |
-                                              (uint64_t)event->kind << 8 | event->outcome);
+    uint64_t hash = key_hash_pair(
+        who, (uint64_t)(uint16_t)event->error << 16 | (uint64_t)event->kind << 8 | event->outcome);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         hash = add_name(hash, names[i]);
     }
@@ -105,7 +118,7 @@ static struct audit_fold *source_of(struct audit_folds *folds,
 
 bool audit_folds_pass(struct audit_folds *folds, const struct audit_event *event, int64_t now_ms)
 {
-    uint64_t hash = hash_of_event(hash_of_source(event->who), event);
+    uint64_t hash = hash_of_event(hash_of_who(event->who), event);
     struct audit_fold *fold = find(folds, hash);
     if (fold != NULL) {
         fold->count++;

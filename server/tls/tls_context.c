@@ -221,8 +221,6 @@ static bool ask_clients(struct making *m)
         SSL_CTX_set_verify(m->context,
                            SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                            NULL);
-    } else if (strcasecmp(asks, "none") != 0) {
-        return fail(m, "ssl.client.auth=%.60s: must be none, requested or required", asks);
     }
     char wrong[400];
     struct naming *naming = calloc(1, sizeof *naming);

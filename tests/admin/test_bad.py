@@ -95,7 +95,8 @@ class Bad(ask.AdminTest):
         self.refused("GET", "/livez", 413, "admin.request.max.bytes", b"x" * (BODY_BYTES + 1))
         for size, status in ((BODY_BYTES, b"400"), (BODY_BYTES + 1, b"413")):
             one = self.dial()
-            one.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
+            one.sendall(b"POST /v1/topics HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n"
+                        b"Content-Type: application/json\r\n\r\n")
             for _ in range(size):
                 one.sendall(b"1\r\nx\r\n")
             one.sendall(b"0\r\n\r\n")

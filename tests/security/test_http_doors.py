@@ -67,7 +67,13 @@ class Logins(doors.Case):
                 self.send("GET", "/node", context=self.ca.context(certificate))
 
         config = self.cluster.config(1)
-        config.write_text(config.read_text().replace("auth=required", "auth=require"))
+        text = config.read_text()
+        config.write_text(text.replace("auth=required", "auth=require"))
+        os.kill(self.cluster.pid(1), signal.SIGHUP)
+        self.wait_log(self.cluster, 1, 'reload_refused reason="TLS of admin: ssl.client.auth='
+                                       "require: must be none, requested or required")
+        config.write_text(text.replace("auth=required", "auth=none")
+                          + "listener.name.admin.ssl.keystore.location=/nowhere\n")
         os.kill(self.cluster.pid(1), signal.SIGHUP)
         self.wait_log(self.cluster, 1, "certificate_refused listener=admin")
         self.assertEqual(self.send("GET", "/node").status, 401, "a mistake has opened the port")
@@ -165,6 +171,40 @@ class Tunnels(doors.Case):
         for i in range(40):
             self.dial("127.0.0.2").sendall((hello, hello[:9], b"", b"\x16" * 99)[i % 4])
         self.assertEqual(self.send("GET", "/livez").status, 200)
+
+    def test_probes_cannot_keep_a_full_port(self):
+        self.begin(settings={"admin.max.connections": 1})
+        self.assertEqual(self.send("GET", "/livez").headers["Connection"], "close")
+        self.assertIsNone(self.send("GET", "/readyz", door="workers").headers["Connection"])
+
+    def test_a_long_backlog_shortens_the_time_of_a_crowd(self):
+        self.begin(settings={"admin.max.connections": 5})
+        self.cluster.kill(1, signal.SIGSTOP)
+        for _ in range(100):
+            self.dial("127.0.0.2")
+        self.cluster.kill(1, signal.SIGCONT)
+        self.wait_log(self.cluster, 1, "crowd_hurried listener=admin")
+        self.assertEqual(self.send("GET", "/livez").status, 200)
+
+    def test_the_body_of_a_probe_holds_no_memory(self):
+        """A body that was kept would be refused for the memory, with 429 or 503."""
+        self.begin(settings={"workers.queued.max.bytes": 65536})
+        head = b"GET /readyz HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"
+        crowd = [self.enterContext(socket.create_connection(
+            ("127.0.0.1", self.port("workers")), timing.REPLY_S)) for _ in range(3)]
+        for piece in head, *[bytes(100_000)] * 10:
+            for sock in crowd:
+                sock.sendall(piece)
+            self.send("GET", "/readyz", door="workers")
+        self.assertEqual([int(sock.recv(12)[9:]) for sock in crowd], [400] * 3)
+
+    def test_tls_at_a_port_without_it(self):
+        self.begin(settings={"workers.security.protocol": "PLAINTEXT"})
+        self.cluster.kill(1, signal.SIGSTOP)  # so the bytes are there when the node first looks
+        sock = self.enterContext(socket.create_connection(("127.0.0.1", self.port("workers"))))
+        sock.sendall(b"\x16\x03\x01\x02\x00")
+        self.cluster.kill(1, signal.SIGCONT)
+        self.wait_log(self.cluster, 1, "tls_unexpected listener=workers client=/127.0.0.1")
 
     def test_logins_that_wait_get_only_a_part_of_the_port(self):
         self.begin(settings={"admin.max.connections": 8,

@@ -78,7 +78,6 @@ class Stores(TlsTest):
             ({"truststore.location": certificates.Authority(self.keys, days=-1).cert},
              "all its certificates have expired"),
             ({"client.auth": "required", "truststore.location": ""}, "set ssl.truststore.location"),
-            ({"client.auth": "true"}, "must be none, requested or required"),
             ({"enabled.protocols": "TLSv1.1,TLSv1.2"}, "older versions are not safe"),
             ({"cipher.suites": "TLS_RSA_WITH_NULL_SHA"}, '"TLS_RSA_WITH_NULL_SHA" is unknown'),
             ({"cipher.suites": "TLS_AES_128_GCM_SHA256", "enabled.protocols": "TLSv1.2"},

@@ -55,6 +55,19 @@ Test(audit, a_flood_uses_up_only_the_part_of_its_source)
     cr_assert_eq(omitted, 7);
 }
 
+Test(audit, the_strangers_of_an_ipv6_network_are_one_source)
+{
+    struct principal who = {.name = SPAN_LITERAL(PRINCIPAL_ANONYMOUS), .address = {0xfd}};
+    struct audit_event event = {.outcome = AUDIT_FAILED, .who = &who};
+    for (int host = 0; host <= AUDIT_FOLDS_PER_SOURCE; host++) {
+        who.address[8] = (uint8_t)host;
+        cr_assert_eq(audit_folds_pass(&folds, &event, 0), host < AUDIT_FOLDS_PER_SOURCE);
+    }
+    who.address[7] = 1;
+    cr_assert(audit_folds_pass(&folds, &event, 0));
+    end_until(INT64_MAX);
+}
+
 Test(audit, many_sources_keep_their_first_event_and_the_rest_is_counted)
 {
     for (int address = 0; address < AUDIT_SOURCES + 3; address++) {

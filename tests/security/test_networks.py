@@ -1,0 +1,86 @@
+"""All addresses of an IPv6 network are one crowd. The tests run in a network namespace, where any
+address is theirs, and are skipped on a machine that gives them none."""
+
+import os
+import select
+import socket
+import subprocess
+import sys
+import unittest
+
+import doors
+from doors import basic
+
+import timing
+
+INSIDE = "ROSTER_TEST_NAMESPACE"
+ENTER = ["unshare", "--map-root-user", "--net", "sh", "-c", 'PATH=$PATH:/usr/sbin:/sbin && '
+         'ip link set lo up && ip -6 route add local fd00::/16 dev lo && exec "$@"', "sh"]
+FREEBIND = 15
+PEERS_PENDING_MAX = 64
+
+
+class Outside(unittest.TestCase):
+    def test_in_a_namespace(self):
+        if subprocess.run([*ENTER, "true"], check=False).returncode != 0:
+            self.skipTest("there is no network namespace with IPv6")
+        subprocess.run([*ENTER, sys.executable, "-W", "ignore", "-m", "unittest", "-v", __name__],
+                       env={**os.environ, INSIDE: "1"}, check=True)
+
+
+class Inside(doors.Case):
+    def dial(self, port, source):
+        sock = self.enterContext(socket.socket(socket.AF_INET6))
+        sock.settimeout(timing.REPLY_S)
+        sock.setsockopt(socket.IPPROTO_IP, FREEBIND, 1)
+        sock.bind((source, 0))
+        sock.connect(("::1", port))
+        return sock
+
+    def open(self, n=1, **settings):
+        self.prepare(n)
+        self.node, cluster = 1, self.cluster
+        cluster.reconfigure({
+            "listeners": f"SSL://[::1]:{cluster.ports[1]}",
+            "advertised.listeners": f"SSL://localhost:{cluster.ports[1]}",
+            "admin.listen": f":{self.port()}", "connections.max.unauthenticated.ms": 600_000,
+            "cluster.nodes": ",".join(f"{i}@[::1]:{cluster.peer_ports[i]}" for i in cluster.ids),
+            **settings})
+        cluster.spawn(1)
+        self.wait_log(cluster, 1, "listening listener=workers")
+
+    def assert_crowd_gives_way(self, port, places):
+        early = self.dial(port, "fd00:0:0:2::1")
+        crowd = [self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(places)]
+        self.assertEqual(select.select([early, *crowd], [], [], timing.REPLY_S)[0], crowd[:1])
+
+    def test_a_listener(self):
+        self.open(**{"max.connections.unauthenticated": 6})
+        self.assert_crowd_gives_way(self.cluster.ports[1], 6)
+
+    def test_an_address_at_its_limit_loses_its_own_stranger(self):
+        self.open(**{"max.connections.per.ip": 1})
+        socks = [self.dial(self.cluster.ports[1], f"fd00::{i}") for i in (1, 2, 2)]
+        self.assertEqual(select.select(socks, [], [], timing.REPLY_S)[0], socks[1:2])
+
+    def test_the_port_for_peers(self):
+        self.open(2)
+        port = self.cluster.peer_ports[1]
+        socks = [self.dial(port, "fd00:0:0:2::1"),
+                 *(self.dial(port, f"fd00:0:0:1:{i:x}::1") for i in range(PEERS_PENDING_MAX))]
+        self.wait_log(self.cluster, 1, "raftlog_peer_refused")
+        self.assertIn(socks[1].getsockname()[0], self.cluster.log(1).read_text())
+
+    def test_logins_at_an_http_port(self):
+        self.open(**{"admin.max.connections": 16, "admin.security.protocol": "SASL_PLAINTEXT",
+                     "connection.failed.authentication.delay.ms": 3000})
+        self.wait(lambda: doors.ask.send(self.port(), "GET", "/readyz").status == 200, 20, "ready")
+        crowd = [self.dial(self.port(), f"fd00::{i + 1}") for i in range(5)]
+        for sock in crowd:
+            sock.sendall(
+                f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('bob', 'x')}\r\n\r\n".encode())
+        self.assertEqual(sorted(int(sock.recv(12)[9:]) for sock in crowd), [401] * 4 + [503])
+
+
+def load_tests(loader, *_):
+    return loader.loadTestsFromTestCase(Inside if INSIDE in os.environ else Outside)
