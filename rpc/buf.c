@@ -3,23 +3,13 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
-#include "rpc/sanitizer.h"
 
-enum { CAP_MIN = 64, CAP_MAPPED = 2 << 20, CAP_BEYOND_HEAP = 256 << 20 };
+enum { CAP_MIN = 64 };
 
 void buf_close(struct buf *buf)
 {
     free(buf->data);
     *buf = BUF_EMPTY;
-}
-
-/* A block with a mapping of its own grows without a copy. But malloc() prefers a hole in its heap,
- * and realloc() would later copy many megabytes out of that in one turn. No hole is as large as
- * this, and the block keeps its mapping when it is cut to size. */
-static void leave_heap(struct buf *buf)
-{
-    uint8_t *data = HAS_ASAN ? NULL : realloc(buf->data, CAP_BEYOND_HEAP);
-    buf->data = data == NULL ? buf->data : data;
 }
 
 void buf_grow(struct buf *buf, size_t more)
@@ -28,9 +18,6 @@ void buf_grow(struct buf *buf, size_t more)
     size_t cap = buf->cap < CAP_MIN ? CAP_MIN : buf->cap;
     while (cap <= buf->len + more) {
         cap *= 2;
-    }
-    if (buf->cap <= CAP_MAPPED && cap > CAP_MAPPED) {
-        leave_heap(buf);
     }
     uint8_t *data = realloc(buf->data, cap);
     ensure(data != NULL);
