@@ -29,7 +29,7 @@ struct errand {
 };
 
 /* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */
-static void bill(struct dispatch *dispatch, struct quotas_share share, int64_t began_us)
+static inline void bill(struct dispatch *dispatch, struct quotas_share share, int64_t began_us)
 {
     if (share.value > 0) {
         meter_charge(&dispatch->meter, share, clock_monotonic_us() - began_us,

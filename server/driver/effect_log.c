@@ -79,8 +79,3 @@ void effect_log_write(struct effect_log *log, int64_t now_ms, const struct effec
         log_batch_add(&log->batch, level, suppressed, effect->line);
     }
 }
-
-void effect_log_flush(struct effect_log *log)
-{
-    log_batch_write(&log->batch);
-}

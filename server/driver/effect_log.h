@@ -32,7 +32,14 @@ void effect_log_init(struct effect_log *log);
 /* Writes the line, unless there have been too many of its name. It may wait for further lines until
  * effect_log_flush(). */
 void effect_log_write(struct effect_log *log, int64_t now_ms, const struct effect *effect);
-void effect_log_flush(struct effect_log *log);
+
+/* Each reply calls this, and few have a line before them. */
+static inline void effect_log_flush(struct effect_log *log)
+{
+    if (log->batch.lines > 0) {
+        log_batch_write(&log->batch);
+    }
+}
 
 /* Makes the decision of effect_log_write() without writing. [*suppressed]: how many lines of this
  * name were left out before. */

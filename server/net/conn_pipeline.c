@@ -57,7 +57,8 @@ static void begin(struct conn *conn)
     conn->begun++;
     conn->todo = request->next;
     request->state = REQUEST_RUNNING;
-    if (conn_user_admits(conn)) {
+    bool may_be_user = conn->door->has_tls || conn->door->has_sasl;
+    if (!may_be_user || conn_user_admits(conn)) {
         conns->events.request(conns->events_ctx, request);
     } else {
         conn_reply_refuse(request);

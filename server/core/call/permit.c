@@ -76,6 +76,6 @@ bool permit_row_is_given(const struct coordinator *c, const struct call *call)
 bool permit_row_refuses(struct coordinator *c, struct call *call)
 {
     const struct call_need *need = &call->kind->need;
-    return !need->is_left &&
+    return access_is_on(&c->access) && !need->is_left &&
            permit_refuses(c, call, need->operation, need->resource, name_of(call));
 }
