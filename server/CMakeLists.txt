@@ -87,7 +87,7 @@ add_library(shell STATIC
 target_link_libraries(shell PUBLIC tls local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
 
 # The part of the daemon that needs OpenSSL's TLS and threads. Simulated nodes use neither.
-find_package(Threads REQUIRED)
+find_package(Threads REQUIRED GLOBAL)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
 add_library(tls STATIC
     system/spool.c
