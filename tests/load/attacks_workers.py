@@ -93,9 +93,9 @@ def _(e, measured):
             at_once(Worker.leave, workers)
 
 
-@attack("workers", f"GET {OWNERS}, of 100,000 shards", is_sliced=True)
+@attack("workers", f"GET {OWNERS}, of 90,000 shards", is_sliced=True)
 def _(e, measured):
-    with crew(e, 1, e.width) as (one,), measured():
+    with crew(e, 1, e.part(90_000)) as (one,), measured():
         at_once(lambda _: ask(e, "GET", OWNERS.format(**one.who)), range(AT_ONCE))
 
 
