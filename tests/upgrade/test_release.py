@@ -18,7 +18,7 @@ from stand_in import StandIn  # noqa: E402
 from test_ctl import rosterctl  # noqa: E402
 from test_work import ALONE_S, Copies, journal, now as uptime  # noqa: E402
 
-RELEASED_LEVEL, PRESENT_LEVEL = 0, 4
+RELEASED_LEVEL, PRESENT_LEVEL = 0, 5
 KAFKA_PORT, GATEWAY_PORTS, LEADER_NOT_AVAILABLE = 31180, "31190-31191", 5
 SMALL_LOG = {"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 4096}
 

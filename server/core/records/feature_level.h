@@ -6,11 +6,12 @@
 
 enum feature_level {
     FEATURE_LEVEL_FIRST = 0,
-    FEATURE_LEVEL_ERAS = 1,                        /* the set of nodes may change */
-    FEATURE_LEVEL_WORKERS = 2,                     /* workers over HTTP, and named shards */
-    FEATURE_LEVEL_ACCESS = 3,                      /* users, ACLs and quotas */
-    FEATURE_LEVEL_GATEWAY = 4,                     /* the facts of a Kafka cluster behind Roster */
-    FEATURE_LEVEL_HIGHEST = FEATURE_LEVEL_GATEWAY, /* that this build supports */
+    FEATURE_LEVEL_ERAS = 1,    /* the set of nodes may change */
+    FEATURE_LEVEL_WORKERS = 2, /* workers over HTTP, and named shards */
+    FEATURE_LEVEL_ACCESS = 3,  /* users, ACLs and quotas */
+    FEATURE_LEVEL_GATEWAY = 4, /* the facts of a Kafka cluster behind Roster */
+    FEATURE_LEVEL_SLICES = 5,  /* large changes go to the log in further kinds of chunks */
+    FEATURE_LEVEL_HIGHEST = FEATURE_LEVEL_SLICES, /* that this build supports */
 };
 
 #endif
