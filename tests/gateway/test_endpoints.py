@@ -120,6 +120,13 @@ class Case(unittest.TestCase):
         self.assertTrue(is_closed(client))
         self.node.wait_logged(1, *words)
 
+    def assert_reset(self, broker):
+        """Reads below TLS, since Python's ssl takes a reset for an orderly end."""
+        with self.assertRaises(ConnectionResetError):
+            client = self.connect(broker)
+            while socket.socket.recv(client.socket, 4096):
+                pass
+
 
 class Plain(Case):
     @classmethod
@@ -285,9 +292,13 @@ class Plain(Case):
 
         broker.stop()
         self.assertTrue(is_closed(client))
-        client = self.connect(3)
-        apis.send(client, "ApiVersions", 0)
-        self.assertTrue(is_closed(client))
+        self.assert_reset(3)
+
+        for count, host in enumerate(("no..name", broker.host), 2):
+            broker.host = host
+            wait(lambda n=count: len(self.node.logged(1, "endpoint_redirected broker=3")) == n,
+                 "the node does not notice the new host")
+            self.assert_reset(3)
 
         # The next broker gets its port, and none of its connections.
         broker.start()
@@ -484,8 +495,7 @@ class Secured(Case):
         good, self.kafka.tls = self.kafka.tls, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.kafka.tls.load_cert_chain(self.own.pem)
         try:
-            with self.assertRaises(OSError):
-                self.logged_in()
+            self.assert_reset(1)
         finally:
             self.kafka.tls = good
         self.node.wait_logged(1, "kafka_trouble kind=tls", "mismatch")

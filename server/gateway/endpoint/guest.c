@@ -115,6 +115,7 @@ static void destroy(struct guest *guest)
     struct endpoints *endpoints = endpoints_of(guest);
     if (guest->pair == NULL) {
         lookup_cancel(&guest->lookup);
+        side_reset_at_close(guest->fd); /* pair.h says why */
         close(guest->fd);
     } else {
         guest->carrier->guests--;

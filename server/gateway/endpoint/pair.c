@@ -44,10 +44,15 @@ void pair_end(struct pair *pair, enum pair_end end, const char *format, ...)
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     buf_append(&pair->why, text, strlen(text) + 1);
+    bool lacks_broker = pair->phase == PAIR_CALLING;
     pair->end = end;
     pair->phase = PAIR_ENDED;
     side_flush(&pair->client);
-    side_close(&pair->client);
+    if (lacks_broker) {
+        side_reset(&pair->client);
+    } else {
+        side_close(&pair->client);
+    }
     if (pair->broker.fd >= 0) {
         side_flush(&pair->broker);
         side_close(&pair->broker);

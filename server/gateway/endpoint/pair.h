@@ -4,9 +4,10 @@
  *   GREETING --> CALLING --> OPEN --> ENDED
  *
  * The client's TLS comes first, so that a stranger costs the broker nothing. The broker is called
- * before any request is read, so that the endpoint of a dead broker looks dead. If the client ends
- * its side, the broker gets all that was sent, and then the same end. If the broker ends, the
- * client gets all that was sent, and is closed. */
+ * before any request is read, so that the endpoint of a dead broker looks dead. Such an endpoint
+ * resets the connection: franz-go takes an orderly end before the first reply for a wrong setting,
+ * and fails its records. If the client ends its side, the broker gets all that was sent, and then
+ * the same end. If the broker ends, the client gets all that was sent, and is closed. */
 #ifndef SERVER_GATEWAY_ENDPOINT_PAIR_H
 #define SERVER_GATEWAY_ENDPOINT_PAIR_H
 

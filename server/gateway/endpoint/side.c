@@ -77,6 +77,21 @@ void side_close(struct side *side)
     side->fd = -1;
 }
 
+void side_reset_at_close(int fd)
+{
+    setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
+}
+
+void side_reset(struct side *side)
+{
+    if (side->tls != NULL) {
+        tls_session_free(side->tls);
+        side->tls = NULL;
+    }
+    side_reset_at_close(side->fd);
+    side_close(side);
+}
+
 /* ---- In ---- */
 
 static void decrypt(struct side *side, size_t len)

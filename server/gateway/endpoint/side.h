@@ -49,6 +49,10 @@ void side_secure(struct side *side, SSL *ssl, bool is_crowded);
 /* Says goodbye, if the socket takes that at once. closed() is called later in the turn; then the
  * side may be opened again. */
 void side_close(struct side *side);
+/* Like side_close(), but says no goodbye, and resets the connection. */
+void side_reset(struct side *side);
+/* Makes close() reset the connection, also of a socket that has no side yet. */
+void side_reset_at_close(int fd);
 
 /* Reads once, if the socket is readable. Returns the number of bytes from the socket. */
 size_t side_receive(struct side *side);
