@@ -3,7 +3,7 @@
  *
  * Version notes
  *   v3  the name and the version of the client's software. INVALID_REQUEST if their form is not
- *       the one of KIP-511
+ *       the one of KIP-511, POLICY_VIOLATION for a gateway of Roster's
  *   v5  the cluster and the node that the client wants to talk to (KIP-1242).
  *       REBOOTSTRAP_REQUIRED if they are others, INVALID_REQUEST if only one of them is named */
 #include "server/local/api_versions.h"
@@ -91,6 +91,8 @@ void api_versions_handle(const struct local_context *ctx,
     if (call->api_version >= 3 && (!is_software_text(request->client_software_name) ||
                                    !is_software_text(request->client_software_version))) {
         error = KAFKA_INVALID_REQUEST;
+    } else if (span_equal(request->client_software_name, API_VERSIONS_GATEWAY)) {
+        error = KAFKA_POLICY_VIOLATION;
     }
     if (error != KAFKA_NONE) {
         struct api_versions_response *response =

@@ -12,10 +12,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import apis
 from certificates import Authority, write
+from cluster import Cluster
 from stand_in import HANG_UP, HOST, SILENCE, InFront, StandIn, wait
 from stand_in_logins import token
 
-KAFKA_PORT, NODE_PORT = 31400, 31410
+KAFKA_PORT, NODE_PORT, OTHER_PORT = 31400, 31410, 30400
 NAME = "gate,way="
 USERS = {NAME: "secret"}
 LOGIN = {"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": NAME,
@@ -84,6 +85,10 @@ class Upstream(unittest.TestCase):
             (broker(3, ApiVersions=says(b"\0\0\0\4junk")), "kind=protocol", "no reply to"),
             (old, "kind=version"),
             ("nobody.invalid:9092", "kind=name"))
+
+    def test_no_roster_is_taken_for_kafka(self):
+        with Cluster(1, os.environ["ROSTERD"], OTHER_PORT) as other:
+            self.assert_troubles({}, (f"127.0.0.1:{other.ports[1]}", "kind=roster"))
 
     def test_what_goes_wrong_with_tls(self):
         stranger = Authority(self.directory.name, "Other CA").node(hosts=(HOST,))

@@ -52,8 +52,7 @@ static void warn_of_high_ids(const struct front *front)
         directory->brokers_count > 0 ? directory->brokers[directory->brokers_count - 1].id : 0;
     if (highest > front->server->config->gateway_node_id_base) {
         log_event(LOG_LEVEL_ERROR,
-                  "broker_id_too_high broker=%d effect=\"clients cannot reach it\" remedy=\"check "
-                  "that gateway.bootstrap.servers names Kafka, and no node of Roster; if so, raise "
+                  "broker_id_too_high broker=%d effect=\"clients cannot reach it\" remedy=\"raise "
                   "gateway.node.id.base above this id, on all nodes\"",
                   highest);
     }

@@ -5,6 +5,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/store/editions.h"
+#include "server/local/api_versions.h"
 #include "server/system/clock.h"
 
 enum { METADATA_WITH_IDS = 10, METADATA_BY_IDS = 12 };
@@ -356,7 +357,7 @@ struct lookout *lookout_new(const struct lookout_means *means)
     l->means = *means;
     l->last_broker = -1;
     l->versions_request =
-        (struct api_versions_request){.client_software_name = SPAN_LITERAL("roster"),
+        (struct api_versions_request){.client_software_name = API_VERSIONS_GATEWAY,
                                       .client_software_version = SPAN_LITERAL("1"),
                                       .node_id = -1};
     means->bulletin->response = NULL;

@@ -6,6 +6,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/gateway/upstream/proof.h"
+#include "server/local/api_versions.h"
 
 /* Each Kafka with topic ids has these versions. */
 enum { API_VERSIONS_VERSION = 3, SASL_VERSION = 1 };
@@ -36,7 +37,7 @@ static void send_own(struct line *line, enum api_key key, int16_t version, const
 
 void line_probe(struct line *line)
 {
-    struct api_versions_request request = {.client_software_name = SPAN_LITERAL("roster"),
+    struct api_versions_request request = {.client_software_name = API_VERSIONS_GATEWAY,
                                            .client_software_version = SPAN_LITERAL("1")};
     send_own(line, API_ApiVersions, API_VERSIONS_VERSION, &request);
 }
@@ -100,6 +101,10 @@ static void take_answer(struct line *line, const struct sasl_authenticate_respon
 static void take_versions(struct line *line, const struct api_versions_response *response)
 {
     const struct config *config = line->links->config;
+    if (response->error_code == KAFKA_POLICY_VIOLATION) {
+        fail(line, TROUBLE_ROSTER, "this is a node of Roster, not a broker of Kafka", SPAN_EMPTY);
+        return;
+    }
     line->is_greeted = true;
     for (int32_t i = 0; i < response->api_keys_count; i++) {
         const struct api_versions_response_api_key *row = &response->api_keys[i];

@@ -40,6 +40,9 @@ static const struct {
                          "the gateway needs Kafka 2.8 or later, and the address of a broker, not "
                          "of a controller"},
     [TROUBLE_NO_BROKER] = {"no-broker", "check that Kafka's brokers run"},
+    [TROUBLE_ROSTER] = {"roster",
+                        "gateway.bootstrap.servers must name Kafka's brokers, and no node of this "
+                        "or another Roster"},
 };
 
 const char *trouble_name(enum trouble trouble)

@@ -18,6 +18,7 @@ enum trouble {
     TROUBLE_DENIED,    /* the gateway's own user lacks a right */
     TROUBLE_VERSION,   /* the broker has none of the versions that a request may have */
     TROUBLE_NO_BROKER, /* no broker has this id, or Kafka names no coordinator */
+    TROUBLE_ROSTER,    /* a node of Roster answers at the address */
     TROUBLES
 };
 
