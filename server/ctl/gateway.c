@@ -71,9 +71,6 @@ static void print(const json_t *gateway)
     if (!json_is_true(json_object_get(gateway, "is_on"))) {
         printf("The leader is no gateway: gateway.bootstrap.servers is not set.%s\n",
                is_known ? " rosterctl gateway forget deletes what is left of this Kafka." : "");
-    } else if (json_is_string(json_object_get(look, "problem"))) {
-        printf("The last look at Kafka has not succeeded (%s).\nRemedy: %s\n",
-               ctl_text(look, "problem"), ctl_text(look, "remedy"));
     }
     if (!is_known) {
         return;
@@ -106,6 +103,18 @@ static enum ctl_status add_list(struct ctl *ctl,
     return status;
 }
 
+static enum ctl_status judge_look(const json_t *gateway)
+{
+    const json_t *look = json_object_get(gateway, "look");
+    if (!json_is_true(json_object_get(gateway, "is_on")) ||
+        !json_is_string(json_object_get(look, "problem"))) {
+        return CTL_OK;
+    }
+    ctl_complain("the leader's last look at Kafka has not succeeded (%s)\nRemedy: %s",
+                 ctl_text(look, "problem"), ctl_text(look, "remedy"));
+    return CTL_REFUSED;
+}
+
 enum ctl_status gateway_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *gateway;
@@ -116,6 +125,7 @@ enum ctl_status gateway_run(struct ctl *ctl, int argc, char **argv)
     status = status != CTL_OK ? status : add_list(ctl, gateway, "mirror", "groups");
     if (status == CTL_OK) {
         (ctl->is_json ? ctl_print_json : print)(gateway);
+        status = judge_look(gateway);
     }
     json_decref(gateway);
     return status;

@@ -72,7 +72,7 @@ class Looker(unittest.TestCase):
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
         done = subprocess.run([os.environ["ROSTERCTL"], "-b", nodes, *words], text=True,
                               capture_output=True, check=False)
-        self.assertEqual(done.returncode, status, done)
+        self.assertIn(status, (done.returncode, None), done)
         return done.stdout + done.stderr
 
     def commit(self, offsets):
@@ -162,13 +162,26 @@ class Looker(unittest.TestCase):
         self.kafka.topics = {}
         self.kafka.create_topic("other", 1)
         self.cluster.wait_logged(1, "kafka_refused", "other_cluster")
-        self.assertIn("rosterctl gateway forget", self.ctl("gateway"))
+        self.assertIn("rosterctl gateway forget", self.ctl("gateway", status=1))
         self.assertEqual(Figures(self.cluster, 1)("roster_kafka_seen"), 0)
         self.ctl("gateway", "forget", "another", "--execute", status=1)
         self.assertIn("Nothing was changed", self.ctl("gateway", "forget", old))
         self.assertEqual(list(self.topics()), ["jobs"])
         self.ctl("gateway", "forget", old, "--execute")
         self.until(lambda: list(self.topics()) == ["other"])
+
+    def test_rosterctl_fails_while_kafka_is_gone(self):
+        def problem():
+            return self.get("/v1/gateway")["look"]["problem"]
+
+        self.begin({"gateway.metadata.timeout.ms": 600_000})
+        self.until(lambda: problem() is None)
+        self.ctl("gateway")
+        for broker in self.kafka.brokers.values():
+            broker.stop()
+        self.until(problem)
+        self.assertRegex(self.ctl("gateway", status=1), r"(?s)BROKER.*no_answer.*Remedy")
+        self.ctl("-o", "json", "gateway", status=1)
 
     def test_lag_and_seek_come_from_the_brokers(self):
         def list_offsets(call):
@@ -226,7 +239,8 @@ class Looker(unittest.TestCase):
                                for i in self.cluster.ids))
         self.until(lambda: {i for i, up in Figures(self.cluster, self.cluster.wait_leader()).by(
             "roster_kafka_broker_served", "broker").items() if not up} == {"2", "9"})
-        self.assertRegex(self.ctl("gateway"), r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port")
+        self.assertRegex(self.ctl("gateway", status=None),  # the last look may have met broker 2
+                         r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port")
         self.kafka.listed.remove(2)
         self.until(lambda: self.brokers()[9]["slot"] == 1)
         self.commit({("jobs", 0): 0})

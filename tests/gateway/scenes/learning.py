@@ -8,6 +8,7 @@ import datetime
 import json
 import signal
 import time
+import urllib.request
 
 import groups
 from stage import expect
@@ -76,8 +77,11 @@ class Learning:
         expect(self.offsets() == {"new": 6, "again": 7}, f"The offsets are {self.offsets()}.")
 
     def brokers(self):
-        return {row["id"]: (row["slot"], row["is_listed"])
-                for row in self.shown("gateway")["brokers"]}
+        """rosterctl would fail after a look at the stopped broker."""
+        port = self.stage.roster.admin_ports[self.stage.roster.wait_leader()]
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/gateway") as reply:
+            return {row["id"]: (row["slot"], row["is_listed"])
+                    for row in json.load(reply)["brokers"]}
 
     def broker_added_and_removed(self):
         self.kafka.start(ADDED)
