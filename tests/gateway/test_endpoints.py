@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import select
 import signal
 import socket
@@ -380,6 +381,64 @@ class Timed(Case):
         self.assert_closed(self.connect(), "endpoint_connection_closed", "no byte has moved")
         seen[0].socket.sendall(seen[0].frame({}))
         apis.receive(waiting, "Fetch", 11)
+
+
+class Impatient(Case):
+    KAFKA_PORT, NODE_PORT = 31200, 31270
+
+    @classmethod
+    def setUpClass(cls):
+        cls.open({"gateway.request.timeout.ms": 300})
+
+    def test_a_consultation_has_a_deadline_and_records_have_none(self):
+        reader, client, seen = self.connect(), self.connect(), []
+        self.kafka.hooks["Fetch"] = lambda call: seen.append(call) or SILENCE
+        apis.send(reader, "Fetch", 11)
+        wait(lambda: seen, "the request does not pass")
+        self.kafka.hooks["DescribeCluster"] = lambda call: (
+            call.socket.sendall(call.frame({})[:-1]) or SILENCE)
+        apis.send(client, "DescribeCluster", 0)
+        self.assert_closed(client, "kafka_trouble kind=silent")
+        seen[0].socket.sendall(seen[0].frame({}))
+        apis.receive(reader, "Fetch", 11)
+
+
+class FewFiles(Case):
+    KAFKA_PORT, NODE_PORT = 31200, 31270
+
+    @classmethod
+    def setUpClass(cls):
+        """The node must open no file of its own meanwhile, so it looks at Kafka only once."""
+        cls.open({"gateway.look.interval.ms": 3_600_000, "gateway.threads": 1})
+
+    def allow_files(self, more):
+        """Lets the node open so many more files. A new one gets the lowest number that is free."""
+        pid = self.node.pid(1)
+        taken = set(map(int, os.listdir(f"/proc/{pid}/fd")))
+        free = [fd for fd in range(len(taken) + more + 1) if fd not in taken]
+        most = resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (free[more], most))
+
+    def test_without_open_files_newcomers_wait_and_records_are_copied(self):
+        def is_refused():  # the node may just have closed a connection of its own
+            self.allow_files(1)
+            client = self.connect()
+            apis.send(client, "ListOffsets", 1)
+            return select.select([client.socket], [], [], 2)[0] and is_closed(client)
+
+        def is_kept_waiting():
+            self.allow_files(0)
+            waiting.append(self.connect())
+            return self.node.logged(1, "accept_failed", "open files")
+
+        member, waiting = self.connect(), []
+        apis.call(member, "ListOffsets", 1)
+        wait(is_refused, self.node.tails)
+        self.node.wait_logged(1, "endpoint_connection_refused", "the limit on open files")
+        wait(is_kept_waiting, self.node.tails)
+        self.assert_carries(member, [1 << 20])
+        self.allow_files(1000)
+        self.assert_carries(waiting[-1], [10])
 
 
 class Secured(Case):

@@ -11,6 +11,8 @@
 #include "server/net/conn_strangers.h"
 #include "server/system/audit_log.h"
 
+static const char FILES[] = "the limit on open files";
+
 static struct endpoints *endpoints_of(const struct guest *guest)
 {
     return guest->site->endpoints;
@@ -103,6 +105,19 @@ static void log_closed(struct guest *guest, enum log_level level, const char *re
     }
 }
 
+static void log_refused(struct site *site,
+                        const struct config_door *door,
+                        const struct address *address,
+                        const char *limit)
+{
+    char client[ADDRESS_TEXT_BYTES];
+    address_format(address, client);
+    log_limited(&site->endpoints->rates.refused, LOG_LEVEL_WARN,
+                "endpoint_connection_refused client=%s listener=%s broker=%d limit=\"%s\"", client,
+                door->name, site->broker_id, limit);
+    site->counters.refused++;
+}
+
 static void blame_broker(struct guest *guest, enum trouble trouble, const char *reason)
 {
     struct links *links = upstream_links(endpoints_of(guest)->owner.upstream);
@@ -158,9 +173,12 @@ static void note_end(struct guest *guest, enum pair_end end, const char *reason)
     static const enum trouble troubles[] = {[PAIR_END_CONNECT] = TROUBLE_CONNECT,
                                             [PAIR_END_BROKER_TLS] = TROUBLE_TLS,
                                             [PAIR_END_REPLY] = TROUBLE_PROTOCOL,
+                                            [PAIR_END_SILENT] = TROUBLE_SILENT,
                                             [PAIR_END_LARGE_REPLY] = TROUBLE_LARGE};
     if (troubles[end] != TROUBLE_NONE) {
         blame_broker(guest, troubles[end], reason);
+    } else if (end == PAIR_END_FILES) {
+        log_refused(guest->site, guest->door, &guest->address, FILES);
     } else if (end == PAIR_END_ORDERLY || end == PAIR_END_IDLE) {
         log_closed(guest, LOG_LEVEL_DEBUG, reason);
     } else {
@@ -265,7 +283,7 @@ static const char *limit_for(const struct endpoints *endpoints, int fd, const st
         return "gateway.max.connections.per.ip";
     }
     int last = endpoints->server->conns.limits.descriptors_max - RELAY_DESCRIPTORS_LEFT;
-    return fd >= last ? "the limit on open files" : NULL;
+    return fd >= last ? FILES : NULL;
 }
 
 void guest_admit(struct site *site, size_t listener, int fd, const struct sockaddr *from)
@@ -276,12 +294,7 @@ void guest_admit(struct site *site, size_t listener, int fd, const struct sockad
     struct address address = address_of(from);
     const char *limit = limit_for(endpoints, fd, &address);
     if (limit != NULL) {
-        char client[ADDRESS_TEXT_BYTES];
-        address_format(&address, client);
-        log_limited(&endpoints->rates.refused, LOG_LEVEL_WARN,
-                    "endpoint_connection_refused client=%s listener=%s broker=%d limit=\"%s\"",
-                    client, door->name, site->broker_id, limit);
-        site->counters.refused++;
+        log_refused(site, door, &address, limit);
         close(fd);
         return;
     }

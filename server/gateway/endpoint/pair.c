@@ -107,7 +107,9 @@ static void call(struct pair *pair)
         }
     }
     char text[100];
-    pair_end(pair, PAIR_END_CONNECT, "%s", strerror_r(pair->refusal, text, sizeof text));
+    bool is_ours = pair->refusal == EMFILE || pair->refusal == ENFILE;
+    pair_end(pair, is_ours ? PAIR_END_FILES : PAIR_END_CONNECT, "%s",
+             strerror_r(pair->refusal, text, sizeof text));
 }
 
 /* on_closed() calls the next address. */
@@ -187,6 +189,13 @@ static int64_t stranger_due_ms(const struct pair *pair)
     return pair->is_stranger ? pair->opened_ms + pair->terms.stranger_ms : INT64_MAX;
 }
 
+/* The main loop limits its own part of a consultation. It keeps memory for the reply meanwhile, for
+ * which other clients may wait. */
+static int64_t reply_due_ms(const struct pair *pair)
+{
+    return pair->talk == PAIR_TALK_AT_BROKER ? pair->asked_ms + pair->terms.request_ms : INT64_MAX;
+}
+
 static int64_t idle_due_ms(const struct pair *pair)
 {
     const struct pair_terms *terms = &pair->terms;
@@ -241,6 +250,7 @@ static void stir(void *ctx)
                !is_open && pair->broker.tls == NULL);
     alarm_ask(&pair->alarm, call_due_ms(pair));
     alarm_ask(&pair->alarm, stranger_due_ms(pair));
+    alarm_ask(&pair->alarm, reply_due_ms(pair));
     alarm_ask(&pair->alarm, idle_due_ms(pair));
     carrier_charge(pair, side_held(&pair->client) + side_held(&pair->broker) + pair->lent);
 }
@@ -254,6 +264,8 @@ static void on_alarm(void *ctx)
     } else if (now_ms >= stranger_due_ms(pair)) {
         pair_end(pair, PAIR_END_STRANGER,
                  "it has not authenticated within connections.max.unauthenticated.ms");
+    } else if (now_ms >= reply_due_ms(pair)) {
+        pair_end(pair, PAIR_END_SILENT, "a client's request at an endpoint");
     } else if (now_ms >= idle_due_ms(pair)) {
         pair_end(pair, PAIR_END_IDLE, "no byte has moved for %lld ms",
                  (long long)(now_ms - pair->stirred_ms));
@@ -320,6 +332,7 @@ void pair_read(struct letter *letter)
         open_pair(pair);
     } else if (letter->kind == LETTER_ASK) {
         pair->talk = PAIR_TALK_AT_BROKER;
+        pair->asked_ms = now_of(pair);
         pair->lent = 0;
         side_put(&pair->broker, buf_span(&letter->bytes));
     } else if (letter->kind == LETTER_ANSWER) {

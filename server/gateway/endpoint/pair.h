@@ -28,9 +28,11 @@ enum pair_end {
     PAIR_END_CLIENT_TLS,
     PAIR_END_REQUEST, /* it is too long, malformed, or not allowed */
     PAIR_END_MEMORY,
+    PAIR_END_FILES,   /* the node has no open file left to call the broker */
     PAIR_END_CONNECT, /* this and the following are the broker's fault */
     PAIR_END_BROKER_TLS,
-    PAIR_END_REPLY, /* it is malformed, or answers no request */
+    PAIR_END_REPLY,  /* it is malformed, or answers no request */
+    PAIR_END_SILENT, /* a consultation has got no reply in time */
     PAIR_END_LARGE_REPLY
 };
 
@@ -83,7 +85,7 @@ struct pair {
     struct tail tail;
 
     struct alarm alarm;
-    int64_t opened_ms, called_ms, stirred_ms;
+    int64_t opened_ms, called_ms, asked_ms, stirred_ms;
     int tried;   /* addresses of the broker */
     int refusal; /* errno of the last try */
     size_t lent; /* bytes of a frame that the main loop has */
