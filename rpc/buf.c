@@ -97,13 +97,8 @@ void buf_set_be32(struct buf *buf, size_t at, uint32_t v)
 
 void buf_put_uvarint(struct buf *buf, uint64_t v)
 {
-    uint8_t *at = buf_reserve(buf, 10);
-    size_t n = 0;
-    for (; v >= 0x80; v >>= 7) {
-        at[n++] = (uint8_t)(v | 0x80);
-    }
-    at[n++] = (uint8_t)v;
-    buf->len += n;
+    uint8_t *at = buf_reserve(buf, BUF_VARINT_BYTES);
+    buf->len += (size_t)(buf_set_uvarint(at, v) - at);
 }
 
 void buf_put_varint(struct buf *buf, int64_t v)

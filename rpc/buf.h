@@ -42,6 +42,16 @@ void buf_set_be32(struct buf *buf, size_t at, uint32_t v);
 /* LEB128, at most 10 bytes. buf_put_varint() uses the zig-zag form, for negative numbers. */
 void buf_put_uvarint(struct buf *buf, uint64_t v);
 void buf_put_varint(struct buf *buf, int64_t v);
+/* The same into room that was reserved. Returns the place behind the number. */
+enum { BUF_VARINT_BYTES = 10 };
+static inline uint8_t *buf_set_uvarint(uint8_t *at, uint64_t v)
+{
+    for (; v >= 0x80; v >>= 7) {
+        *at++ = (uint8_t)(v | 0x80);
+    }
+    *at = (uint8_t)v;
+    return at + 1;
+}
 
 /* Writes uvarint(len + 1) and the bytes, or 0 for null. Strings in records have this form. */
 void buf_put_span(struct buf *buf, struct span s);

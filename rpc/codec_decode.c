@@ -20,6 +20,10 @@ struct decoder {
 };
 
 static void decode_fields(struct decoder *d, const struct kafka_schema *schema, uint8_t *out);
+static void decode_tagged_section(struct decoder *d,
+                                  const struct kafka_field *f,
+                                  const struct kafka_field *end,
+                                  uint8_t *out);
 
 const char *codec_error_name(enum codec_error error)
 {
@@ -176,6 +180,20 @@ static uint8_t *decode_count(struct decoder *d,
     return items;
 }
 
+/* Reads a struct that value_is_numbers(). */
+PER_FIELD void decode_numbers(struct decoder *d, const struct kafka_schema *schema, uint8_t *out)
+{
+    struct reader *reader = d->reader;
+    for (uint64_t *at = (void *)out, *end = at + schema->field_count; at < end; at++) {
+        *at = reader_uvarint(reader);
+    }
+    if (d->is_flexible && reader_left(reader) > 0 && *reader->at == 0) {
+        reader->at++;
+    } else if (d->is_flexible) {
+        decode_tagged_section(d, schema->fields, schema->fields, out);
+    }
+}
+
 static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t *out)
 {
     const struct kafka_schema *element = f->element();
@@ -183,8 +201,13 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     if (item == NULL) {
         return;
     }
+    bool is_numbers = *value_count(f, out) > 1 && value_is_numbers(element, d->version);
     for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
-        decode_fields(d, element, item);
+        if (is_numbers) {
+            decode_numbers(d, element, item);
+        } else {
+            decode_fields(d, element, item);
+        }
         item += element->size;
         pace_steps(d->pace, 1);
     }

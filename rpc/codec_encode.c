@@ -137,12 +137,33 @@ static bool copy_again(struct encoder *e, const struct written *array)
     return true;
 }
 
+/* Writes structs that value_is_numbers(). */
+static void encode_numbers(struct encoder *e, const struct written *array)
+{
+    const uint64_t *number = (const void *)array->items;
+    unsigned fields = array->element->field_count;
+    for (int32_t i = 0; i < array->count; i++) {
+        uint8_t *begin = buf_reserve(e->buf, fields * BUF_VARINT_BYTES + 1);
+        uint8_t *at = begin;
+        for (const uint64_t *end = number + fields; number < end; number++) {
+            at = buf_set_uvarint(at, *number);
+        }
+        *at = 0; /* no tagged fields */
+        e->buf->len += (size_t)(at - begin) + e->is_flexible;
+        pace_steps(e->pace, 1);
+    }
+}
+
 static void encode_array(struct encoder *e, const struct kafka_field *f, const uint8_t *in)
 {
     const struct kafka_schema *element = f->element();
     const uint8_t *items = value_pointer(f, in);
     struct written array = {.items = items, .element = element, .count = encode_count(e, f, in)};
     if (copy_again(e, &array)) {
+        return;
+    }
+    if (array.count > 1 && value_is_numbers(element, e->version)) {
+        encode_numbers(e, &array);
         return;
     }
     array.at = e->buf->len;

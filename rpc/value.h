@@ -42,6 +42,20 @@ static inline bool value_is_on_wire(const struct kafka_field *f, int version)
     return version >= f->since && version <= f->until;
 }
 
+/* Whether the struct has only unsigned varints in this version, one behind the other in memory.
+ * Records have arrays of 100,000 such structs, which are read and written in a plain loop. */
+static inline bool value_is_numbers(const struct kafka_schema *schema, int version)
+{
+    for (unsigned i = 0; i < schema->field_count; i++) {
+        const struct kafka_field *f = &schema->fields[i];
+        if (f->kind != KIND_uvarint || f->tag >= 0 || !value_is_on_wire(f, version) ||
+            f->offset != i * sizeof(uint64_t)) {
+            return false;
+        }
+    }
+    return schema->size == schema->field_count * sizeof(uint64_t);
+}
+
 /* The count of an array or list; -1 means null. */
 static inline int32_t *value_count(const struct kafka_field *f, uint8_t *out)
 {
