@@ -7,23 +7,32 @@
 
 enum {
     CAP_MIN = 8,
-    MOVES =
-        32 /* places that table_put() empties; the last are empty before the table grows again */
+    /* table_put() empties so many places. The last are empty before the table grows again. */
+    MOVES = 16,
+    /* It also clears so many of the next entries, if the table has at least CAP_LARGE places. */
+    CLEARS = 16,
+    CAP_LARGE = 8192
 };
 
-struct table_old {
-    struct table table;
-    size_t at; /* the places before this one are empty */
+/* The entries that a table has beside those in use, shortly before it grows and afterwards. */
+struct table_other {
+    struct table table; /* the last entries; cap 0: they are the next ones */
+    size_t at;          /* the places before this one are empty */
 };
 
 void table_close(struct table *table)
 {
-    if (table->old != NULL) {
-        table_close(&table->old->table);
-        free(table->old);
+    if (table->other != NULL) {
+        table_close(&table->other->table);
+        free(table->other);
     }
     free(table->entries);
     *table = (struct table){0};
+}
+
+static bool is_moving(const struct table *table)
+{
+    return table->other != NULL && table->other->table.cap > 0;
 }
 
 static size_t place_of(const struct table *table, uint64_t hash)
@@ -52,7 +61,7 @@ void *table_find(const struct table *table, uint64_t hash, table_match_fn *match
             return entry->item;
         }
     }
-    return table->old == NULL ? NULL : table_find(&table->old->table, hash, match, key);
+    return table->other == NULL ? NULL : table_find(&table->other->table, hash, match, key);
 }
 
 void table_expect_one(const struct table *table, uint64_t hash)
@@ -92,24 +101,46 @@ static void vacate(struct table *table, size_t hole)
     table->entries[hole] = (struct table_entry){0};
 }
 
+/* New items land all over the entries. If their memory were fresh, each of the first thousand would
+ * make the kernel find a page. So it is written in order beforehand. */
+static void clear_some(struct table *table, size_t places)
+{
+    size_t cap = 2 * (size_t)table->cap;
+    if (table->other == NULL) {
+        table->other = memory_new(sizeof *table->other);
+        table->other->table.entries = memory_resize(NULL, cap * sizeof *table->entries);
+    }
+    struct table_other *next = table->other;
+    places = places < cap - next->at ? places : cap - next->at;
+    memset(next->table.entries + next->at, 0, places * sizeof *table->entries);
+    next->at += places;
+}
+
 static void grow(struct table *table)
 {
-    ensure(table->old == NULL && table->cap <= UINT32_MAX / 2);
-    if (table->cap > 0) {
-        struct table_old *old = malloc(sizeof *old);
-        ensure(old != NULL);
-        *old = (struct table_old){.table = *table};
-        table->old = old;
+    ensure(!is_moving(table) && table->cap <= UINT32_MAX / 2);
+    if (table->cap == 0) {
+        table->cap = CAP_MIN;
+        table->entries = memory_new(CAP_MIN * sizeof *table->entries);
+        return;
     }
-    table->cap = table->cap == 0 ? CAP_MIN : 2 * table->cap;
-    table->entries = calloc(table->cap, sizeof *table->entries);
-    ensure(table->entries != NULL);
+    clear_some(table, SIZE_MAX);
+    struct table_entry *entries = table->other->table.entries;
+    *table->other = (struct table_other){{table->entries, table->count, table->cap, NULL}, 0};
+    table->entries = entries;
+    table->cap *= 2;
+}
+
+/* Whether the next entries have to be cleared from now on, to be ready when the table grows. */
+static bool is_nearly_full(const struct table *table)
+{
+    return table->cap >= CAP_LARGE && table->count + 2 * table->cap / CLEARS >= table->cap / 4 * 3;
 }
 
 /* Stops only at a free place, since a search for the entries behind a new hole would end there. */
 static void move_some(struct table *table)
 {
-    struct table_old *old = table->old;
+    struct table_other *old = table->other;
     for (size_t end = old->at + MOVES; old->at < old->table.cap; old->at++) {
         struct table_entry *entry = &old->table.entries[old->at];
         if (entry->item != NULL) {
@@ -121,13 +152,13 @@ static void move_some(struct table *table)
     }
     table_close(&old->table);
     free(old);
-    table->old = NULL;
+    table->other = NULL;
 }
 
 void table_reserve(struct table *table, uint32_t count)
 {
     while (table->cap / 4 * 3 < count) {
-        while (table->old != NULL) {
+        while (is_moving(table)) {
             move_some(table);
         }
         grow(table);
@@ -141,8 +172,10 @@ void table_put(struct table *table, uint64_t hash, void *item)
     if (table->count >= table->cap / 4 * 3) {
         grow(table);
     }
-    if (table->old != NULL) {
+    if (is_moving(table)) {
         move_some(table);
+    } else if (is_nearly_full(table)) {
+        clear_some(table, CLEARS);
     }
     insert(table, hash, item);
     table->count++;
@@ -159,6 +192,6 @@ void table_remove(struct table *table, uint64_t hash, const void *item)
             return;
         }
     }
-    ensure(table->old != NULL);
-    table_remove(&table->old->table, hash, item);
+    ensure(is_moving(table));
+    table_remove(&table->other->table, hash, item);
 }

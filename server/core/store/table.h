@@ -1,8 +1,8 @@
 /* A hash table of pointers to items that live elsewhere. It has no order and no iteration, because
  * nothing may depend on the order of hashes. What must be iterated is in a struct roll.
  *
- * When a table grows, its entries move over the next calls of table_put(), so that none takes long.
- */
+ * A table grows over many calls of table_put(), so that none takes long: some clear the new
+ * entries, and the next ones move the items. */
 #ifndef SERVER_CORE_STORE_TABLE_H
 #define SERVER_CORE_STORE_TABLE_H
 
@@ -18,8 +18,8 @@ struct table_entry {
 struct table {
     struct table_entry *entries;
     uint32_t count;
-    uint32_t cap;          /* a power of two, or 0 */
-    struct table_old *old; /* the entries that have not moved yet; NULL: all have */
+    uint32_t cap;              /* a power of two, or 0 */
+    struct table_other *other; /* while it grows; else NULL */
 };
 
 /* Whether [item] has the key. */

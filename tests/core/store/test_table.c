@@ -66,16 +66,37 @@ Test(table, finds_and_removes_while_its_entries_move)
     for (uint64_t i = 0; i < N; i++) {
         items[i] = (struct item){i, true};
         table_put(&table, hash_of_id(i), &items[i]);
-        moving += table.old != NULL;
-        if (table.old != NULL && items[i / 2].is_in) {
+        moving += table.other != NULL;
+        if (table.other != NULL && items[i / 2].is_in) {
             items[i / 2].is_in = false;
             table_remove(&table, hash_of_id(i / 2), &items[i / 2]);
         }
-        for (uint64_t k = 0; k <= i && (table.old != NULL || i == N - 1); k++) {
+        for (uint64_t k = 0; k <= i && (table.other != NULL || i == N - 1); k++) {
             cr_assert_eq(table_find(&table, hash_of_id(k), has_key, &k) != NULL, items[k].is_in);
         }
     }
-    cr_assert(moving > 20 && table.old == NULL);
+    cr_assert(moving > 20 && table.other == NULL);
+    table_close(&table);
+}
+
+/* A large table clears its next entries while it fills. */
+Test(table, is_ready_to_grow_ahead_of_time)
+{
+    enum { CAP = 8192, FULL = CAP / 4 * 3, AHEAD = CAP / 8 };
+    static struct item items[FULL + 1];
+    struct table table = {0};
+    for (uint64_t i = 0; i <= FULL; i++) {
+        if (i >= FULL - AHEAD) {
+            cr_assert(table.cap == CAP && (table.other != NULL) == (i > FULL - AHEAD));
+            cr_assert_null(table_find(&table, hash_of_id(i), has_key, &i));
+        }
+        items[i] = (struct item){i, true};
+        table_put(&table, hash_of_id(i), &items[i]);
+    }
+    for (uint64_t i = 0; i <= FULL; i++) {
+        cr_assert_eq(table_find(&table, hash_of_id(i), has_key, &i), &items[i]);
+    }
+    cr_assert_eq(table.cap, 2 * CAP);
     table_close(&table);
 }
 
