@@ -83,9 +83,9 @@ Test(datadir, newer_format)
 {
     cr_assert(open_as("c", 1));
     datadir_close(&datadir);
-    write_file("format", "roster-data 6\nwhatever\n");
+    write_file("format", "roster-data 99\nwhatever\n");
     assert_refused(open_as("c", 1),
-                   "a newer rosterd has written this directory (format 6, this one reads 5)");
+                   "a newer rosterd has written this directory (format 99, this one reads 6)");
 }
 
 Test(datadir, strange_format)
