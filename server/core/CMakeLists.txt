@@ -36,6 +36,7 @@ add_library(core STATIC
     apply/apply_user.c
     apply/apply_worker.c
     apply/chronicle.c
+    apply/conversion.c
     apply/draft.c
     apply/shares.c
     apply/state_apply.c
@@ -99,6 +100,7 @@ add_library(core STATIC
     consumer/patterns.c
     consumer/reconcile.c
     consumer/screen.c
+    consumer/study.c
     consumer/target.c
     consumer/topic_changes.c
     consumer/wait.c

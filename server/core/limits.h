@@ -79,7 +79,8 @@ enum {
     LIMIT_UNSETTLED_CALLS = 20000, /* calls that wait for a new leader: NOT_COORDINATOR */
     LIMIT_PAST_OFFSETS = 1 << 17,  /* none: the oldest are forgotten (offsets/past.h) */
     LIMIT_CATALOGS = 4,            /* none: copies of all topic names (consumer/catalog.h) */
-    LIMIT_NODES = 64,              /* none: the log says which node is ignored */
+    LIMIT_COMBINED_MATCHES = 100, /* none: per member, before its group waits (consumer/census.h) */
+    LIMIT_NODES = 64,             /* none: the log says which node is ignored */
 
     /* Each reserve beyond coordinator.max.state.bytes is that limit divided by this (call/room.h).
      */
@@ -98,14 +99,16 @@ enum {
 
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
-    LIMIT_CHUNK_BYTES = 256 << 10, /* of a chunk of a larger decision */
-    LIMIT_CHUNK_MEMBERS = 500,     /* in a chunk of a generation or an assignment */
-    LIMIT_TARGET_SHARES = 2000,    /* members in a chunk of a target */
-    LIMIT_PATTERN_TOPICS = 50000,  /* that one record lists as matches of regular expressions */
-    LIMIT_REMOVED_SEATS = 1000,    /* that one decision removes from a classic group */
-    LIMIT_REMOVED_MEMBERS = 4000,  /* that one record removes; its apply takes 2.5 ms */
-    LIMIT_BATCH_CALLS = 256,       /* heartbeats of a group that are decided together */
-    LIMIT_BATCH_BYTES = 128 << 10, /* of their records; a batch of this size is closed */
+    LIMIT_CHUNK_BYTES = 256 << 10,  /* of a chunk of a larger decision */
+    LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or an upgrade */
+    LIMIT_UPGRADE_BYTES = 64 << 10, /* of the members in a chunk of an upgrade */
+    LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
+    LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
+    LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
+    LIMIT_REMOVED_MEMBERS = 4000,   /* that one record removes; its apply takes 2.5 ms */
+    LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
+    LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
+    LIMIT_BATCH_BYTES = 128 << 10,  /* of their records; a batch of this size is closed */
 
     /* How much one turn of the loop looks at, so that no turn takes long. */
     LIMIT_DEADLINES = 4000,

@@ -97,6 +97,10 @@ add_executable(check_slices consumer/check_slices.c)
 target_link_libraries(check_slices PRIVATE core)
 add_test(NAME core.consumer.slices COMMAND check_slices)
 
+add_executable(check_giants consumer/check_giants.c)
+target_link_libraries(check_giants PRIVATE core)
+add_test(NAME core.consumer.giants COMMAND check_giants)
+
 add_executable(check_patterns consumer/check_patterns.c)
 target_link_libraries(check_patterns PRIVATE core)
 add_test(NAME core.consumer.patterns COMMAND check_patterns)

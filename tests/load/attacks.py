@@ -12,6 +12,7 @@ import contextlib
 import functools
 import http.client
 import json
+import random
 import socket
 import struct
 import time
@@ -294,6 +295,27 @@ for name in "JoinGroup", "SyncGroup":
         functools.partial(life_of_classic, name, 23, 700_000))
 
 
+@attack("JoinGroup", "9,000 members join again")
+def _(e, measured):
+    def join(client, i, member):
+        client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS, rebalance_ms=LONG_MS,
+                          protocols=[("range", b"2" * 100)])
+
+    def join_all(joined, clients):
+        members = [joined.member, *(client.join_end().member for client in clients)]
+        e.assign(group, joined, bytes(100))
+        with measured(), e.connect() as leader:
+            for i, (client, member) in enumerate(zip([leader, *clients], members)):
+                join(client, i, member)
+            if any(client.join_end().error for client in [leader, *clients]):
+                raise RuntimeError("a member is not in the next generation")
+
+    group = e.new_name()
+    joined = e.gather(group, e.part(9000), b"1" * 100, join_all)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
 @attack("SyncGroup", "9,000 members wait for their assignments")
 def _(e, measured):
     def sync_all(joined, clients):
@@ -313,8 +335,12 @@ def _(e, measured):
 @attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members")
 def _(e, measured):
     group = e.new_name()
-    joined = e.gather(group, e.part(9000), groups.subscription(e.topics[:10]))
-    e.assign(group, joined, groups.assignment([]))
+    joined = e.gather(group, e.part(9000), groups.subscription(e.topics[:8] + e.wide[:2]))
+    with e.connect() as client:
+        shares = {member: groups.assignment([(e.wide[0], i), (e.wide[1], i)])
+                  for i, member in enumerate(joined.members)}
+        if client.sync(group, joined.generation, joined.member, shares, "i0")[0] != 0:
+            raise RuntimeError("the group takes no assignment")
     with measured():
         if not (members := e.subscribe(group, [{"names": e.topics[:10]}])):
             raise RuntimeError("the group has not taken the member")
@@ -338,6 +364,33 @@ attack("ConsumerGroupHeartbeat", "24 members name 40,000 topics each")(functools
     life_of_subscribers, lambda e: [{"names": e.topics[i:i + e.part(40_000)]} for i in range(24)]))
 attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(functools.partial(
     life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)]))
+
+
+def life_of_owner(count, e, measured):
+    """As real clients do, the member names topics in no order, and reports what it owns."""
+    def beat(epoch, **wish):
+        answer = client.beat(group, "m", epoch, **wish)
+        if answer.error != 0:
+            raise RuntimeError(f"its heartbeat is refused with error {answer.error}")
+        return answer
+
+    def go_to(partitions, answer, owned):
+        while len(owned := owned if answer.assigned is None else answer.assigned) != partitions:
+            time.sleep(0.05)
+            answer = beat(answer.epoch)
+        return beat(answer.epoch, owned=owned), owned
+
+    group, names = e.new_name(), random.sample(e.topics, e.part(count))
+    port = e.cluster.ports[e.cluster.wait_leader()]
+    with measured(), consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+        answer, owned = go_to(len(names), beat(0, rebalance_ms=LONG_MS, names=names, owned=[]), ())
+        answer, _ = go_to(len(names) - 1, beat(answer.epoch, names=names[1:]), owned)
+        beat(consumers.LEAVE)
+
+
+for number in 40_000, 99_000:
+    attack("ConsumerGroupHeartbeat", f"one member gets {number:,} topics, reports them, drops one",
+           is_sliced=True)(functools.partial(life_of_owner, number))
 
 
 @attack("ConsumerGroupHeartbeat", "64 short ones ask for a share of 40,000 topics", is_sliced=True)

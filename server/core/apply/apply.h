@@ -34,7 +34,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_target, apply_consumer_target_staged, apply_consumer_current,
     apply_consumer_patterns, apply_consumer_ended, apply_consumer_uneven, apply_forward_only;
 
-apply_fn apply_part;
+apply_fn apply_part, apply_consumer_upgrade;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten;
 apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
@@ -105,6 +105,10 @@ bool apply_named_commit(struct state *state,
                         uint64_t member,
                         const struct record_offset *offset);
 
+/* The group's first chunk; NULL: it has none. */
+struct staged *apply_staged_first(const struct state *state, uint64_t group);
+/* Keeps the record at hand as the group's only chunk. */
+struct staged *apply_staged_begin(struct apply *apply, uint64_t group, enum record_type type);
 /* Returns the rehearsal (facts/rehearsal.h) of all chunks of this type that are staged for a
  * generation of the group. The caller frees it. */
 struct rehearsal *apply_staged_rehearsal(struct state *state,

@@ -24,10 +24,13 @@ struct giving {
     bool is_revoking;  /* it is the list of what the member must give up */
     bool has_new;
     size_t place; /* state_topic_in_order() */
+    struct consumer_owners_place owners_place;
+    struct held_runs owned; /* what the member has, from the partition at hand on */
+    struct held_runs revoking;
 };
 
 /* Adds a run. Runs that touch and have the same epochs become one. */
-static void push(struct held_list *list, struct held_run run)
+static inline void push(struct held_list *list, struct held_run run)
 {
     struct held_run *last = list->count == 0 ? NULL : &list->at[list->count - 1];
     if (last != NULL && last->topic == run.topic && last->first + last->count == run.first &&
@@ -44,25 +47,21 @@ static void push(struct held_list *list, struct held_run run)
 
 static bool is_there(struct giving *giving, uint64_t topic, int32_t at, int32_t end)
 {
-    const struct topic *facts = state_topic_in_order(giving->apply->state, topic, &giving->place);
-    if (facts == NULL || end > facts->partitions_count) {
+    const struct state *state = giving->apply->state;
+    struct topic_outline outline = state_outline(state, topic, &giving->place);
+    if (!outline.exists || end > outline.partitions_count) {
         return false;
     }
+    if (outline.is_plain) {
+        return true;
+    }
+    const struct topic *facts = state_topic_in_order(state, topic, &giving->place);
     for (; facts->labels != NULL && at < end; at++) {
         if (shard_names_phase(facts, at) != SHARD_LIVE) {
             return false;
         }
     }
     return true;
-}
-
-/* Where the partitions end that no member holds, from [at] on. */
-static int32_t end_of_free(const struct consumer_owners_row *owners, int32_t at, int32_t end)
-{
-    while (at < end && consumer_owners_at(owners, at) == 0) {
-        at++;
-    }
-    return at;
 }
 
 static int32_t least(int32_t a, int32_t b)
@@ -74,27 +73,21 @@ static int32_t least(int32_t a, int32_t b)
  * Returns the end of that part; -1: the member may not have it, and the verdict says so. */
 static int32_t give_part(struct giving *giving,
                          const struct run *run,
-                         const struct consumer_owners_row *owners,
                          int32_t at,
                          struct held_list *list)
 {
-    int32_t end = run->first + run->count;
-    uint64_t owner = consumer_owners_at(owners, at);
+    struct consumer_owners_stretch owner = consumer_owners_from(
+        giving->group->consumer->owners, run->topic, at, &giving->owners_place);
+    int32_t end = least(run->first + run->count, owner.end);
     const struct held_run *kept = NULL;
-    if (owner == giving->member->id) {
-        struct held_runs owned = consumer_owned(giving->member);
-        struct held_runs revoking = consumer_revoking(giving->member);
-        kept = held_runs_find(owned.at, owned.count, run->topic, at);
+    if (owner.member == giving->member->id) {
+        kept = held_runs_pass(&giving->owned, run->topic, at);
         const struct held_run *given_up =
-            kept != NULL ? NULL : held_runs_find(revoking.at, revoking.count, run->topic, at);
-        end = least(end,
-                    kept != NULL ? kept->first + kept->count : given_up->first + given_up->count);
+            kept != NULL ? NULL : held_runs_pass(&giving->revoking, run->topic, at);
         kept = kept == NULL && giving->is_revoking ? given_up : kept;
-    } else if (owner != 0) {
+    } else if (owner.member != 0) {
         giving->apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
         return -1;
-    } else {
-        end = end_of_free(owners, at, end);
     }
     if (kept == NULL && !is_there(giving, run->topic, at, end)) {
         giving->apply->verdict.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -116,16 +109,18 @@ static bool give(struct giving *giving,
         list->cap = count;
         list->at = memory_resize(NULL, (size_t)count * sizeof *list->at);
     }
+    giving->owned = consumer_owned(giving->member);
+    giving->revoking = consumer_revoking(giving->member);
     for (int32_t i = 0; i < count; i++) {
-        if (i + CONSUMER_OWNERS_AHEAD < count) {
-            consumer_owners_expect(giving->group->consumer->owners,
-                                   runs[i + CONSUMER_OWNERS_AHEAD].topic);
-        }
-        const struct consumer_owners_row *owners =
-            consumer_owners_row(giving->group->consumer->owners, runs[i].topic);
         int32_t end = runs[i].first + runs[i].count;
+        const struct held_run *same = held_runs_pass(&giving->owned, runs[i].topic, runs[i].first);
+        if (same != NULL && same->first == runs[i].first && same->count == runs[i].count) {
+            push(list, (struct held_run){same->topic, same->first, same->count, same->epoch, false,
+                                         same->position});
+            continue; /* most runs stay as they are */
+        }
         for (int32_t at = runs[i].first; at < end;) {
-            at = give_part(giving, &runs[i], owners, at, list);
+            at = give_part(giving, &runs[i], at, list);
             if (at < 0) {
                 return false;
             }
@@ -193,6 +188,7 @@ static void step(struct giving *giving,
     if (giving->has_new) {
         group->consumer->last_position = giving->position;
     }
+    consumer_step_compare(&next, giving->member, &state->arena);
     chronicle_step(state, group, giving->member, &next);
     consumer_step_member(&state->editions, group, giving->member, &next);
     chronicle_progress(state, group);

@@ -66,7 +66,8 @@ static void put(struct apply *apply,
         chronicle_cause(state, group, record->cause, &facts);
     }
     if (old != NULL && !span_equal(old->member_id, facts.member_id)) {
-        chronicle_step(state, group, old, &(struct consumer_step){0}); /* its partitions are free */
+        /* Its partitions are free. */
+        chronicle_step(state, group, old, &(struct consumer_step){.gone = consumer_lists(old)});
     }
     if (old != NULL) {
         consumer_replace_member(editions, group, old, &facts, record->is_reborn);

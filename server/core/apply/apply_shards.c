@@ -11,6 +11,7 @@ static struct topic *edit_topic(struct state *state, const struct topic *topic)
     struct topic *edited = state_edit_topic(state, topic);
     if (edited->lineage == NULL) {
         edited->lineage = lineage_new(edited->partitions_count);
+        state_renew_outline(state, edited);
     }
     return edited;
 }

@@ -19,7 +19,7 @@ static const void *body_of(const struct staged *staged, struct arena *arena)
     return body;
 }
 
-static struct staged *first_of(const struct state *state, uint64_t group)
+struct staged *apply_staged_first(const struct state *state, uint64_t group)
 {
     struct staged *staged = state->staged;
     while (staged != NULL && staged->group != group) {
@@ -33,7 +33,7 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
                                          int32_t generation,
                                          enum record_type type)
 {
-    struct staged *first = first_of(state, group->id);
+    struct staged *first = apply_staged_first(state, group->id);
     if (first != NULL && is_of(first, generation, type) &&
         rehearsal_holds(first->rehearsal, group)) {
         struct rehearsal *ready = first->rehearsal;
@@ -72,6 +72,13 @@ static void stage(struct apply *apply, uint64_t group, int32_t generation, enum 
     state_stage(state, &facts, apply->bytes);
 }
 
+struct staged *apply_staged_begin(struct apply *apply, uint64_t group, enum record_type type)
+{
+    state_drop_staged(apply->state, group);
+    stage(apply, group, 0, type);
+    return apply_staged_first(apply->state, group);
+}
+
 static void stage_and_rehearse(struct apply *apply,
                                const struct group *group,
                                int32_t generation,
@@ -80,7 +87,7 @@ static void stage_and_rehearse(struct apply *apply,
 {
     struct state *state = apply->state;
     stage(apply, group->id, generation, type);
-    struct staged *first = first_of(state, group->id);
+    struct staged *first = apply_staged_first(state, group->id);
     if (first->next == NULL) { /* the new chunk stands last, so it is the group's first */
         first->rehearsal = rehearsal_new(group, type);
     }

@@ -62,11 +62,11 @@ void chronicle_generation(struct state *state,
 
 /* ---- Partitions of a server-assigned group ---- */
 
-static struct run_set held(struct arena *arena, struct held_runs owned, struct held_runs revoking)
+static struct run_set held(struct arena *arena, struct held_lists lists)
 {
-    struct run_set one = run_set_of_held(arena, owned.at, owned.count);
-    struct run_set other = run_set_of_held(arena, revoking.at, revoking.count);
-    return other.count == 0 ? one : run_set_or(arena, &one, &other);
+    struct run_set one = run_set_of_held(arena, lists.of[0].at, lists.of[0].count);
+    struct run_set other = run_set_of_held(arena, lists.of[1].at, lists.of[1].count);
+    return other.count == 0 ? one : one.count == 0 ? other : run_set_or(arena, &one, &other);
 }
 
 static void note_step(struct draft *draft,
@@ -75,17 +75,18 @@ static void note_step(struct draft *draft,
 {
     struct arena *arena = &draft->state->arena;
     struct span name = draft_name(draft, member);
-    struct run_set had = held(arena, consumer_owned(member), consumer_revoking(member));
-    struct run_set has = held(arena, (struct held_runs){step->owned, step->owned_count},
-                              (struct held_runs){step->revoking, step->revoking_count});
-    struct run_set lost = run_set_minus(arena, &had, &has);
-    struct run_set gained = run_set_minus(arena, &has, &had);
-    for (int32_t i = 0; i < lost.count; i++) {
+    struct run_set had = held(arena, step->gone);
+    struct run_set has = held(arena, step->come);
+    struct run_set lost = has.count == 0 ? had : run_set_minus(arena, &had, &has);
+    struct run_set gained = had.count == 0 ? has : run_set_minus(arena, &has, &had);
+    for (int32_t i = 0; i < lost.count && !draft->rebalance.has_more; i++) {
         draft_move(draft, lost.runs[i], name, SPAN_NULL);
+    }
+    if (lost.count > 0) {
         draft->rebalance.released_ms = draft->state->totals.stamp_ms;
     }
-    for (int32_t i = 0; i < gained.count; i++) {
-        draft_give(draft, gained.runs[i], name);
+    if (gained.count > 0) {
+        draft_give(draft, gained, name);
         draft->rebalance.given_ms = draft->state->totals.stamp_ms;
     }
 }
@@ -132,7 +133,7 @@ void chronicle_removal(struct state *state,
     for (int32_t i = 0; group->consumer != NULL && !draft.rebalance.has_more && i < count; i++) {
         const struct member *member = group_member_by_id(group, members[i]);
         if (member != NULL) {
-            note_step(&draft, member, &(struct consumer_step){0});
+            note_step(&draft, member, &(struct consumer_step){.gone = consumer_lists(member)});
         }
     }
     draft_save(&draft);

@@ -216,7 +216,7 @@ static void list_part(struct draft *draft, struct rebalance_move move, int32_t f
     }
 }
 
-void draft_give(struct draft *draft, struct run run, struct span to)
+static void give(struct draft *draft, struct run run, struct span to)
 {
     struct rebalance *rebalance = &draft->rebalance;
     int32_t end = run.first + run.count;
@@ -239,4 +239,35 @@ void draft_give(struct draft *draft, struct run run, struct span to)
         run = (struct run){run.topic, high, end - high};
     }
     draft_move(draft, run, SPAN_NULL, to);
+}
+
+/* The partitions that are between two owners. */
+static struct run_set list_open(struct draft *draft)
+{
+    struct run runs[TIMELINE_MOVES];
+    int32_t count = 0;
+    for (int32_t i = 0; i < draft->rebalance.moves_count; i++) {
+        const struct rebalance_move *move = &draft->moves[i];
+        if (span_is_null(move->to)) {
+            runs[count++] = (struct run){move->topic, (int32_t)move->first, (int32_t)move->count};
+        }
+    }
+    return run_set_of_any(&draft->state->arena, runs, count);
+}
+
+/* Once the list is full, most runs are only counted. */
+void draft_give(struct draft *draft, struct run_set set, struct span to)
+{
+    int32_t i = 0;
+    while (i < set.count && (i < TIMELINE_MOVES || !draft->rebalance.has_more)) {
+        give(draft, set.runs[i++], to);
+    }
+    struct run_set open = i < set.count ? list_open(draft) : (struct run_set){0};
+    for (; i < set.count; i++) {
+        if (open.count > 0 && run_set_pass(&open, set.runs[i])) {
+            give(draft, set.runs[i], to);
+        } else {
+            draft->rebalance.moved += (uint64_t)set.runs[i].count;
+        }
+    }
 }

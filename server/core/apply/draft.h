@@ -39,6 +39,6 @@ struct span draft_name(struct draft *draft, const struct member *member);
 /* Lists a move, if there is room. A null name stands for nobody. */
 void draft_move(struct draft *draft, struct run run, struct span from, struct span to);
 /* Gives partitions to a member. This completes their listed moves to nobody. */
-void draft_give(struct draft *draft, struct run run, struct span to);
+void draft_give(struct draft *draft, struct run_set set, struct span to);
 
 #endif

@@ -55,6 +55,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_SHARDS_SUCCEEDED] = apply_shards_succeeded,
     [RECORD_CONSUMER_UNEVEN] = apply_consumer_uneven,
     [RECORD_CONSUMER_BEGUN] = apply_consumer_begun,
+    [RECORD_CONSUMER_UPGRADE] = apply_consumer_upgrade,
     [RECORD_CONSUMER_MEMBER] = apply_consumer_member,
     [RECORD_CONSUMER_REMOVED] = apply_consumer_removed,
     [RECORD_CONSUMER_DISMISSED] = apply_consumer_dismissed,

@@ -112,6 +112,7 @@ void worker_step_take(struct apply *apply,
         .version = version,
         .back_ms = step->back_ms,
     };
+    consumer_step_compare(&next, member, arena);
     chronicle_step(state, group, member, &next);
     consumer_step_member(&state->editions, group, member, &next);
     chronicle_progress(state, group);

@@ -25,6 +25,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->is_unanswered = false;
     call->is_hurried = false;
     call->is_studying = false;
+    call->study = NULL;
     call->hold = NULL;
     call->moved = 0;
     call->is_stuck = NULL;

@@ -61,6 +61,7 @@ struct call {
     bool is_unanswered;      /* for the server: close the connection in place of the reply */
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
     bool is_hurried;         /* it waits for no news: coordinator_hurry() */
+    struct study *study;     /* of a large heartbeat (consumer/study.h); else NULL */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
     int32_t moved;           /* so many of its groups need no more of Kafka (move_gate.h) */
     bool *is_stuck;          /* for each of them, whether Kafka has failed it; NULL: none */

@@ -26,6 +26,14 @@ struct live_groups {
     int64_t named;  /* the same for names of topics: LIMIT_SLICE_NAMES */
 };
 
+/* Groups whose census takes much memory have it one after the other (consumer/census.h). */
+struct census_queue {
+    bool is_taken;
+    uint64_t next;    /* the group that has waited longest, ... */
+    int64_t since_ms; /* ... since when, ... */
+    int64_t until_ms; /* ... and when it loses its place unless it asks again */
+};
+
 struct coordinator {
     struct coordinator_limits limits;
     uint64_t node_id;
@@ -86,13 +94,14 @@ struct coordinator {
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
     struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
-    struct backlog *backlog;                  /* live/backlog.c */
-    struct holds *holds;                      /* consumer/hold.c */
-    struct departed *departed;                /* worker/departed.c; NULL: no worker has left */
-    struct throttle *throttle;                /* live/throttle.c */
-    struct retirement *retirement;            /* topics/retirement.c */
-    struct reclaim *reclaim;                  /* topics/reclaim.c */
-    uint64_t naming_since; /* topics/shard_naming.c: a proposal, and the names from it on */
+    struct census_queue census_queue;
+    struct backlog *backlog;       /* live/backlog.c */
+    struct holds *holds;           /* consumer/hold.c */
+    struct departed *departed;     /* worker/departed.c; NULL: no worker has left */
+    struct throttle *throttle;     /* live/throttle.c */
+    struct retirement *retirement; /* topics/retirement.c */
+    struct reclaim *reclaim;       /* topics/reclaim.c */
+    uint64_t naming_since;         /* topics/shard_naming.c: a proposal, and the names from it on */
     int32_t naming_count;
     struct wishes *wishes;    /* gateway/wishes.c */
     struct roster *announced; /* nodes.c */

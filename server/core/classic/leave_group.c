@@ -24,10 +24,30 @@ struct departure {
     struct span reason;
 };
 
+/* A call that names many members is decided in portions. call->done counts those behind it, and
+ * call->response has this meanwhile. */
+struct progress {
+    struct leave_group_response *response;
+    bool is_deferred; /* a removal has to be applied before the call can be answered */
+    int32_t dismissed;
+    int32_t strangers;
+};
+
 static int32_t departures_count(const struct call *call)
 {
     const struct leave_group_request *request = call->request;
     return call->api_version < 3 ? 1 : request->members_count;
+}
+
+static int32_t portion_begin(const struct call *call)
+{
+    return call->done * LIMIT_LEAVING_MEMBERS;
+}
+
+static int32_t portion_end(const struct call *call)
+{
+    int32_t end = portion_begin(call) + LIMIT_LEAVING_MEMBERS;
+    return end < departures_count(call) ? end : departures_count(call);
 }
 
 static struct departure departure_at(const struct call *call, int32_t i)
@@ -86,7 +106,8 @@ static struct seat *find_leaving(struct coordinator *c,
  * flight). */
 static bool must_wait(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
-    for (int32_t i = 0; slot->live->removals != NULL && i < departures_count(call); i++) {
+    for (int32_t i = portion_begin(call); slot->live->removals != NULL && i < portion_end(call);
+         i++) {
         struct departure departure = departure_at(call, i);
         const struct seat *seat = seat_find(slot->live, departure.member_id);
         const struct member *holder =
@@ -108,7 +129,7 @@ static bool must_wait(struct coordinator *c, struct group_slot *slot, struct cal
  * (call/confirm.h). No member may be dismissed before. */
 static bool must_confirm(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
-    for (int32_t i = 0; confirm_is_due(c) && i < departures_count(call); i++) {
+    for (int32_t i = portion_begin(call); confirm_is_due(c) && i < portion_end(call); i++) {
         struct departure departure = departure_at(call, i);
         int16_t error;
         look_ahead(slot->live, call, i);
@@ -179,21 +200,27 @@ static bool dismiss(struct coordinator *c,
     return true;
 }
 
-/* Fills in the response. True: a removal has to be applied before the call can be answered. */
-static bool dismiss_all(struct coordinator *c,
-                        struct group_slot *slot,
-                        struct call *call,
-                        struct leave_group_response *response)
+static struct progress progress_of(struct call *call)
 {
-    bool is_deferred = false;
-    int32_t dismissed = 0;
-    int32_t strangers = 0;
-    int32_t count = departures_count(call);
-    if (call->api_version >= 3) {
-        response->members_count = count;
-        response->members = reply_elements(call, leave_group_response_member_schema(), count);
+    if (call->done > 0) {
+        return *(const struct progress *)call->response;
     }
-    for (int32_t i = 0; i < count; i++) {
+    struct leave_group_response *response = reply_new(call, leave_group_response_schema());
+    if (call->api_version >= 3) {
+        response->members_count = departures_count(call);
+        response->members = arena_alloc_raw(
+            call->arena, (size_t)response->members_count * sizeof *response->members);
+    }
+    return (struct progress){.response = response};
+}
+
+/* Fills in the next part of the response. */
+static void dismiss_portion(struct coordinator *c,
+                            struct group_slot *slot,
+                            struct call *call,
+                            struct progress *progress)
+{
+    for (int32_t i = portion_begin(call); i < portion_end(call); i++) {
         struct departure departure = departure_at(call, i);
         int16_t error;
         look_ahead(slot->live, call, i);
@@ -201,31 +228,27 @@ static bool dismiss_all(struct coordinator *c,
         if (seat != NULL && seat->removal != CAUSE_NONE) {
             error = KAFKA_UNKNOWN_MEMBER_ID; /* the call names it twice */
         } else if (seat != NULL) {
-            is_deferred = dismiss(c, seat, call, &departure, &dismissed) || is_deferred;
-        } else if (strangers++ < LOGGED_STRANGERS) {
+            progress->is_deferred |= dismiss(c, seat, call, &departure, &progress->dismissed);
+        } else if (progress->strangers++ < LOGGED_STRANGERS) {
             log_refused(c, slot, call, &departure, error);
         }
         if (call->api_version < 3) {
-            response->error_code = error;
+            progress->response->error_code = error;
             break;
         }
-        response->members[i].member_id = departure.member_id;
-        response->members[i].group_instance_id = departure.instance_id;
-        response->members[i].error_code = error;
+        progress->response->members[i] = (struct leave_group_response_member){
+            .member_id = departure.member_id,
+            .group_instance_id = departure.instance_id,
+            .error_code = error,
+        };
     }
-    if (dismissed > LOGGED_MEMBERS) {
-        effects_log(&c->effects, EFFECT_INFO, "members_left group=%s more=%d by=%s host=%s",
-                    effect_text(&c->effects, slot->facts->name), dismissed - LOGGED_MEMBERS,
-                    effect_text(&c->effects, call->client_id),
-                    effect_text(&c->effects, call->client_host));
-    }
-    return is_deferred;
 }
 
 void leave_group(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     /* The call may name the whole group, and as many others as any call may name. */
-    if (audit_refuses(c, call, departures_count(call) - slot->facts->members_count)) {
+    if (call->done == 0 &&
+        audit_refuses(c, call, departures_count(call) - slot->facts->members_count)) {
         return;
     }
     struct live_group *live = live_of(c, slot);
@@ -236,10 +259,24 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct call *ca
     if (must_wait(c, slot, call) || must_confirm(c, slot, call)) {
         return;
     }
-    struct leave_group_response *response = reply_new(call, leave_group_response_schema());
-    if (dismiss_all(c, slot, call, response)) {
-        leavers_add(live, call, response);
+    struct progress progress = progress_of(call);
+    dismiss_portion(c, slot, call, &progress);
+    if (portion_end(call) < departures_count(call)) {
+        call->done++;
+        call->response = arena_copy(call->arena, span_of(&progress, sizeof progress)).data;
+        call->deadline_ms = INT64_MAX; /* each portion may wait at the gate */
+        confirm_then(c, call, call_decide);
+        return;
+    }
+    if (progress.dismissed > LOGGED_MEMBERS) {
+        effects_log(&c->effects, EFFECT_INFO, "members_left group=%s more=%d by=%s host=%s",
+                    effect_text(&c->effects, slot->facts->name),
+                    progress.dismissed - LOGGED_MEMBERS, effect_text(&c->effects, call->client_id),
+                    effect_text(&c->effects, call->client_host));
+    }
+    if (progress.is_deferred && live->removals != NULL) {
+        leavers_add(live, call, progress.response);
     } else {
-        reply_items(c, call, response);
+        reply_items(c, call, progress.response);
     }
 }

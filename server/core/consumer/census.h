@@ -1,6 +1,11 @@
 /* Finds out which topics the members of a server-assigned group subscribe to (job_subscriptions.h).
  * With millions of names that takes many turns. The group epoch stays meanwhile, as it does while a
- * target is computed. */
+ * target is computed.
+ *
+ * Each subscription with both names and a regular expression gets a list of all that the expression
+ * matches, so 32 of them take 50 times the memory that the matches have in the facts. If these
+ * lists have more than LIMIT_COMBINED_MATCHES topics per member beyond those matches, the group
+ * waits until no other such group has a census, or a job made of one. */
 #ifndef SERVER_CORE_CONSUMER_CENSUS_H
 #define SERVER_CORE_CONSUMER_CENSUS_H
 
@@ -11,6 +16,8 @@ struct census {
     struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
     uint64_t version;                        /* of the group, when it began */
     uint64_t topics_set;
+    int64_t since_ms; /* when the group began to wait for other groups, ... */
+    int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
     bool holds_epoch; /* it has done so in an earlier one */
 };

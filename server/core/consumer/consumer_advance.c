@@ -8,50 +8,95 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/consumer/study.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/store/ids.h"
 
 /* ---- The step ---- */
 
+/* The member is asked about topics in ascending order, and the places say where that has got to. */
 struct view {
     const struct coordinator *c;
     const struct group *group;
     const struct member *member;
+    const struct consumer_pattern *pattern; /* NULL: the member has none */
+    const struct study_topics *named;       /* NULL: its names have not been looked up */
     uint64_t lost_topic;
-    size_t *place; /* state_topic_in_order() */
+    size_t place; /* state_topic_in_order() */
+    int32_t pattern_place;
+    int32_t named_place;
+    struct consumer_owners_place owners_place;
 };
 
-static bool is_free(const void *ctx, uint64_t topic, int32_t partition)
+static struct view view_of(const struct coordinator *c,
+                           const struct group *group,
+                           const struct member *member)
 {
-    const struct view *view = ctx;
-    const struct member *owner = consumer_owner(view->group, topic, partition);
-    if (owner != NULL ? owner != view->member : topic > view->lost_topic) {
+    struct span regex = member->consumer->regex;
+    return (struct view){
+        .c = c,
+        .group = group,
+        .member = member,
+        .pattern = span_is_null(regex) ? NULL : consumer_pattern(group, regex),
+    };
+}
+
+static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
+{
+    struct view *view = ctx;
+    struct consumer_owners_stretch owner =
+        consumer_owners_from(view->group->consumer->owners, id, partition, &view->owners_place);
+    if (owner.member != 0 ? owner.member != view->member->id : id > view->lost_topic) {
+        *end = owner.end;
         return false;
     }
+    if (state_outline(view->c->state, id, &view->place).is_plain) {
+        *end = owner.end;
+        return true;
+    }
     /* The target may be older than the shard's deletion. */
-    return shard_names_phase(state_topic_in_order(view->c->state, topic, view->place), partition) ==
+    return shard_names_phase(state_topic_in_order(view->c->state, id, &view->place), partition) ==
            SHARD_LIVE;
 }
 
-/* NULL: the topic does not exist, or the member does not subscribe to it. */
-static const struct topic *subscribed(const struct view *view, uint64_t id)
+/* How many partitions the topic has; -1: it does not exist, or the member does not subscribe to it.
+ */
+static int32_t subscribed(struct view *view, uint64_t id)
 {
-    const struct topic *topic = state_topic_in_order(view->c->state, id, view->place);
-    return topic != NULL && consumer_subscribes(view->group, view->member, topic) ? topic : NULL;
+    const struct state *state = view->c->state;
+    struct topic_outline topic = state_outline(state, id, &view->place);
+    const struct consumer_pattern *pattern = view->pattern;
+    const struct study_topics *named = view->named;
+    if (!topic.exists) {
+        return -1;
+    }
+    if (pattern != NULL &&
+        ids_pass(pattern->topics, pattern->topics_count, &view->pattern_place, id)) {
+        return topic.partitions_count;
+    }
+    if (view->member->consumer->topics_count == 0) {
+        return -1;
+    }
+    bool is_named =
+        named != NULL && id < named->unborn
+            ? ids_pass(named->ids, named->count, &view->named_place, id)
+            : consumer_names(view->member, state_topic_in_order(state, id, &view->place)->name);
+    return is_named ? topic.partitions_count : -1;
 }
 
-static struct run_set wanted_of(const struct view *view, struct arena *arena)
+static struct run_set wanted_of(struct view *view, struct arena *arena)
 {
     struct runs target = consumer_target_of(view->group, view->member);
     struct run_set set = run_set_new(arena, target.count);
-    const struct topic *topic = NULL;
+    int32_t end = 0;
     for (int32_t i = 0; i < target.count; i++) {
         struct run run = target.at[i];
         if (i == 0 || target.at[i - 1].topic != run.topic) {
-            topic = subscribed(view, run.topic);
+            end = subscribed(view, run.topic);
         }
-        int32_t end = topic == NULL ? 0 : topic->partitions_count;
         if (run.first + run.count > end) {
             run.count = end - run.first;
         }
@@ -65,19 +110,19 @@ struct run_set consumer_advance_wanted(const struct coordinator *c,
                                        const struct member *member,
                                        struct arena *arena)
 {
-    struct view view = {.c = c, .group = group, .member = member, .place = &(size_t){0}};
+    struct view view = view_of(c, group, member);
     return wanted_of(&view, arena);
 }
 
-static struct run_set forgotten_of(const struct view *view, struct arena *arena)
+static struct run_set forgotten_of(struct view *view, struct arena *arena)
 {
-    struct run_set set = {0};
     struct held_runs owned = consumer_owned(view->member);
+    struct run_set set = run_set_new(arena, owned.count);
     bool is_subscribed = false;
     for (int32_t i = 0; i < owned.count; i++) {
         const struct held_run *run = &owned.at[i];
         if (i == 0 || owned.at[i - 1].topic != run->topic) {
-            is_subscribed = subscribed(view, run->topic) != NULL;
+            is_subscribed = subscribed(view, run->topic) >= 0;
         }
         if (!is_subscribed) {
             run_set_push(&set, arena, (struct run){run->topic, run->first, run->count});
@@ -130,7 +175,8 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
                                                struct arena *arena,
                                                const struct consumer_report *report)
 {
-    struct view view = {.c = c, .group = group, .member = member, .place = &(size_t){0}};
+    struct view view = view_of(c, group, member);
+    view.named = report->named;
     view.lost_topic = lost_topic_of_group(c->state, state_group_by_id(c->state, group->id)->live);
     struct reconcile_input input = {
         .epoch = member->consumer->epoch,
@@ -138,7 +184,6 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .owned = set_of(consumer_owned(member), arena),
         .revoking = set_of(consumer_revoking(member), arena),
         .target = wanted_of(&view, arena),
-        .forgotten = forgotten_of(&view, arena),
         .target_epoch = group->consumer->assignment_epoch,
         .is_reported = report->is_given,
         .reported = report->partitions,
@@ -146,6 +191,9 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .is_free = is_free,
         .ctx = &view,
     };
+    if (input.revoking.count > 0) { /* otherwise its target says all */
+        input.forgotten = forgotten_of(&view, arena);
+    }
     if (seat != NULL) {
         input.unacknowledged = consumer_report_unacknowledged(c->state, seat, member, arena);
         input.is_let_go = input.is_let_go || has_heard(seat, member, &input);
@@ -227,8 +275,12 @@ void consumer_advance(struct coordinator *c,
         answer(c, seat, member, call);
         return;
     }
+    if (study_looks_up_names(c, call, group, member)) {
+        return;
+    }
     const struct consumer_group_heartbeat_request *request = call->request;
     struct consumer_report report = {
+        .named = study_topics_of(call, member),
         .epoch = request->member_epoch,
         .is_given = request->topic_partitions_count >= 0,
     };

@@ -5,6 +5,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
 #include "server/core/consumer/consumer_reply.h"
+#include "server/core/consumer/study.h"
 #include "server/core/live/join_request.h"
 
 static const char *wrong_in_join(const struct call *call)
@@ -132,7 +133,7 @@ bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
                              SPAN_LITERAL("The regular expression is too long."));
         return true;
     }
-    if (call->permitted_names == 0 &&
+    if (call->permitted_names == 0 && call->study == NULL &&
         subscription_bytes(request) > c->limits.member_metadata_bytes_max) {
         join_request_log_refused(c, &c->counters.limit_member_metadata,
                                  "group.max.member.metadata.bytes", request->group_id, call);
@@ -141,5 +142,5 @@ bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
             SPAN_LITERAL("The subscription is larger than group.max.member.metadata.bytes."));
         return true;
     }
-    return names_are_denied(c, call);
+    return names_are_denied(c, call) || study_reads_request(c, call);
 }

@@ -8,6 +8,7 @@
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
+#include "server/core/consumer/study.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
@@ -59,6 +60,10 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
         .regex = regex_of(call, member),
         .server_assignor = request->server_assignor,
     };
+    if (call->study != NULL && call->study->names != NULL) {
+        record.topics = call->study->names;
+        record.topics_count = call->study->names_count;
+    }
     if (consumer != NULL && request->subscribed_topic_names_count < 0) {
         record.topics = consumer->topics;
         record.topics_count = consumer->topics_count;

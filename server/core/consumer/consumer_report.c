@@ -2,13 +2,16 @@
 
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/consumer/study.h"
 #include "server/core/live/seat.h"
+
+enum { ADDED_AT_ONCE = 1024 }; /* partitions between two pauses */
 
 /* ---- What the client says ---- */
 
 void consumer_report_begin(struct consumer_report_list *list, struct arena *arena, size_t most)
 {
-    list->runs = arena_alloc(arena, most * sizeof *list->runs);
+    list->runs = arena_alloc_raw(arena, most * sizeof *list->runs);
     list->count = 0;
 }
 
@@ -18,7 +21,14 @@ void consumer_report_add(struct consumer_report_list *list,
                          int32_t count)
 {
     for (int32_t i = 0; topic != NULL && i < count; i++) {
-        if (partitions[i] >= 0 && partitions[i] < LIMIT_PARTITIONS) {
+        if (partitions[i] < 0 || partitions[i] >= LIMIT_PARTITIONS) {
+            continue;
+        }
+        struct run *last = list->count == 0 ? NULL : &list->runs[list->count - 1];
+        if (last != NULL && last->topic == topic->id &&
+            last->first + last->count == partitions[i]) {
+            last->count++;
+        } else {
             list->runs[list->count++] = (struct run){topic->id, partitions[i], 1};
         }
     }
@@ -32,6 +42,9 @@ struct run_set consumer_report_end(struct consumer_report_list *list, struct are
 struct run_set consumer_report_of(struct coordinator *c, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
+    if (call->study != NULL && call->study->has_report) {
+        return call->study->report;
+    }
     struct consumer_report_list list;
     size_t most = 0;
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
@@ -40,23 +53,27 @@ struct run_set consumer_report_of(struct coordinator *c, struct call *call)
     consumer_report_begin(&list, call->arena, most);
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
         const struct consumer_group_heartbeat_request_topic *owned = &request->topic_partitions[i];
-        consumer_report_add(&list, state_topic_by_uuid(c->state, &owned->topic_id),
-                            owned->partitions, owned->partitions_count);
+        for (int32_t at = 0; at < owned->partitions_count; at += ADDED_AT_ONCE) {
+            int32_t left = owned->partitions_count - at;
+            int32_t count = left < ADDED_AT_ONCE ? left : ADDED_AT_ONCE;
+            consumer_report_add(&list, state_topic_by_uuid(c->state, &owned->topic_id),
+                                owned->partitions + at, count);
+            pace_step(call->pace, (size_t)count * sizeof *list.runs);
+        }
     }
-    return consumer_report_end(&list, call->arena);
+    return run_set_of_any_paced(call->arena, list.runs, list.count, call->pace);
 }
 
 /* ---- What it has acknowledged ---- */
 
 /* A client takes over all partitions of an answer at once. So if it has one of them, it has got the
  * others of the same ownership epoch, too. */
-static void acknowledge(struct seat *seat, struct held_runs held, const struct run_set *reported)
+static void acknowledge(struct seat *seat, struct held_runs held, struct run_set reported)
 {
     for (int32_t i = 0; i < held.count; i++) {
         const struct held_run *run = &held.at[i];
         struct run one = {run->topic, run->first, run->count};
-        struct run_set set = {.runs = &one, .count = 1};
-        if (run->position > seat->share->acknowledged && !run_set_is_apart(&set, reported)) {
+        if (run->position > seat->share->acknowledged && run_set_pass(&reported, one)) {
             seat->share->acknowledged = run->position;
         }
     }
@@ -64,6 +81,15 @@ static void acknowledge(struct seat *seat, struct held_runs held, const struct r
 
 /* Partitions count whatever the member epoch is by now: a client names a new epoch while it is
  * still busy with what the last one brought. Partitions of deleted topics do not count. */
+static bool is_unacknowledged(const struct state *state,
+                              const struct seat *seat,
+                              const struct held_run *run,
+                              size_t *place)
+{
+    return run->position > seat->share->acknowledged &&
+           state_outline(state, run->topic, place).exists;
+}
+
 static struct run_set unacknowledged_of(const struct state *state,
                                         const struct seat *seat,
                                         struct held_runs held,
@@ -73,8 +99,8 @@ static struct run_set unacknowledged_of(const struct state *state,
     size_t place = 0;
     for (int32_t i = 0; i < held.count; i++) {
         const struct held_run *run = &held.at[i];
-        if (run->position > seat->share->acknowledged &&
-            state_topic_in_order(state, run->topic, &place) != NULL) {
+        if (is_unacknowledged(state, seat, run, &place)) {
+            set = set.cap == 0 ? run_set_new(arena, held.count - i) : set;
             run_set_push(&set, arena, (struct run){run->topic, run->first, run->count});
         }
     }
@@ -88,7 +114,18 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
 {
     struct run_set owned = unacknowledged_of(state, seat, consumer_owned(member), arena);
     struct run_set revoking = unacknowledged_of(state, seat, consumer_revoking(member), arena);
-    return run_set_or(arena, &owned, &revoking);
+    return revoking.count == 0 ? owned : run_set_or(arena, &owned, &revoking);
+}
+
+static bool is_open(const struct state *state, const struct seat *seat, struct held_runs held)
+{
+    size_t place = 0;
+    for (int32_t i = 0; i < held.count; i++) {
+        if (is_unacknowledged(state, seat, &held.at[i], &place)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int32_t consumer_report_count_open(const struct seat *seat, const struct member *member)
@@ -110,10 +147,10 @@ void consumer_report_hear(struct coordinator *c,
     struct held_runs owned = consumer_owned(member);
     struct held_runs revoking = consumer_revoking(member);
     if (request->topic_partitions_count > 0 &&
-        consumer_report_unacknowledged(c->state, seat, member, call->arena).count > 0) {
+        (is_open(c->state, seat, owned) || is_open(c->state, seat, revoking))) {
         struct run_set reported = consumer_report_of(c, call);
-        acknowledge(seat, owned, &reported);
-        acknowledge(seat, revoking, &reported);
+        acknowledge(seat, owned, reported);
+        acknowledge(seat, revoking, reported);
     }
 }
 

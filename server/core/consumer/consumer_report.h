@@ -14,6 +14,7 @@ struct consumer_report {
     int32_t epoch; /* the epoch from which it answers; 0: a call of the classic protocol has none */
     bool is_given; /* it says which partitions it has; else it may have all that it was given */
     struct run_set partitions;
+    const struct study_topics *named; /* study.h; may be NULL */
 };
 
 /* Gathers single partitions, as clients name them, into runs. */
@@ -30,7 +31,7 @@ void consumer_report_add(struct consumer_report_list *list,
                          int32_t count);
 struct run_set consumer_report_end(struct consumer_report_list *list, struct arena *arena);
 
-/* The partitions that a ConsumerGroupHeartbeat names. */
+/* The partitions that a ConsumerGroupHeartbeat names. This may pause, if the call has a pace. */
 struct run_set consumer_report_of(struct coordinator *c, struct call *call);
 
 /* A heartbeat has come: remembers what it acknowledges. */

@@ -71,10 +71,10 @@ static void add(struct look *look, uint64_t topic, int32_t children)
     handing->of[handing->count++].children = children;
 }
 
-static void note_first(struct look *look, const struct topic *topic)
+static void note_first(struct look *look, uint64_t topic)
 {
-    if (group_shards_is_new_to(look->group, topic->id)) {
-        struct record_shards_passed record = {.group = look->group->id, .topic = topic->id};
+    if (group_shards_is_new_to(look->group, topic)) {
+        struct record_shards_passed record = {.group = look->group->id, .topic = topic};
         record_append(&look->records, RECORD_SHARDS_PASSED, &record);
         add(look, 0, 0);
     }
@@ -130,16 +130,20 @@ static void look_at(struct look *look, const struct job_subscriptions *subscript
     struct coordinator *c = look->c;
     for (int32_t i = 0; i < subscriptions->topics_count && look->handing->count < LIMIT_CHANGES;
          i++) {
-        note_first(look, state_topic_by_id(c->state, subscriptions->topics[i]));
+        note_first(look, subscriptions->topics[i]);
     }
     if (look->records.len > 0) {
         return; /* shards that are passed over count as consumed, but only when that is a fact */
     }
+    size_t place = 0;
     /* If no target is due, the group epoch has to rise, so that the shards get into one. */
     bool is_due = group->consumer->assignment_epoch < group->generation;
     int32_t epoch = is_due ? group->generation : batch_next_epoch(look->own->live);
     for (int32_t i = 0; i < subscriptions->topics_count && look->records.len < LIMIT_CHUNK_BYTES;
          i++) {
+        if (state_outline(c->state, subscriptions->topics[i], &place).is_plain) {
+            continue;
+        }
         const struct topic *topic = state_topic_by_id(c->state, subscriptions->topics[i]);
         if (topic->lineage != NULL && topic->lineage->ended_count > 0) {
             hand_out(look, topic, epoch);

@@ -12,6 +12,8 @@
 #include "server/core/facts/state.h"
 #include "server/core/store/ids.h"
 
+enum { MEMBER_RUNS = 16 }; /* to copy so many runs costs as much as a member */
+
 static struct job *job_new(const struct state *state, const struct group *group, enum job_kind kind)
 {
     struct job *job = calloc(1, sizeof *job);
@@ -87,12 +89,16 @@ static struct assignor_topic *make_topics(struct job *job,
                                           const struct job_subscriptions *subscriptions)
 {
     struct assignor_topic *topics =
-        arena_alloc(&job->arena, (size_t)subscriptions->topics_count * sizeof *topics);
+        arena_alloc_raw(&job->arena, (size_t)subscriptions->topics_count * sizeof *topics);
     size_t place = 0;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
+        struct topic_outline outline = state_outline(state, subscriptions->topics[i], &place);
+        topics[i] = (struct assignor_topic){.partition_count = outline.partitions_count};
+        if (outline.is_plain) {
+            continue;
+        }
         const struct topic *topic = state_topic_in_order(state, subscriptions->topics[i], &place);
         int32_t withheld;
-        topics[i].partition_count = topic->partitions_count;
         job->has_weights = job->has_weights || shard_names_counts(topic).weighted > 0;
         topics[i].withheld = lineage_withheld(group, topic, &job->arena, &withheld);
     }
@@ -105,7 +111,8 @@ static bool make_current(struct job *job,
                          struct runs target,
                          struct assignor_member *member)
 {
-    struct assignor_run *current = arena_alloc(&job->arena, (size_t)target.count * sizeof *current);
+    struct assignor_run *current =
+        arena_alloc_raw(&job->arena, (size_t)target.count * sizeof *current);
     uint64_t topic = 0;
     int32_t at = -1;
     for (int32_t i = 0; i < target.count; i++) {
@@ -154,7 +161,7 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
 {
     struct assignor_member *members = (struct assignor_member *)(uintptr_t)job->input.members;
     ensure(group->generation == job->epoch);
-    while (job->input.member_count < group->members_count && most-- > 0) {
+    while (job->input.member_count < group->members_count && most > 0) {
         int32_t at = job->input.member_count++;
         const struct member *member = group->members[at];
         job->members[at] = member->id;
@@ -162,8 +169,9 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
         members[at].instance_id = arena_copy(&job->arena, member->instance_id);
         members[at].capacity = job_capacity(member);
         members[at].subscription = job->subscriptions->class_of[at];
-        job->is_reduced[at] =
-            make_current(job, job->subscriptions, consumer_target_of(group, member), &members[at]);
+        struct runs target = consumer_target_of(group, member);
+        job->is_reduced[at] = make_current(job, job->subscriptions, target, &members[at]);
+        most -= 1 + target.count / MEMBER_RUNS;
     }
     return job->input.member_count == group->members_count;
 }

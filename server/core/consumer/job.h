@@ -81,6 +81,7 @@ struct job {
      * record closes the target. Only members with a new share are named. */
     struct buf *chunks;
     int32_t chunks_count;
+    int32_t chunks_proposed;
     struct job_subscriptions *subscriptions; /* the input points into them */
     int64_t moved;                           /* partitions that go to another member */
     int64_t weight;                          /* of the whole target (facts/weight.h) */

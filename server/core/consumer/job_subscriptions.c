@@ -45,8 +45,9 @@ struct survey {
     bool has_missed;
 };
 
-/* To compare so many names as one text is one piece of work. To look a name up is several. */
-enum { COMPARED_NAMES = 16, LOOKUP_WORK = 3 };
+/* To compare so many names as one text is one piece of work. To look a name up is several, and so
+ * is a member, since both wait for memory. */
+enum { COMPARED_NAMES = 16, LOOKUP_WORK = 8, MEMBER_WORK = 4 };
 
 /* Members may move to other memory between two calls, so the survey remembers their places. */
 static const struct consumer_member *member_at(const struct survey *survey, int32_t place)
@@ -259,6 +260,9 @@ static void end_survey(struct job_subscriptions *subscriptions)
 void job_subscriptions_free(struct job_subscriptions *subscriptions)
 {
     if (subscriptions != NULL) {
+        if (subscriptions->is_taken != NULL) {
+            *subscriptions->is_taken = false;
+        }
         end_survey(subscriptions);
         arena_close(&subscriptions->arena);
         free(subscriptions);
@@ -270,7 +274,7 @@ static void add_member(struct survey *survey, int32_t *classes)
     const struct consumer_member *member = member_at(survey, survey->member);
     if (survey->ids == NULL) {
         int32_t class = known_class(survey, member, classes);
-        survey->work++;
+        survey->work += MEMBER_WORK;
         if (class >= 0) {
             classes[survey->member++] = class;
             return;
@@ -288,6 +292,7 @@ static void add_member(struct survey *survey, int32_t *classes)
 static void list_topics(struct job_subscriptions *subscriptions, struct survey *survey)
 {
     subscriptions->topics_count = unite(survey);
+    survey->work += subscriptions->topics_count;
     subscriptions->topics =
         (uint64_t *)(uintptr_t)arena_copy(survey->arena, buf_span(&survey->all)).data;
     subscriptions->classes =

@@ -16,6 +16,7 @@ struct job_subscriptions {
     int32_t classes_count;
     int32_t *class_of;     /* per member, in the order of the group */
     bool has_missed;       /* a member names a topic that does not exist */
+    bool *is_taken;        /* becomes false when this is freed (census.h); may be NULL */
     struct arena arena;    /* has all of this */
     struct survey *survey; /* what the work has come to; NULL: it is done */
 };

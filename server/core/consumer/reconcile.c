@@ -12,9 +12,12 @@ static struct run_set take_free(const struct reconcile_input *input,
     struct run_set taken = run_set_new(arena, wanted->count);
     for (int32_t i = 0; i < wanted->count; i++) {
         const struct run *run = &wanted->runs[i];
-        for (int32_t k = 0; k < run->count; k++) {
-            if (input->is_free(input->ctx, run->topic, run->first + k)) {
-                run_set_push(&taken, arena, (struct run){run->topic, run->first + k, 1});
+        for (int32_t at = run->first, last = at + run->count, end; at < last; at = end) {
+            end = at + 1;
+            bool is_free = input->is_free(input->ctx, run->topic, at, &end);
+            end = end < last ? end : last;
+            if (is_free) {
+                run_set_push(&taken, arena, (struct run){run->topic, at, end - at});
             }
         }
     }
@@ -45,10 +48,13 @@ static struct reconcile_outcome advance(const struct reconcile_input *input,
                                         const struct run_set *keep,
                                         struct arena *arena)
 {
-    struct run_set wanted = run_set_minus(arena, &input->target, keep);
+    bool keeps_some = keep->count > 0; /* a first share may be large, and is not copied */
+    struct run_set wanted = keeps_some ? run_set_minus(arena, &input->target, keep) : input->target;
     struct reconcile_outcome outcome = {.epoch = input->target_epoch};
     outcome.gained = take_free(input, &wanted, arena);
-    outcome.owned = run_set_or(arena, keep, &outcome.gained);
+    outcome.owned = !keeps_some                 ? outcome.gained
+                    : outcome.gained.count == 0 ? *keep
+                                                : run_set_or(arena, keep, &outcome.gained);
     outcome.state =
         size_of(&outcome.gained) < size_of(&wanted) ? CONSUMER_UNRELEASED : CONSUMER_STABLE;
     return outcome;

@@ -28,8 +28,9 @@
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/run_set.h"
 
-/* Whether no other member holds the partition. */
-typedef bool reconcile_is_free_fn(const void *ctx, uint64_t topic, int32_t partition);
+/* Whether no other member holds the partition. [*end] is the next partition; the function may raise
+ * it, if the answer is the same for all before it. */
+typedef bool reconcile_is_free_fn(void *ctx, uint64_t topic, int32_t partition, int32_t *end);
 
 struct reconcile_input {
     int32_t epoch; /* the member's */
@@ -44,7 +45,7 @@ struct reconcile_input {
     struct run_set unacknowledged; /* owned or revoking, and never reported by the client */
     bool is_let_go;                /* the client has nothing of what the member revokes */
     reconcile_is_free_fn *is_free;
-    const void *ctx; /* for is_free */
+    void *ctx; /* for is_free */
 };
 
 struct reconcile_outcome {

@@ -41,20 +41,6 @@ bool screen_hear(struct coordinator *c, struct call *call, const struct member *
     return true;
 }
 
-static bool names(const struct consumer_member *member, struct span topic)
-{
-    int32_t low = 0;
-    for (int32_t high = member->topics_count; low < high;) {
-        int32_t middle = low + (high - low) / 2;
-        if (span_compare(member->topics[middle], topic) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low < member->topics_count && span_equal(member->topics[low], topic);
-}
-
 /* NULL: the member has gone while its answer was made, or this node leads no more. */
 static struct seat *seat_of(struct coordinator *c, const struct call *call, struct span member_id)
 {
@@ -75,7 +61,7 @@ bool screen_hides(struct coordinator *c,
         return false;
     }
     struct seat *seat = seat_of(c, call, member_id);
-    if (seat != NULL && names(seat_member(seat)->consumer, topic->name)) {
+    if (seat != NULL && consumer_names(seat_member(seat), topic->name)) {
         return false;
     }
     if (seat != NULL && !seat->share->is_witness) {

@@ -110,6 +110,13 @@ void target_try(struct coordinator *c, struct live_group *live)
 
 /* ---- Its result ---- */
 
+static void drop(struct consumer_live *own)
+{
+    job_free(own->target);
+    own->target = NULL;
+    own->target_job = 0;
+}
+
 static void applied(struct coordinator *c, struct live_group *live, const struct decision *decision)
 {
     struct consumer_live *own = live->consumer;
@@ -135,43 +142,72 @@ static void given_up(struct coordinator *c,
                      const struct decision *decision)
 {
     if (decision->is_void) {
-        live->consumer->target_job = 0; /* it is computed again, and its chunks are written anew */
+        drop(live->consumer); /* it is computed again, and its chunks are written anew */
         gate_retry(c, live);
     }
+}
+
+static void propose_chunk(struct coordinator *c, struct live_group *live);
+
+static void chunk_applied(struct coordinator *c,
+                          struct live_group *live,
+                          const struct decision *decision)
+{
+    if (decision->error == KAFKA_NONE) {
+        propose_chunk(c, live);
+    } else {
+        drop(live->consumer); /* the target would lack the shares of this chunk */
+    }
+}
+
+/* The next chunk follows when this one has been applied, so that no turn applies many. */
+static void propose_chunk(struct coordinator *c, struct live_group *live)
+{
+    struct consumer_live *own = live->consumer;
+    struct job *job = own->target;
+    const struct group *group = live->slot->facts;
+    struct buf *records = &job->chunks[job->chunks_proposed++];
+    bool is_last = job->chunks_proposed == job->chunks_count;
+    struct proposal *chunk =
+        gate_propose(c, live, records, is_last ? applied : chunk_applied, given_up);
+    room_keep(c, &chunk->promised, job->weight - weight_of_shares(group->consumer));
+    if (!is_last) {
+        return;
+    }
+    balance_proposed(c, live, job);
+    if (job->is_exhausted) {
+        effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
+                    effect_text(&c->effects, group->name), job->epoch, group->members_count);
+    }
+    job_free(job);
+    own->target = NULL;
 }
 
 void target_propose(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     struct job *job = own->target;
-    own->target = NULL;
+    const struct group *group = live->slot->facts;
     if (job->is_trial) {
+        own->target = NULL;
         own->target_job = 0;
         balance_tried(c, live, job);
         wait_end_all(c, live);
         return;
     }
-    const struct group *group = live->slot->facts;
     int64_t more = job->weight - weight_of_shares(group->consumer);
     if (room_take(c, NULL, ROOM_SHARES, group->name, more).error != KAFKA_NONE) {
         /* The members keep what they have. The next target is computed later than usual. */
-        own->target_job = 0;
+        drop(own);
         own->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
-        job_free(job);
         wait_end_all(c, live);
-        return;
+    } else if (group->consumer->staged_epoch == job->epoch) {
+        /* An earlier attempt has left chunks behind. One without shares removes them. */
+        struct buf records = BUF_EMPTY;
+        struct record_consumer_target_staged anew = {.group = group->id, .epoch = job->epoch};
+        record_append(&records, RECORD_CONSUMER_TARGET_STAGED, &anew);
+        room_keep(c, &gate_propose(c, live, &records, chunk_applied, given_up)->promised, more);
+    } else {
+        propose_chunk(c, live);
     }
-    for (int32_t i = 0; i < job->chunks_count; i++) {
-        bool is_last = i + 1 == job->chunks_count;
-        struct proposal *chunk = gate_propose(c, live, &job->chunks[i], is_last ? applied : NULL,
-                                              is_last ? given_up : NULL);
-        room_keep(c, &chunk->promised, is_last ? more : 0);
-    }
-    balance_proposed(c, live, job);
-    if (job->is_exhausted) {
-        effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
-                    effect_text(&c->effects, live->slot->facts->name), job->epoch,
-                    live->slot->facts->members_count);
-    }
-    job_free(job);
 }

@@ -43,10 +43,15 @@ struct proposal *topic_changes_propose(struct coordinator *c,
 
 /* ---- The target against the topics ---- */
 
-static bool has_withheld(const struct group *group,
-                         const struct topic *topic,
-                         const struct run *run)
+static bool has_withheld(const struct state *state,
+                         const struct group *group,
+                         const struct run *run,
+                         size_t *place)
 {
+    if (state_outline(state, run->topic, place).is_plain) {
+        return false;
+    }
+    const struct topic *topic = state_topic_in_order(state, run->topic, place);
     bool may_withhold = lineage_may_withhold(topic);
     for (int32_t i = 0; may_withhold && i < run->count; i++) {
         int32_t partition = run->first + i;
@@ -67,24 +72,28 @@ static bool target_fits(struct coordinator *c,
     size_t count = (size_t)subscriptions->topics_count;
     int64_t *missing = arena_alloc(arena, count * sizeof *missing);
     c->live.looked += group->members_count;
-    const struct topic **topics = arena_alloc(arena, (count + 1) * sizeof *topics);
     size_t place = 0;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
+        struct topic_outline outline = state_outline(c->state, subscriptions->topics[i], &place);
+        missing[i] = outline.partitions_count;
+        if (outline.is_plain) {
+            continue;
+        }
+        const struct topic *topic = state_topic_by_id(c->state, subscriptions->topics[i]);
         int32_t withheld;
-        topics[i] = state_topic_in_order(c->state, subscriptions->topics[i], &place);
-        lineage_withheld(group, topics[i], arena, &withheld);
-        if (shard_names_counts(topics[i]).weighted > 0) {
+        lineage_withheld(group, topic, arena, &withheld);
+        if (shard_names_counts(topic).weighted > 0) {
             balance_watch(c, live); /* another weight is a matter for the next round */
         }
-        missing[i] = topics[i]->partitions_count - withheld;
-        c->live.looked += lineage_may_withhold(topics[i]) ? topics[i]->partitions_count : 0;
+        missing[i] -= withheld;
+        c->live.looked += lineage_may_withhold(topic) ? topic->partitions_count : 0;
     }
     for (int32_t i = 0; i < group->members_count; i++) {
         struct runs target = consumer_target_of(group, group->members[i]);
         for (int32_t k = 0, at = 0; k < target.count; k++) {
             at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at,
                                target.at[k].topic);
-            if (at < 0 || has_withheld(group, topics[at], &target.at[k])) {
+            if (at < 0 || has_withheld(c->state, group, &target.at[k], &place)) {
                 return false;
             }
             missing[at] -= target.at[k].count;

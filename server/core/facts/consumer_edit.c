@@ -57,63 +57,52 @@ static void account(struct group *group, const struct member *member, int32_t si
 
 /* ---- What a member holds ---- */
 
-static void expect(const struct group *group, struct held_runs runs, int32_t at)
+/* Moves runs in the table of owners. */
+static void move_lists(struct group *group, struct held_lists lists, uint64_t from, uint64_t to)
 {
-    if (at + CONSUMER_OWNERS_AHEAD < runs.count) {
-        consumer_owners_expect(group->consumer->owners, runs.at[at + CONSUMER_OWNERS_AHEAD].topic);
-    }
-}
-
-/* Moves what the member holds in the table of owners. */
-static void move_holding(struct group *group,
-                         const struct member *member,
-                         uint64_t from,
-                         uint64_t to)
-{
-    const struct consumer_holding *holding = member->consumer->holding;
-    int32_t runs = holding == NULL ? 0 : holding->owned_count + holding->revoking_count;
-    for (int32_t i = 0; i < runs; i++) {
-        expect(group, (struct held_runs){holding->runs, runs}, i);
-        consumer_owners_move(group->consumer->owners, &holding->runs[i], from, to);
-    }
-}
-
-static bool is_before(const struct held_run *a, const struct held_run *b)
-{
-    return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
-}
-
-/* Moves those of [runs] in the table of owners that [others] do not have, too. */
-static void move_rest(struct group *group,
-                      struct held_runs runs,
-                      struct held_runs others,
-                      uint64_t from,
-                      uint64_t to)
-{
-    for (int32_t i = 0, k = 0; i < runs.count; i++) {
-        const struct held_run *run = &runs.at[i];
-        while (k < others.count && is_before(&others.at[k], run)) {
-            k++;
-        }
-        if (k == others.count || is_before(run, &others.at[k]) ||
-            others.at[k].count != run->count) {
-            expect(group, runs, i);
-            consumer_owners_move(group->consumer->owners, run, from, to);
+    for (const struct held_runs *runs = lists.of; runs < lists.of + 2 && from != to; runs++) {
+        for (int32_t i = 0; i < runs->count; i++) {
+            consumer_owners_move(group->consumer->owners, &runs->at[i], from, to);
         }
     }
 }
 
-/* Before anything of the member changes, and after it. */
-static void take_out(struct group *group, const struct member *member)
+static bool is_same_run(const struct held_run *run, const struct held_run *other)
 {
-    account(group, member, -1);
-    move_holding(group, member, member->id, 0);
+    return other != NULL && other->first == run->first && other->count == run->count &&
+           other->position == run->position;
 }
 
-static void put_in(struct group *group, const struct member *member)
+/* Those of [runs] that [others] do not have, too. */
+static struct held_runs rest_of(struct held_runs runs,
+                                struct held_lists others,
+                                struct arena *arena)
 {
-    move_holding(group, member, 0, member->id);
-    account(group, member, 1);
+    if (runs.count == 0 || others.of[0].count + others.of[1].count == 0) {
+        return runs;
+    }
+    struct held_run *rest = arena_alloc_raw(arena, (size_t)runs.count * sizeof *rest);
+    int32_t count = 0;
+    for (const struct held_run *run = runs.at; run < runs.at + runs.count; run++) {
+        if (!is_same_run(run, held_runs_pass(&others.of[0], run->topic, run->first)) &&
+            !is_same_run(run, held_runs_pass(&others.of[1], run->topic, run->first))) {
+            rest[count++] = *run;
+        }
+    }
+    return (struct held_runs){rest, count};
+}
+
+void consumer_step_compare(struct consumer_step *step,
+                           const struct member *member,
+                           struct arena *arena)
+{
+    struct held_lists had = consumer_lists(member);
+    struct held_lists has = {
+        {{step->owned, step->owned_count}, {step->revoking, step->revoking_count}}};
+    for (int i = 0; i < 2; i++) {
+        step->gone.of[i] = rest_of(had.of[i], has, arena);
+        step->come.of[i] = rest_of(has.of[i], had, arena);
+    }
 }
 
 static void drop_holding(struct editions *editions, const struct consumer_holding *holding)
@@ -147,7 +136,7 @@ static const struct consumer_holding *new_holding(const struct editions *edition
         return NULL;
     }
     struct consumer_holding *holding =
-        memory_new(sizeof *holding + (owned + revoking) * sizeof holding->runs[0]);
+        memory_resize(NULL, sizeof *holding + (owned + revoking) * sizeof holding->runs[0]);
     holding->owned_count = step->owned_count;
     holding->revoking_count = step->revoking_count;
     if (owned > 0) {
@@ -157,6 +146,8 @@ static const struct consumer_holding *new_holding(const struct editions *edition
         memcpy(holding->runs + owned, step->revoking, revoking * sizeof holding->runs[0]);
     }
     holding->made = editions->current;
+    holding->partitions =
+        (uint32_t)held_runs_partitions(holding->runs, (int32_t)(owned + revoking));
     holding->hash = consumer_holding_hash(holding);
     return holding;
 }
@@ -182,7 +173,8 @@ void consumer_add_member(struct editions *editions, struct group *group, struct 
     group_add_member(group, member);
     combinations_use(&group->consumer->combinations, member->consumer);
     consumer_use_pattern(editions, group, member->consumer->regex);
-    put_in(group, member);
+    move_lists(group, consumer_lists(member), 0, member->id);
+    account(group, member, 1);
 }
 
 /* Makes a holding in which the member must give up all that it holds. */
@@ -233,14 +225,15 @@ void consumer_replace_member(struct editions *editions,
     const struct consumer_holding *held = old->consumer->holding;
     bool is_same = span_equal(facts->member_id, old->member_id);
     if (is_reborn || !is_same || !span_equal(facts->instance_id, old->instance_id)) {
-        owners_change_note(group, held, NULL);
+        owners_change_note(group, consumer_lists(old), (struct held_lists){0});
     }
-    take_out(group, old);
+    account(group, old, -1);
     if (!is_reborn) {
         keep_step(&next, old->consumer);
     } else if (is_same) {
         next.holding = revoke_all(editions, held);
     }
+    move_lists(group, consumer_lists(old), old->id, next.holding == NULL ? 0 : facts->id);
     next.target = old->consumer->target;
     next.staged = old->consumer->staged;
     whole.consumer = &next;
@@ -251,7 +244,7 @@ void consumer_replace_member(struct editions *editions,
     combinations_use(&group->consumer->combinations, member->consumer);
     combinations_leave(&group->consumer->combinations, old->consumer);
     group_replace_member(editions, group, old, member);
-    put_in(group, member);
+    account(group, member, 1);
     if (is_reborn) {
         drop_holding(editions, held);
     }
@@ -284,8 +277,9 @@ int32_t consumer_remove_members(struct editions *editions,
         if (member == NULL) {
             continue;
         }
-        owners_change_note(group, member->consumer->holding, NULL);
-        take_out(group, member);
+        owners_change_note(group, consumer_lists(member), (struct held_lists){0});
+        account(group, member, -1);
+        move_lists(group, consumer_lists(member), member->id, 0);
         consumer_leave_pattern(editions, group, member->consumer->regex);
         combinations_leave(&group->consumer->combinations, member->consumer);
         drop_parts(editions, member);
@@ -302,8 +296,6 @@ void consumer_step_member(struct editions *editions,
 {
     struct member *edited = edit_member(editions, group, member);
     const struct consumer_holding *old = edited->consumer->holding;
-    struct held_runs owned = consumer_owned(edited);
-    struct held_runs revoking = consumer_revoking(edited);
     account(group, edited, -1);
     edited->consumer->epoch = step->epoch;
     edited->consumer->previous_epoch = step->previous_epoch;
@@ -314,12 +306,9 @@ void consumer_step_member(struct editions *editions,
     worker->version = step->version;
     worker->back_ms = step->back_ms;
     edited->consumer->holding = new_holding(editions, step);
-    owners_change_note(group, old, edited->consumer->holding);
-    /* A member with many topics keeps most of them, so their rows of owners stay as they are. */
-    move_rest(group, owned, consumer_owned(edited), edited->id, 0);
-    move_rest(group, revoking, consumer_revoking(edited), edited->id, 0);
-    move_rest(group, consumer_owned(edited), owned, 0, edited->id);
-    move_rest(group, consumer_revoking(edited), revoking, 0, edited->id);
+    owners_change_note(group, step->gone, step->come);
+    move_lists(group, step->gone, edited->id, 0);
+    move_lists(group, step->come, 0, edited->id);
     account(group, edited, 1);
     drop_holding(editions, old);
 }
@@ -336,13 +325,14 @@ void consumer_stage(struct editions *editions,
     struct member *edited = edit_member(editions, group, member);
     struct consumer_member *consumer = edited->consumer;
     struct consumer_target *target =
-        memory_new(sizeof *target + (size_t)count * sizeof target->runs[0]);
+        memory_resize(NULL, sizeof *target + (size_t)count * sizeof target->runs[0]);
     target->epoch = epoch;
     target->count = count;
     if (count > 0) {
         memcpy(target->runs, runs, (size_t)count * sizeof target->runs[0]);
     }
     target->made = editions->current;
+    target->partitions = (uint32_t)runs_partitions(runs, count);
     target->hash = consumer_target_hash(target);
     account(group, edited, -1);
     if (consumer->staged != NULL && !consumer_is_staged(group, edited)) {

@@ -61,7 +61,15 @@ struct consumer_step {
     int32_t revoking_count;
     uint64_t version; /* these two are for workers */
     int32_t back_ms;
+    /* The runs that only the member has so far, and those that only the step has. */
+    struct held_lists gone;
+    struct held_lists come;
 };
+/* Fills in [gone] and [come], which are good until the member changes. Call this first. A member
+ * with many topics keeps most of them, so all further work goes over these few. */
+void consumer_step_compare(struct consumer_step *step,
+                           const struct member *member,
+                           struct arena *arena);
 void consumer_step_member(struct editions *editions,
                           struct group *group,
                           const struct member *member,

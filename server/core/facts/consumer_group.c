@@ -21,6 +21,11 @@ struct held_runs consumer_revoking(const struct member *member)
                : (struct held_runs){holding->runs + holding->owned_count, holding->revoking_count};
 }
 
+struct held_lists consumer_lists(const struct member *member)
+{
+    return (struct held_lists){{consumer_owned(member), consumer_revoking(member)}};
+}
+
 struct run_set consumer_held(const struct member *member, struct arena *arena)
 {
     struct held_runs owned = consumer_owned(member), revoking = consumer_revoking(member);
@@ -42,6 +47,14 @@ struct runs consumer_target_of(const struct group *group, const struct member *m
 {
     const struct consumer_target *target = target_of(group, member);
     return target == NULL ? (struct runs){NULL, 0} : (struct runs){target->runs, target->count};
+}
+
+int64_t consumer_partitions_of(const struct group *group, const struct member *member)
+{
+    const struct consumer_target *target = target_of(group, member);
+    const struct consumer_holding *holding = member->consumer->holding;
+    return (int64_t)(target == NULL ? 0 : target->partitions) +
+           (holding == NULL ? 0 : holding->partitions);
 }
 
 bool consumer_is_dismissed(const struct member *member)
@@ -71,8 +84,9 @@ bool consumer_has_only_workers(const struct group *group)
            group->consumer->workers_count == group->members_count;
 }
 
-static bool names_topic(const struct consumer_member *consumer, struct span name)
+bool consumer_names(const struct member *member, struct span name)
 {
+    const struct consumer_member *consumer = member->consumer;
     int32_t low = 0;
     int32_t high = consumer->topics_count;
     while (low < high) {
@@ -92,7 +106,7 @@ bool consumer_subscribes(const struct group *group,
                          const struct topic *topic)
 {
     const struct consumer_member *consumer = member->consumer;
-    if (names_topic(consumer, topic->name)) {
+    if (consumer_names(member, topic->name)) {
         return true;
     }
     const struct consumer_pattern *pattern =

@@ -48,6 +48,7 @@ struct consumer_holding {
     int32_t revoking_count;
     uint64_t hash;
     uint32_t made;          /* in which edition (copy on write) */
+    uint32_t partitions;    /* of all runs */
     struct held_run runs[]; /* the owned ones, in order, then the revoking ones, in order */
 };
 
@@ -57,7 +58,8 @@ struct consumer_target {
     int32_t count;
     uint64_t hash;
     uint32_t made;
-    struct run runs[]; /* in order */
+    uint32_t partitions; /* of all runs */
+    struct run runs[];   /* in order */
 };
 
 /* What only a worker has (docs/WORKERS.md); all is 0 for other members. Its name is its instance
@@ -151,11 +153,15 @@ struct consumer_group {
 
 struct held_runs consumer_owned(const struct member *member);
 struct held_runs consumer_revoking(const struct member *member);
+struct held_lists consumer_lists(const struct member *member);
 
 /* Both together, in the arena. */
 struct run_set consumer_held(const struct member *member, struct arena *arena);
 /* What the target in force gives the member. */
 struct runs consumer_target_of(const struct group *group, const struct member *member);
+
+/* How many partitions the member holds, and how many that target has, together. O(1). */
+int64_t consumer_partitions_of(const struct group *group, const struct member *member);
 
 /* The member is at the assignment epoch, is not away, and has all that its target gives it. A
  * worker only needs the epoch at which its own target changed last. */
@@ -168,6 +174,8 @@ bool consumer_has_only_workers(const struct group *group);
 /* Whether the member, of either kind of group, is CONSUMER_DISMISSED. */
 bool consumer_is_dismissed(const struct member *member);
 
+/* Whether the topic is among the member's names. O(log names). */
+bool consumer_names(const struct member *member, struct span name);
 /* The member names the topic, or its regular expression matched the topic when it was last
  * resolved. */
 bool consumer_subscribes(const struct group *group,

@@ -1,3 +1,4 @@
+/* The runs stand in short arrays, the leaves, so that a change moves few of them. */
 #include "server/core/facts/consumer_owners.h"
 
 #include <stdlib.h>
@@ -5,24 +6,29 @@
 #include "rpc/buf.h"
 #include "rpc/ensure.h"
 #include "server/core/store/editions.h"
-#include "server/core/store/key.h"
-#include "server/core/store/sparse.h"
-#include "server/core/store/table.h"
 
-struct consumer_owners_row {
-    uint64_t topic;
-    struct sparse members; /* uint64_t, by partition */
-    int32_t held;          /* how many of them are not 0 */
-    uint32_t place;        /* in rows */
+enum { LEAF_RUNS = 32 };
+
+struct owned {
+    struct run run;
+    uint64_t member;
+};
+
+/* No leaf is empty, and thin neighbours become one. Only a single leaf may have less room than
+ * LEAF_RUNS. */
+struct leaf {
+    struct owned *runs;
+    int32_t count;
+    int32_t cap;
 };
 
 struct consumer_owners {
-    struct table by_topic;
-    struct consumer_owners_row **rows; /* in no order */
-    size_t count;
-    size_t cap;
-    int64_t held;     /* of all rows */
-    struct buf noted; /* struct run */
+    struct leaf *leaves;
+    int32_t leaves_count;
+    int32_t runs_count;
+    struct consumer_owners_place moved; /* of the last move */
+    int64_t held;                       /* partitions */
+    struct buf noted;                   /* struct run */
 };
 
 struct consumer_owners *consumer_owners_new(void)
@@ -35,75 +41,110 @@ void consumer_owners_free(struct consumer_owners *owners)
     if (owners == NULL) {
         return;
     }
-    for (size_t i = 0; i < owners->count; i++) {
-        sparse_close(&owners->rows[i]->members);
-        free(owners->rows[i]);
+    for (int32_t i = 0; i < owners->leaves_count; i++) {
+        free(owners->leaves[i].runs);
     }
-    free(owners->rows);
+    free(owners->leaves);
     buf_close(&owners->noted);
-    table_close(&owners->by_topic);
     free(owners);
 }
 
-static bool has_topic(const void *item, const void *key)
+/* ---- Searches ---- */
+
+static inline bool ends_before(const struct owned *owned, uint64_t topic, int32_t partition)
 {
-    return ((const struct consumer_owners_row *)item)->topic == *(const uint64_t *)key;
+    const struct run *run = &owned->run;
+    return run->topic < topic || (run->topic == topic && run->first + run->count <= partition);
 }
 
-static struct consumer_owners_row *find_row(const struct consumer_owners *owners, uint64_t topic)
+static inline bool leaf_ends_before(const struct leaf *leaf, uint64_t topic, int32_t partition)
 {
-    return owners == NULL ? NULL
-                          : table_find(&owners->by_topic, key_hash_id(topic), has_topic, &topic);
+    return ends_before(&leaf->runs[leaf->count - 1], topic, partition);
 }
 
-static struct consumer_owners_row *add_row(struct consumer_owners *owners, uint64_t topic)
+/* Whether seek_leaf() would find this leaf. */
+static inline bool is_in_leaf(const struct consumer_owners *owners,
+                              uint64_t topic,
+                              int32_t partition,
+                              int32_t leaf)
 {
-    if (owners->count == owners->cap) {
-        owners->cap = owners->cap == 0 ? 4 : 2 * owners->cap;
-        owners->rows =
-            memory_resize(owners->rows, owners->cap * sizeof(struct consumer_owners_row *));
+    int32_t last = owners->leaves_count - 1;
+    return leaf <= last &&
+           (leaf == last || !leaf_ends_before(&owners->leaves[leaf], topic, partition)) &&
+           (leaf == 0 || leaf_ends_before(&owners->leaves[leaf - 1], topic, partition));
+}
+
+/* The first leaf that does not end before the partition, or else the last one. */
+static int32_t seek_leaf(const struct consumer_owners *owners, uint64_t topic, int32_t partition)
+{
+    int32_t low = 0;
+    int32_t high = owners->leaves_count - 1;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (leaf_ends_before(&owners->leaves[middle], topic, partition)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
-    struct consumer_owners_row *row = memory_new(sizeof *row);
-    row->topic = topic;
-    row->place = (uint32_t)owners->count;
-    owners->rows[owners->count++] = row;
-    table_put(&owners->by_topic, key_hash_id(topic), row);
-    return row;
+    return low;
 }
 
-static void remove_row(struct consumer_owners *owners, struct consumer_owners_row *row)
+/* The first run that does not end before the partition; NULL: there is none, and [place] is the end
+ * of the last leaf. */
+static inline struct owned *seek(const struct consumer_owners *owners,
+                                 uint64_t topic,
+                                 int32_t partition,
+                                 struct consumer_owners_place *place)
 {
-    table_remove(&owners->by_topic, key_hash_id(row->topic), row);
-    struct consumer_owners_row *last = owners->rows[--owners->count];
-    owners->rows[row->place] = last;
-    last->place = row->place;
-    sparse_close(&row->members);
-    free(row);
+    if (owners->leaves_count == 0) {
+        *place = (struct consumer_owners_place){0};
+        return NULL;
+    }
+    if (!is_in_leaf(owners, topic, partition, place->leaf)) {
+        place->leaf = seek_leaf(owners, topic, partition);
+    }
+    const struct leaf *leaf = &owners->leaves[place->leaf];
+    int32_t at = place->at;
+    if (at > leaf->count || (at > 0 && !ends_before(&leaf->runs[at - 1], topic, partition))) {
+        at = 0;
+    }
+    while (at < leaf->count && ends_before(&leaf->runs[at], topic, partition)) {
+        at++;
+    }
+    place->at = at;
+    return at < leaf->count ? &leaf->runs[at] : NULL;
 }
 
-const struct consumer_owners_row *consumer_owners_row(const struct consumer_owners *owners,
-                                                      uint64_t topic)
+struct consumer_owners_stretch consumer_owners_from(const struct consumer_owners *owners,
+                                                    uint64_t topic,
+                                                    int32_t partition,
+                                                    struct consumer_owners_place *place)
 {
-    return find_row(owners, topic);
-}
-
-void consumer_owners_expect(const struct consumer_owners *owners, uint64_t topic)
-{
-    table_expect_one(&owners->by_topic, key_hash_id(topic));
-}
-
-uint64_t consumer_owners_at(const struct consumer_owners_row *row, int32_t partition)
-{
-    const uint64_t *member =
-        row == NULL ? NULL : sparse_find(&row->members, sizeof *member, partition);
-    return member == NULL ? 0 : *member;
+    const struct owned *next = seek(owners, topic, partition, place);
+    if (next == NULL || next->run.topic != topic) {
+        return (struct consumer_owners_stretch){0, INT32_MAX};
+    }
+    if (next->run.first > partition) {
+        return (struct consumer_owners_stretch){0, next->run.first};
+    }
+    return (struct consumer_owners_stretch){next->member, next->run.first + next->run.count};
 }
 
 uint64_t consumer_owners_find(const struct consumer_owners *owners,
                               uint64_t topic,
                               int32_t partition)
 {
-    return consumer_owners_at(find_row(owners, topic), partition);
+    struct consumer_owners_place place = {0};
+    return owners == NULL ? 0 : consumer_owners_from(owners, topic, partition, &place).member;
+}
+
+bool consumer_owners_are_none(const struct consumer_owners *owners, struct run run)
+{
+    struct consumer_owners_place place = {0};
+    struct consumer_owners_stretch stretch =
+        consumer_owners_from(owners, run.topic, run.first, &place);
+    return stretch.member == 0 && stretch.end >= run.first + run.count;
 }
 
 int64_t consumer_owners_count(const struct consumer_owners *owners)
@@ -111,36 +152,133 @@ int64_t consumer_owners_count(const struct consumer_owners *owners)
     return owners->held;
 }
 
+uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
+                                 struct arena *arena,
+                                 size_t *count)
+{
+    uint64_t *topics = arena_alloc_raw(arena, (size_t)owners->runs_count * sizeof *topics);
+    struct consumer_owners_place place = {0};
+    *count = 0;
+    for (const struct owned *next = seek(owners, 0, 0, &place); next != NULL;
+         next = seek(owners, next->run.topic, INT32_MAX, &place)) {
+        topics[(*count)++] = next->run.topic;
+    }
+    return topics;
+}
+
+/* ---- Changes ---- */
+
+static struct leaf *add_leaf(struct consumer_owners *owners, int32_t at)
+{
+    owners->leaves = memory_grow(owners->leaves, owners->leaves_count, sizeof *owners->leaves);
+    struct leaf *leaf = &owners->leaves[at];
+    memmove(leaf + 1, leaf, (size_t)(owners->leaves_count++ - at) * sizeof *leaf);
+    *leaf = (struct leaf){.cap = at == 0 ? 2 : LEAF_RUNS};
+    leaf->runs = memory_resize(NULL, (size_t)leaf->cap * sizeof *leaf->runs);
+    return leaf;
+}
+
+static void remove_leaf(struct consumer_owners *owners, struct leaf *leaf)
+{
+    free(leaf->runs);
+    owners->leaves_count--;
+    memmove(leaf, leaf + 1, (size_t)(owners->leaves + owners->leaves_count - leaf) * sizeof *leaf);
+}
+
+/* Appends the runs of [from] that begin with [at] to another leaf. */
+static void hand_over(struct leaf *from, int32_t at, struct leaf *to)
+{
+    memcpy(to->runs + to->count, from->runs + at, (size_t)(from->count - at) * sizeof *to->runs);
+    to->count += from->count - at;
+    from->count = at;
+}
+
+/* Makes room in the leaf of [place], which may move. Runs mostly come in ascending order, so the
+ * last leaf stays full if the new run lies behind it. */
+static struct leaf *make_room(struct consumer_owners *owners, struct consumer_owners_place *place)
+{
+    struct leaf *leaf =
+        owners->leaves_count == 0 ? add_leaf(owners, 0) : &owners->leaves[place->leaf];
+    if (leaf->count == LEAF_RUNS) {
+        int32_t kept = place->at == LEAF_RUNS ? LEAF_RUNS : LEAF_RUNS / 2;
+        leaf = add_leaf(owners, place->leaf + 1);
+        hand_over(leaf - 1, kept, leaf);
+        if (place->at < kept) {
+            return leaf - 1;
+        }
+        place->leaf++;
+        place->at -= kept;
+    } else if (leaf->count == leaf->cap) {
+        leaf->cap *= 2;
+        leaf->runs = memory_resize(leaf->runs, (size_t)leaf->cap * sizeof *leaf->runs);
+    }
+    return leaf;
+}
+
+static void insert(struct consumer_owners *owners, struct owned owned)
+{
+    struct leaf *leaf = make_room(owners, &owners->moved);
+    int32_t at = owners->moved.at;
+    if (at < leaf->count) {
+        memmove(&leaf->runs[at + 1], &leaf->runs[at], (size_t)(leaf->count - at) * sizeof owned);
+    }
+    leaf->runs[at] = owned;
+    leaf->count++;
+    owners->runs_count++;
+}
+
+static bool are_thin(const struct leaf *first)
+{
+    return first[0].count + first[1].count <= LEAF_RUNS / 2;
+}
+
+static void erase(struct consumer_owners *owners, struct owned *owned)
+{
+    int32_t number = owners->moved.leaf;
+    struct leaf *leaf = &owners->leaves[number];
+    leaf->count--;
+    owners->runs_count--;
+    memmove(owned, owned + 1, (size_t)(leaf->runs + leaf->count - owned) * sizeof *owned);
+    if (leaf->count == 0) {
+        remove_leaf(owners, leaf);
+    } else if (number + 1 < owners->leaves_count && are_thin(leaf)) {
+        hand_over(leaf + 1, 0, leaf);
+        remove_leaf(owners, leaf + 1);
+    } else if (number > 0 && are_thin(leaf - 1)) {
+        hand_over(leaf, 0, leaf - 1);
+        remove_leaf(owners, leaf);
+    }
+}
+
 void consumer_owners_move(struct consumer_owners *owners,
                           const struct held_run *run,
                           uint64_t from,
                           uint64_t to)
 {
-    struct consumer_owners_row *row = find_row(owners, run->topic);
-    row = row == NULL ? add_row(owners, run->topic) : row;
-    for (int32_t p = run->first, end = p + run->count; p < end;) {
-        int32_t page_end = p - p % SPARSE_PAGE + SPARSE_PAGE;
-        int32_t last = (end < page_end ? end : page_end) - 1;
-        uint64_t *member = sparse_edit(&row->members, sizeof *member, last);
-        for (member -= last - p; p <= last; p++, member++) {
-            ensure(*member == from); /* promise 3 */
-            *member = to;
-        }
-        if (to == 0) {
-            sparse_trim(&row->members, sizeof *member, last);
-        }
+    struct owned *next = seek(owners, run->topic, run->first, &owners->moved);
+    bool is_held =
+        next != NULL && next->run.topic == run->topic && next->run.first < run->first + run->count;
+    ensure(is_held == (from != 0)); /* promise 3 */
+    if (!is_held) {
+        insert(owners, (struct owned){{run->topic, run->first, run->count}, to});
+        owners->held += run->count;
+        return;
     }
-    int32_t more = ((to != 0) - (from != 0)) * run->count;
-    row->held += more;
-    owners->held += more;
-    if (row->held == 0) {
-        remove_row(owners, row);
+    ensure(next->member == from && next->run.first == run->first && next->run.count == run->count);
+    next->member = to;
+    if (to == 0) {
+        erase(owners, next);
+        owners->held -= run->count;
     }
 }
 
+/* ---- What has changed ---- */
+
 void consumer_owners_note(struct consumer_owners *owners, struct run run)
 {
-    buf_append(&owners->noted, &run, sizeof run);
+    if (owners->noted.len < CONSUMER_OWNERS_NOTED * sizeof run) {
+        buf_append(&owners->noted, &run, sizeof run);
+    }
 }
 
 const struct run *consumer_owners_noted(const struct consumer_owners *owners, size_t *count)
@@ -152,16 +290,4 @@ const struct run *consumer_owners_noted(const struct consumer_owners *owners, si
 void consumer_owners_clear_noted(struct consumer_owners *owners)
 {
     buf_close(&owners->noted);
-}
-
-uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
-                                 struct arena *arena,
-                                 size_t *count)
-{
-    uint64_t *topics = arena_alloc_raw(arena, owners->count * sizeof *topics);
-    for (size_t i = 0; i < owners->count; i++) {
-        topics[i] = owners->rows[i]->topic;
-    }
-    *count = owners->count;
-    return topics;
 }

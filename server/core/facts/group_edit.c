@@ -139,15 +139,6 @@ void group_clear_members(struct editions *editions, struct group *group)
     group->members_count = 0;
 }
 
-void group_take_members(struct group *group)
-{
-    for (int32_t i = 0; i < group->members_count; i++) {
-        count_member(group, group->members[i], -1);
-    }
-    group_index_clear_members(group);
-    group->members_count = 0;
-}
-
 void group_adopt_members(struct editions *editions, struct group *group, struct group *from)
 {
     group_clear_members(editions, group);

@@ -4,22 +4,8 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/records/feature_level.h"
 
-/* What is owned and what is being given up, each in order. */
-struct lists {
-    struct held_runs of[2];
-};
-
-static struct lists lists_of(const struct consumer_holding *holding)
-{
-    if (holding == NULL) {
-        return (struct lists){0};
-    }
-    return (struct lists){{{holding->runs, holding->owned_count},
-                           {holding->runs + holding->owned_count, holding->revoking_count}}};
-}
-
 /* Drops the runs that end before the partition. Returns the topic's next one, or NULL. */
-static const struct held_run *seek(struct lists *lists, uint64_t topic, int32_t partition)
+static const struct held_run *seek(struct held_lists *lists, uint64_t topic, int32_t partition)
 {
     const struct held_run *next = NULL;
     for (struct held_runs *list = lists->of; list < lists->of + 2; list++) {
@@ -38,9 +24,10 @@ static const struct held_run *seek(struct lists *lists, uint64_t topic, int32_t 
 }
 
 /* Notes what [others] do not have under the same ownership epoch. */
-static void note_missing(struct group *group, struct held_runs runs, struct lists others)
+static void note_missing(struct group *group, struct held_runs runs, struct held_lists others)
 {
-    for (int32_t i = 0; i < runs.count; i++) {
+    size_t noted = 0;
+    for (int32_t i = 0; i < runs.count && noted < CONSUMER_OWNERS_NOTED; i++) {
         const struct held_run *run = &runs.at[i];
         for (int32_t at = run->first, end = at + run->count; at < end;) {
             const struct held_run *other = seek(&others, run->topic, at);
@@ -50,19 +37,18 @@ static void note_missing(struct group *group, struct held_runs runs, struct list
             if (!is_there || other->position != run->position) {
                 consumer_owners_note(group->consumer->owners,
                                      (struct run){run->topic, at, upto - at});
+                noted++;
             }
             at = upto;
         }
     }
 }
 
-void owners_change_note(struct group *group,
-                        const struct consumer_holding *old,
-                        const struct consumer_holding *next)
+void owners_change_note(struct group *group, struct held_lists old, struct held_lists next)
 {
     for (int i = 0; i < 2; i++) {
-        note_missing(group, lists_of(old).of[i], lists_of(next));
-        note_missing(group, lists_of(next).of[i], lists_of(old));
+        note_missing(group, old.of[i], next);
+        note_missing(group, next.of[i], old);
     }
 }
 
@@ -78,7 +64,8 @@ void owners_change_tell(struct state *state, struct group *group)
         group->consumer->owners_version = state->totals.index;
     }
     if (state->observer.changed != NULL) {
-        state->observer.changed(state->observer.ctx, group, runs, count);
+        bool is_whole = count < CONSUMER_OWNERS_NOTED;
+        state->observer.changed(state->observer.ctx, group, runs, is_whole ? count : 0);
     }
     consumer_owners_clear_noted(group->consumer->owners);
 }

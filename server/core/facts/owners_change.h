@@ -5,10 +5,8 @@
 
 #include "server/core/facts/state.h"
 
-/* A member holds [next] in place of [old]. Either may be NULL. */
-void owners_change_note(struct group *group,
-                        const struct consumer_holding *old,
-                        const struct consumer_holding *next);
+/* A member holds [next] in place of [old]. */
+void owners_change_note(struct group *group, struct held_lists old, struct held_lists next);
 /* The change of the group is complete, and its hash is computed next. */
 void owners_change_tell(struct state *state, struct group *group);
 /* Anything about the owners of [group] may have changed; with NULL, of any group. */

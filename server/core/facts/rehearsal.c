@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "server/core/facts/consumer_edit.h"
+
 struct rehearsal *rehearsal_new(const struct group *group, enum record_type type)
 {
     struct rehearsal *rehearsal = memory_new(sizeof *rehearsal);
@@ -20,6 +22,10 @@ void rehearsal_free(struct rehearsal *rehearsal)
         return;
     }
     struct editions unfrozen = {0}; /* no snapshot has seen these members */
+    if (rehearsal->next.consumer != NULL) {
+        consumer_drop(&unfrozen, &rehearsal->next);
+        consumer_drop_version(&unfrozen, rehearsal->next.consumer, 0);
+    }
     group_clear_members(&unfrozen, &rehearsal->next);
     group_index_free(&rehearsal->next);
     free(rehearsal->next.members);

@@ -1,5 +1,6 @@
-/* The work that the chunks of a generation or an assignment will cause, done ahead as each chunk is
- * applied: R8 (large decisions). So little is left for the turn that applies the closing record.
+/* The work that the chunks of a generation, an assignment or an upgrade will cause, done ahead as
+ * each chunk is applied: R8 (large decisions). So little is left for the turn that applies the
+ * closing record.
  *
  * A rehearsal is no fact. It follows from the chunks and the group's members, and counts only while
  * these stay as they are. A node that has none, as after a snapshot, makes it from all chunks at
@@ -16,6 +17,10 @@ struct rehearsal {
     /* Of an assignment: by the positions of the members; zeroed for those not named so far. */
     struct member_share *shares;
     int32_t shares_count;
+    /* Of an upgrade (apply/conversion.h), which also has its members in [next]. */
+    int32_t revoked; /* so many have had their second step */
+    uint64_t topics_version;
+    uint64_t outline_changes;
 };
 
 /* Begins with the members that the group has now. [type]: that of the chunks. */

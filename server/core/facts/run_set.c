@@ -1,17 +1,16 @@
 #include "server/core/facts/run_set.h"
 
-#include <stdlib.h>
 #include <string.h>
+
+#include "server/core/store/sort.h"
 
 static int32_t end_of(const struct run *run)
 {
     return run->first + run->count;
 }
 
-static int compare(const void *left, const void *right)
+static int compare(const struct run *a, const struct run *b)
 {
-    const struct run *a = left;
-    const struct run *b = right;
     if (a->topic != b->topic) {
         return a->topic < b->topic ? -1 : 1;
     }
@@ -24,7 +23,17 @@ struct run_set run_set_new(struct arena *arena, int32_t cap)
     return (struct run_set){.runs = runs, .cap = cap};
 }
 
-void run_set_push(struct run_set *set, struct arena *arena, struct run run)
+static void grow(struct run_set *set, struct arena *arena)
+{
+    set->cap = set->cap == 0 ? 8 : 2 * set->cap;
+    struct run *grown = arena_alloc_raw(arena, (size_t)set->cap * sizeof *grown);
+    if (set->count > 0) {
+        memcpy(grown, set->runs, (size_t)set->count * sizeof *grown);
+    }
+    set->runs = grown;
+}
+
+static inline void push(struct run_set *set, struct arena *arena, struct run run)
 {
     struct run *last = set->count > 0 ? &set->runs[set->count - 1] : NULL;
     if (run.count <= 0) {
@@ -35,19 +44,19 @@ void run_set_push(struct run_set *set, struct arena *arena, struct run run)
         return;
     }
     if (set->count == set->cap) {
-        set->cap = set->cap == 0 ? 8 : 2 * set->cap;
-        struct run *grown = arena_alloc_raw(arena, (size_t)set->cap * sizeof *grown);
-        if (set->count > 0) {
-            memcpy(grown, set->runs, (size_t)set->count * sizeof *grown);
-        }
-        set->runs = grown;
+        grow(set, arena);
     }
     set->runs[set->count++] = run;
 }
 
+void run_set_push(struct run_set *set, struct arena *arena, struct run run)
+{
+    push(set, arena, run);
+}
+
 /* Adds what of [run] lies behind the set's last partition. [run] begins no earlier than the last
  * run. */
-static void push_rest(struct run_set *set, struct arena *arena, struct run run)
+static inline void push_rest(struct run_set *set, struct arena *arena, struct run run)
 {
     const struct run *last = set->count > 0 ? &set->runs[set->count - 1] : NULL;
     if (last != NULL && last->topic == run.topic && end_of(last) > run.first) {
@@ -55,36 +64,39 @@ static void push_rest(struct run_set *set, struct arena *arena, struct run run)
         run.first = end_of(last);
         run.count = end - run.first;
     }
-    run_set_push(set, arena, run);
+    push(set, arena, run);
 }
 
 struct run_set run_set_of_held(struct arena *arena, const struct held_run *owned, int32_t count)
 {
     struct run_set set = run_set_new(arena, count);
     for (int32_t i = 0; i < count; i++) {
-        run_set_push(&set, arena, (struct run){owned[i].topic, owned[i].first, owned[i].count});
+        push(&set, arena, (struct run){owned[i].topic, owned[i].first, owned[i].count});
     }
     return set;
 }
 
-static bool is_sorted(const struct run *runs, int32_t count)
+static bool is_before(const void *a, const void *b, struct pace *pace)
 {
-    for (int32_t i = 1; i < count; i++) {
-        if (compare(&runs[i - 1], &runs[i]) > 0) {
-            return false;
-        }
-    }
-    return true;
+    pace_steps(pace, 1);
+    return compare(a, b) < 0;
 }
 
 struct run_set run_set_of_any(struct arena *arena, struct run *runs, int32_t count)
 {
-    struct run_set set = {0};
-    if (!is_sorted(runs, count)) {
-        qsort(runs, (size_t)count, sizeof *runs, compare);
-    }
+    return run_set_of_any_paced(arena, runs, count, NULL);
+}
+
+struct run_set run_set_of_any_paced(struct arena *arena,
+                                    struct run *runs,
+                                    int32_t count,
+                                    struct pace *pace)
+{
+    struct run_set set = run_set_new(arena, count);
+    runs = sort_items(runs, (size_t)count, sizeof *runs, is_before, arena, pace);
     for (int32_t i = 0; i < count; i++) {
         push_rest(&set, arena, runs[i]);
+        pace_steps(pace, 1);
     }
     return set;
 }
@@ -98,7 +110,7 @@ struct pair {
 };
 
 /* Finds the next run that is in both sets; false: there is none. */
-static bool next_common(struct pair *pair, struct run *common)
+static inline bool next_common(struct pair *pair, struct run *common)
 {
     while (pair->at_a < pair->a->count && pair->at_b < pair->b->count) {
         const struct run *a = &pair->a->runs[pair->at_a];
@@ -122,11 +134,11 @@ static bool next_common(struct pair *pair, struct run *common)
 
 struct run_set run_set_and(struct arena *arena, const struct run_set *a, const struct run_set *b)
 {
-    struct run_set set = {0};
+    struct run_set set = run_set_new(arena, a->count < b->count ? a->count : b->count);
     struct pair pair = {.a = a, .b = b};
     struct run common;
     while (next_common(&pair, &common)) {
-        run_set_push(&set, arena, common);
+        push(&set, arena, common);
     }
     return set;
 }
@@ -145,11 +157,10 @@ struct run_set run_set_minus(struct arena *arena, const struct run_set *a, const
         }
         for (int32_t k = at;
              k < b->count && b->runs[k].topic == left.topic && b->runs[k].first < end; k++) {
-            run_set_push(&set, arena,
-                         (struct run){left.topic, left.first, b->runs[k].first - left.first});
+            push(&set, arena, (struct run){left.topic, left.first, b->runs[k].first - left.first});
             left.first = end_of(&b->runs[k]);
         }
-        run_set_push(&set, arena, (struct run){left.topic, left.first, end - left.first});
+        push(&set, arena, (struct run){left.topic, left.first, end - left.first});
     }
     return set;
 }
@@ -172,6 +183,16 @@ bool run_set_is_apart(const struct run_set *a, const struct run_set *b)
     struct pair pair = {.a = a, .b = b};
     struct run common;
     return !next_common(&pair, &common);
+}
+
+bool run_set_pass(struct run_set *set, struct run run)
+{
+    for (; set->count > 0 && set->runs->topic <= run.topic; set->runs++, set->count--) {
+        if (set->runs->topic == run.topic && run.first < end_of(set->runs)) {
+            return set->runs->first < end_of(&run);
+        }
+    }
+    return false;
 }
 
 bool run_set_is_within(const struct run_set *a, const struct run_set *b)

@@ -24,12 +24,19 @@ void run_set_push(struct run_set *set, struct arena *arena, struct run run);
 struct run_set run_set_of_held(struct arena *arena, const struct held_run *owned, int32_t count);
 /* The runs may come in any order, and may overlap. */
 struct run_set run_set_of_any(struct arena *arena, struct run *runs, int32_t count);
+struct run_set run_set_of_any_paced(struct arena *arena,
+                                    struct run *runs,
+                                    int32_t count,
+                                    struct pace *pace);
 
 struct run_set run_set_and(struct arena *arena, const struct run_set *a, const struct run_set *b);
 struct run_set run_set_minus(struct arena *arena, const struct run_set *a, const struct run_set *b);
 struct run_set run_set_or(struct arena *arena, const struct run_set *a, const struct run_set *b);
 /* Whether no partition is in both sets. */
 bool run_set_is_apart(const struct run_set *a, const struct run_set *b);
+/* Whether [set] has a partition of the run. This is for a loop over ascending runs: it drops those
+ * of [set] that end before this one begins. */
+bool run_set_pass(struct run_set *set, struct run run);
 /* Whether each partition of [a] is in [b]. */
 bool run_set_is_within(const struct run_set *a, const struct run_set *b);
 

@@ -107,7 +107,7 @@ int64_t held_runs_partitions(const struct held_run *runs, int32_t count)
 
 struct record_run *runs_write(struct arena *arena, const struct run *runs, int32_t count)
 {
-    struct record_run *rows = arena_alloc(arena, (size_t)count * sizeof *rows);
+    struct record_run *rows = arena_alloc_raw(arena, (size_t)count * sizeof *rows);
     for (int32_t i = 0; i < count; i++) {
         rows[i] = (struct record_run){
             .topic = runs[i].topic,
@@ -125,7 +125,7 @@ int32_t runs_bounded(uint64_t number)
 
 struct run *runs_read(struct arena *arena, const struct record_run *rows, int32_t count)
 {
-    struct run *runs = arena_alloc(arena, (size_t)count * sizeof *runs);
+    struct run *runs = arena_alloc_raw(arena, (size_t)count * sizeof *runs);
     for (int32_t i = 0; i < count; i++) {
         runs[i] =
             (struct run){rows[i].topic, runs_bounded(rows[i].first), runs_bounded(rows[i].count)};

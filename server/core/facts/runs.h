@@ -40,6 +40,11 @@ struct held_runs {
     int32_t count;
 };
 
+/* What a member owns, and what it must give up. */
+struct held_lists {
+    struct held_runs of[2];
+};
+
 bool runs_are_ordered(const struct run *runs, int32_t count);
 bool held_runs_are_ordered(const struct held_run *runs, int32_t count);
 
@@ -52,6 +57,18 @@ const struct held_run *held_runs_find(const struct held_run *runs,
                                       int32_t count,
                                       uint64_t topic,
                                       int32_t partition);
+/* The same for a loop over ascending partitions. It drops the runs that end before this one. */
+static inline const struct held_run *held_runs_pass(struct held_runs *runs,
+                                                    uint64_t topic,
+                                                    int32_t partition)
+{
+    for (; runs->count > 0 && runs->at->topic <= topic; runs->at++, runs->count--) {
+        if (runs->at->topic == topic && partition < runs->at->first + runs->at->count) {
+            return runs->at->first <= partition ? runs->at : NULL;
+        }
+    }
+    return NULL;
+}
 
 int64_t runs_partitions(const struct run *runs, int32_t count);
 int64_t held_runs_partitions(const struct held_run *runs, int32_t count);

@@ -74,6 +74,7 @@ void state_clear(struct state *state, struct editions *editions)
     }
     usage_ledger_close(&state->usage);
     roll_close(&state->topics);
+    roll_close(&state->outlines);
     roll_close(&state->nodes);
     table_close(&state->topics_by_name);
     table_close(&state->topics_by_id);
@@ -197,9 +198,37 @@ const struct topic *state_topic_in_order(const struct state *state, uint64_t id,
     return roll_find_from(&state->topics, id, place);
 }
 
+/* An outline stands in the place of the roll's pointer, as a number. */
+enum { OUTLINE_EXISTS = 1, OUTLINE_PLAIN = 2, OUTLINE_PARTITION = 4 };
+
+struct topic_outline state_outline(const struct state *state, uint64_t id, size_t *place)
+{
+    uintptr_t bits = (uintptr_t)roll_find_from(&state->outlines, id, place);
+    return (struct topic_outline){bits != 0, (bits & OUTLINE_PLAIN) != 0,
+                                  (int32_t)(bits / OUTLINE_PARTITION)};
+}
+
+static void *outline_of(const struct topic *topic)
+{
+    uintptr_t plain = topic->labels == NULL && topic->lineage == NULL ? OUTLINE_PLAIN : 0;
+    return (void *)(OUTLINE_EXISTS + plain +
+                    (uintptr_t)topic->partitions_count * OUTLINE_PARTITION);
+}
+
+void state_renew_outline(struct state *state, const struct topic *topic)
+{
+    state->outline_changes++;
+    roll_replace(&state->outlines, topic->id, outline_of(topic));
+}
+
 const struct topic *state_topic_by_uuid(const struct state *state, const struct uuid *uuid)
 {
     return table_find(&state->topics_by_uuid, hash_of_uuid(uuid), topic_has_uuid, uuid);
+}
+
+uint64_t state_next_id(const struct state *state)
+{
+    return state->next_id;
 }
 
 const struct node *state_node(const struct state *state, uint64_t id)
@@ -293,6 +322,7 @@ void state_account_group(struct state *state, struct group *group, int32_t membe
 void state_add_topic(struct state *state, struct topic *topic)
 {
     roll_put(&state->topics, topic->id, topic);
+    roll_put(&state->outlines, topic->id, outline_of(topic));
     table_put(&state->topics_by_name, key_hash(topic->name), topic);
     table_put(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_put(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
@@ -308,6 +338,7 @@ void state_add_topic(struct state *state, struct topic *topic)
 void state_remove_topic(struct state *state, struct topic *topic)
 {
     roll_remove(&state->topics, topic->id);
+    roll_remove(&state->outlines, topic->id);
     table_remove(&state->topics_by_name, key_hash(topic->name), topic);
     table_remove(&state->topics_by_id, key_hash_id(topic->id), topic);
     table_remove(&state->topics_by_uuid, hash_of_uuid(&topic->uuid), topic);
@@ -370,6 +401,7 @@ void state_grow_topic(struct state *state, struct topic *topic, int32_t partitio
     uint64_t head = topic_head_hash(topic);
     state_count_usage(state, topic->creator, usage_of_topic(topic), -1);
     topic_grow(&state->editions, topic, partitions_count);
+    state_renew_outline(state, topic);
     topic->version = state->totals.index;
     state_count_usage(state, topic->creator, usage_of_topic(topic), 1);
     state_rehash_topic(state, topic, topic_head_hash(topic) - head);

@@ -31,8 +31,17 @@ const struct topic *state_topic(const struct state *state, struct span name);
 const struct topic *state_topic_by_id(const struct state *state, uint64_t id);
 /* The same for a loop over many ascending ids. It keeps [*place], which begins at 0. */
 const struct topic *state_topic_in_order(const struct state *state, uint64_t id, size_t *place);
+/* What such a loop needs of most topics. Topics lie all over the heap, and these stand in a row. */
+struct topic_outline {
+    bool exists;
+    bool is_plain; /* it has neither names nor a lineage */
+    int32_t partitions_count;
+};
+struct topic_outline state_outline(const struct state *state, uint64_t id, size_t *place);
 const struct topic *state_topic_by_uuid(const struct state *state, const struct uuid *uuid);
 const struct node *state_node(const struct state *state, uint64_t id);
+/* No group, member or topic has had this id yet, or a higher one: R7 (interned ids). */
+uint64_t state_next_id(const struct state *state);
 
 /* These iterate in an order that is equal on all nodes: groups and topics as they were created,
  * nodes by id. [*at] begins at 0; NULL: the end. The facts may change between two calls. Then a

@@ -39,6 +39,8 @@ struct state {
     struct table groups_by_name;
     struct shelf group_facts; /* struct group */
     struct roll topics;       /* struct topic */
+    struct roll outlines;     /* state_outline() */
+    uint64_t outline_changes; /* no fact; a split adds partitions under the same topics_version */
     struct table topics_by_name;
     struct table topics_by_id;
     struct table topics_by_uuid;
@@ -193,8 +195,6 @@ int32_t group_remove_members(struct editions *editions,
                              const uint64_t *ids,
                              int32_t count);
 void group_clear_members(struct editions *editions, struct group *group);
-/* Takes all members out of the group. The caller must drop them. */
-void group_take_members(struct group *group);
 /* The index of a member in members. O(log n). */
 int32_t group_position(const struct group *group, const struct member *member);
 void group_add_pending(struct editions *editions,
@@ -286,6 +286,8 @@ void state_update_group(struct state *state, struct group *group, int32_t member
 /* Does the same, but leaves the group's version as it is. */
 void state_account_group(struct state *state, struct group *group, int32_t members_before);
 void state_add_topic(struct state *state, struct topic *topic);
+/* Call this when the topic has got a lineage. */
+void state_renew_outline(struct state *state, const struct topic *topic);
 void state_remove_topic(struct state *state, struct topic *topic);
 /* Returns a version of the topic that may be changed. Call state_update_topic() afterwards. */
 struct topic *state_edit_topic(struct state *state, const struct topic *topic);

@@ -6,9 +6,7 @@ _Static_assert(sizeof(struct record_member_protocol) == WEIGHT_PROTOCOL &&
 
 int64_t weight_of_target(const struct consumer_target *target)
 {
-    return target == NULL
-               ? 0
-               : weight_of_runs(target->count, runs_partitions(target->runs, target->count));
+    return target == NULL ? 0 : weight_of_runs(target->count, target->partitions);
 }
 
 int64_t weight_of_holding(const struct consumer_holding *holding)
@@ -17,7 +15,7 @@ int64_t weight_of_holding(const struct consumer_holding *holding)
         return 0;
     }
     int32_t count = holding->owned_count + holding->revoking_count;
-    return weight_of_runs(count, held_runs_partitions(holding->runs, count));
+    return weight_of_runs(count, holding->partitions);
 }
 
 /* What a member weighs beyond member.bytes, which has its structs and texts. */

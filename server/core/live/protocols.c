@@ -42,6 +42,7 @@ static int32_t in_common(const struct seat_view *views, int32_t count, struct sp
         names[i] = seat_view_name(&views[0], i);
     }
     for (int32_t i = 1; i < count && n > 0; i++) {
+        seat_views_expect(views, count, i);
         n = narrow(names, n, &views[i]);
     }
     return n;

@@ -3,6 +3,9 @@
 #include "server/core/live/join_request.h"
 #include "server/core/store/editions.h"
 
+/* Members, seats and calls lie all over the heap. A loop asks for them some rounds ahead. */
+enum { AHEAD = 4, MEMBER_BYTES = 320 };
+
 struct seat_view seat_view(struct seat *seat, const struct member *member)
 {
     struct seat_view view = {.member = member, .seat = seat};
@@ -24,11 +27,18 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
     int32_t n = 0;
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
+        if (i + AHEAD < group->members_count) {
+            memory_fetch(group->members[i + AHEAD], MEMBER_BYTES);
+        }
         seat = seat_find_behind(live, seat, group->members[i]->member_id);
+        if (seat != NULL && seat->next != NULL) {
+            memory_fetch(seat->next->next, sizeof *seat + seat->member_id_len);
+            __builtin_prefetch(seat->next->join);
+        }
         views[n++] = seat_view(seat, group->members[i]);
     }
     for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
-        if (seat->next != NULL) { /* seats and calls lie all over the heap */
+        if (seat->next != NULL) {
             memory_fetch(seat->next->next, sizeof *seat);
             __builtin_prefetch(seat->next->join);
         }
@@ -59,6 +69,25 @@ int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count)
 }
 
 /* ---- Protocols ---- */
+
+void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at)
+{
+    if (at + 3 * AHEAD >= count) {
+        return;
+    }
+    const struct seat_view *far = &views[at + 3 * AHEAD];
+    if (far->request != NULL) {
+        memory_fetch(far->request, sizeof *far->request);
+    } else {
+        memory_fetch(far->member, MEMBER_BYTES);
+    }
+    if (views[at + 2 * AHEAD].request != NULL) {
+        __builtin_prefetch(views[at + 2 * AHEAD].request->protocols);
+    }
+    if (seat_view_protocols(&views[at + AHEAD]) > 0) {
+        __builtin_prefetch(seat_view_name(&views[at + AHEAD], 0).data);
+    }
+}
 
 int32_t seat_view_protocols(const struct seat_view *view)
 {

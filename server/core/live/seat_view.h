@@ -21,6 +21,8 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
 /* The longest rebalance timeout among them. */
 int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count);
 
+/* For a loop that is at views[at]: asks the processor for the protocols of the next ones. */
+void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at);
 /* The protocols, in the order of preference. */
 int32_t seat_view_protocols(const struct seat_view *view);
 struct span seat_view_name(const struct seat_view *view, int32_t i);

@@ -1,3 +1,5 @@
+#include <stdlib.h>
+
 #include "rpc/errors.h"
 #include "server/core/call/room.h"
 #include "server/core/consumer/applicant.h"
@@ -12,6 +14,8 @@
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
 #include "server/core/mixed/mixed.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/store/editions.h"
 
 static int64_t most_of(const struct consumer_protocol_topic_partition *topics, int32_t count)
 {
@@ -35,11 +39,8 @@ static int64_t gain_of(const struct consumer_protocol_subscription *subscription
            most_of(subscription->owned_partitions, subscription->owned_partitions_count);
 }
 
-/* Why the group cannot become server-assigned; NULL: it can, and gains up to [*gain] in weight. */
-static const char *what_forbids(const struct coordinator *c,
-                                const struct live_group *live,
-                                struct arena *arena,
-                                int64_t *gain)
+/* Why the group cannot become server-assigned; NULL: it can, if its members can. */
+static const char *what_forbids(const struct coordinator *c, const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     bool is_deserted = group->members_count == 0 && live->candidates_joined == 0;
@@ -49,7 +50,17 @@ static const char *what_forbids(const struct coordinator *c,
     if (group->members_count >= c->limits.consumer_group_size_max) {
         return "The group is a classic one with as many members as group.consumer.max.size allows.";
     }
-    for (int32_t i = 0; i < group->members_count; i++) {
+    return NULL;
+}
+
+/* The same of the members [from, to). They gain up to [*gain] in weight. */
+static const char *what_members_forbid(const struct group *group,
+                                       int32_t from,
+                                       int32_t to,
+                                       struct arena *arena,
+                                       int64_t *gain)
+{
+    for (int32_t i = from; i < to; i++) {
         const struct member *member = group->members[i];
         struct consumer_protocol_subscription subscription;
         struct consumer_protocol_assignment assignment;
@@ -71,6 +82,26 @@ static const char *what_forbids(const struct coordinator *c,
 static void refuse_upgrade(struct coordinator *c, struct call *call, const char *why)
 {
     consumer_reply_error(c, call, KAFKA_GROUP_ID_NOT_FOUND, span_from_cstr(why));
+}
+
+/* False: the call is refused because of the members [from, to). */
+static bool may_convert(struct coordinator *c,
+                        const struct group *group,
+                        struct call *call,
+                        int32_t from,
+                        int32_t to)
+{
+    int64_t gain = 0;
+    const char *why = what_members_forbid(group, from, to, &c->effects.arena, &gain);
+    if (why != NULL) {
+        refuse_upgrade(c, call, why);
+        return false;
+    }
+    struct refusal refusal = room_take(c, call, ROOM_MEMBERS, group->name, gain);
+    if (refusal.error != KAFKA_NONE) {
+        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, refusal.text);
+    }
+    return refusal.error == KAFKA_NONE;
 }
 
 /* Ends whatever rebalance is on: members join anew, by the rules of the new kind. */
@@ -115,6 +146,12 @@ static void upgraded(struct coordinator *c,
     }
 }
 
+/* The members know it as their generation. */
+static int32_t epoch_of(const struct group *group)
+{
+    return group->generation < 1 ? 1 : group->generation;
+}
+
 static void propose(struct coordinator *c,
                     struct live_group *live,
                     struct call *call,
@@ -122,13 +159,93 @@ static void propose(struct coordinator *c,
 {
     const struct group *group = live->slot->facts;
     struct buf records = BUF_EMPTY;
-    struct record_consumer_begun record = {
-        .group = group->id,
-        .epoch = group->generation < 1 ? 1 : group->generation, /* as its members know it */
-    };
+    struct record_consumer_begun record = {.group = group->id, .epoch = epoch_of(group)};
     record_append(&records, RECORD_CONSUMER_BEGUN, &record);
     gate_propose(c, live, &records, on_applied, NULL)->call = call;
 }
+
+/* ---- In chunks: R8 (large decisions). The gate stays closed, so the members stay. ---- */
+
+struct progress {
+    uint64_t position;
+    int32_t steps; /* of record 115, so far */
+};
+
+/* Where the chunk ends that begins with this member. */
+static int32_t end_of_chunk(const struct group *group, int32_t from)
+{
+    int32_t to = from;
+    for (size_t bytes = 0; to < group->members_count && to - from < LIMIT_CHUNK_MEMBERS &&
+                           bytes < LIMIT_UPGRADE_BYTES;
+         to++) {
+        const struct member *member = group->members[to];
+        bytes += group_member_metadata(group, member).len + member->assignment.len;
+    }
+    return to;
+}
+
+/* Lets all nodes drop what they have done ahead. */
+static void call_off(struct coordinator *c, struct live_group *live)
+{
+    struct buf records = BUF_EMPTY;
+    struct record_members_staged nothing = {.group = live->slot->facts->id};
+    record_append(&records, RECORD_MEMBERS_STAGED, &nothing);
+    gate_propose(c, live, &records, NULL, NULL);
+}
+
+static decision_fn chunk_applied;
+
+static void propose_chunk(struct coordinator *c,
+                          struct live_group *live,
+                          struct call *call,
+                          struct progress progress)
+{
+    const struct group *group = live->slot->facts;
+    int32_t count = group->members_count;
+    int32_t from = progress.steps < count ? progress.steps : progress.steps - count;
+    int32_t to = end_of_chunk(group, from);
+    if (progress.steps < count && !may_convert(c, group, call, from, to)) {
+        if (progress.steps > 0) {
+            call_off(c, live);
+        }
+        return;
+    }
+    struct seat *seat = NULL;
+    for (int32_t i = from; progress.steps >= count && i < to; i++) {
+        seat = seat_find_behind(live, seat, group->members[i]->member_id);
+        seat_add_share(seat); /* the last turn has enough else to do */
+    }
+    struct buf records = BUF_EMPTY;
+    struct record_consumer_upgrade record = {
+        .group = group->id,
+        .epoch = epoch_of(group),
+        .position = progress.position,
+        .is_first = progress.steps == 0,
+        .steps = (uint64_t)(to - from),
+    };
+    record_append(&records, RECORD_CONSUMER_UPGRADE, &record);
+    progress.steps += to - from;
+    struct proposal *proposal =
+        gate_propose(c, live, &records, to == from ? upgraded : chunk_applied, NULL);
+    proposal->call = call;
+    proposal->data = memory_copy(&progress, sizeof progress);
+    proposal->drop = free;
+}
+
+static void chunk_applied(struct coordinator *c,
+                          struct live_group *live,
+                          const struct decision *decision)
+{
+    if (decision->call == NULL) { /* the chunk has taken too long */
+        call_off(c, live);
+    } else if (decision->error != KAFKA_NONE) {
+        upgraded(c, live, decision);
+    } else {
+        propose_chunk(c, live, decision->call, *(const struct progress *)decision->data);
+    }
+}
+
+/* ---- With members ---- */
 
 /* A join that is held back only after the upgrade would leave the group without a member of the new
  * protocol. The group would become classic again, and the join would upgrade it again. */
@@ -164,18 +281,16 @@ static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct
         gate_wait(c, live, call);
         return;
     }
-    int64_t gain = 0;
-    const char *why = what_forbids(c, live, call->arena, &gain);
+    const struct state_totals *totals = state_totals(c->state);
+    const char *why = what_forbids(c, live);
     if (why != NULL) {
         refuse_upgrade(c, call, why);
-        return;
+    } else if (end_of_chunk(group, 0) < group->members_count &&
+               totals->feature_level >= FEATURE_LEVEL_SLICES) {
+        propose_chunk(c, live, call, (struct progress){.position = totals->index + 1});
+    } else if (may_convert(c, group, call, 0, group->members_count)) {
+        propose(c, live, call, upgraded);
     }
-    struct refusal refusal = room_take(c, call, ROOM_MEMBERS, group->name, gain);
-    if (refusal.error != KAFKA_NONE) {
-        consumer_reply_error(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, refusal.text);
-        return;
-    }
-    propose(c, live, call, upgraded);
 }
 
 /* ---- Without members ---- */

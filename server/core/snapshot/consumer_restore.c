@@ -95,10 +95,9 @@ static struct held_run *read_held(struct state *state,
         return NULL;
     }
     for (int32_t i = 0; i < count; i++) {
-        for (int32_t p = runs[i].first; p < runs[i].first + runs[i].count; p++) {
-            if (consumer_owners_find(group->consumer->owners, runs[i].topic, p) != 0) {
-                return NULL;
-            }
+        struct run run = {runs[i].topic, runs[i].first, runs[i].count};
+        if (!consumer_owners_are_none(group->consumer->owners, run)) {
+            return NULL;
         }
     }
     return runs;
@@ -178,6 +177,7 @@ bool consumer_restore_member(struct state *state,
     whole.consumer = &consumer;
     struct member *member = member_new(&whole, group->id, editions->current);
     consumer_add_member(editions, group, member);
+    consumer_step_compare(&step, member, &state->arena);
     consumer_step_member(editions, group, member, &step);
     consumer_owners_clear_noted(group->consumer->owners);
     if (row->target_epoch != 0) {

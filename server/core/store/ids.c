@@ -69,22 +69,9 @@ int32_t ids_sort(uint64_t *ids, int32_t count)
     return kept;
 }
 
-int32_t ids_find_next(const uint64_t *ids, int32_t count, int32_t from, uint64_t id)
+/* The first place from [low] to [high] whose id is not below [id]. */
+static int32_t place_of(const uint64_t *ids, int32_t low, int32_t high, uint64_t id)
 {
-    int32_t step = 1;
-    while (from + step < count && ids[from + step] <= id) {
-        from += step;
-        step *= 2;
-    }
-    int32_t left = count - from < step ? count - from : step;
-    int32_t at = ids_find(ids + from, left, id);
-    return at < 0 ? -1 : from + at;
-}
-
-int32_t ids_find(const uint64_t *ids, int32_t count, uint64_t id)
-{
-    int32_t low = 0;
-    int32_t high = count;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
         if (ids[middle] < id) {
@@ -93,5 +80,28 @@ int32_t ids_find(const uint64_t *ids, int32_t count, uint64_t id)
             high = middle;
         }
     }
-    return low < count && ids[low] == id ? low : -1;
+    return low;
+}
+
+bool ids_pass(const uint64_t *ids, int32_t count, int32_t *place, uint64_t id)
+{
+    int32_t low = *place > 0 && ids[*place - 1] < id ? *place : 0;
+    int32_t high = low;
+    for (int32_t step = 1; high < count && ids[high] < id; step *= 2) {
+        low = high + 1;
+        high += step;
+    }
+    *place = place_of(ids, low, high < count ? high : count, id);
+    return *place < count && ids[*place] == id;
+}
+
+int32_t ids_find_next(const uint64_t *ids, int32_t count, int32_t from, uint64_t id)
+{
+    return ids_pass(ids, count, &from, id) ? from : -1;
+}
+
+int32_t ids_find(const uint64_t *ids, int32_t count, uint64_t id)
+{
+    int32_t at = place_of(ids, 0, count, id);
+    return at < count && ids[at] == id ? at : -1;
 }

@@ -2,6 +2,7 @@
 #ifndef SERVER_CORE_STORE_IDS_H
 #define SERVER_CORE_STORE_IDS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Sorts [ids] and drops those that repeat; returns how many are left. */
@@ -10,5 +11,7 @@ int32_t ids_sort(uint64_t *ids, int32_t count);
 int32_t ids_find(const uint64_t *ids, int32_t count, uint64_t id);
 /* The same, if it is not before [from]. Finding many ids in ascending order is quicker this way. */
 int32_t ids_find_next(const uint64_t *ids, int32_t count, int32_t from, uint64_t id);
+/* Whether [id] is there. The search begins at [*place], which is 0 at first, and moves it on. */
+bool ids_pass(const uint64_t *ids, int32_t count, int32_t *place, uint64_t id);
 
 #endif

@@ -74,7 +74,9 @@ static bool is_ending(const struct topic *topic, int32_t partition)
 static bool is_stranger(struct reclaim *r, const struct group *group, uint64_t topic, int32_t most)
 {
     if (group->offsets.count > (uint32_t)most || group_shards_passed(group).count > 0 ||
-        (group->consumer != NULL && consumer_owners_row(group->consumer->owners, topic) != NULL)) {
+        (group->consumer != NULL &&
+         !consumer_owners_are_none(group->consumer->owners,
+                                   (struct run){topic, 0, LIMIT_PARTITIONS}))) {
         return false;
     }
     r->pass.work -= group->offsets.count;

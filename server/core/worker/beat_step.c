@@ -33,13 +33,17 @@ static struct run_set take_free(const struct beat *beat,
 {
     uint64_t lost = lost_topic_of_group(beat->c->state, beat->live);
     struct run_set taken = {0};
+    const struct consumer_owners *owners = beat->group->consumer->owners;
+    struct consumer_owners_place place = {0};
     for (int32_t i = 0; i < lacking->count && lacking->runs[i].topic < lost && most > 0; i++) {
         const struct run *run = &lacking->runs[i];
         const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
-        const struct consumer_owners_row *owners =
-            consumer_owners_row(beat->group->consumer->owners, run->topic);
         for (int32_t p = run->first; p < run->first + run->count && most > 0; p++) {
-            if (consumer_owners_at(owners, p) == 0 && !lineage_is_withheld(beat->group, topic, p)) {
+            struct consumer_owners_stretch held =
+                consumer_owners_from(owners, run->topic, p, &place);
+            if (held.member != 0) {
+                p = held.end - 1;
+            } else if (!lineage_is_withheld(beat->group, topic, p)) {
                 run_set_push(&taken, beat->scratch, (struct run){run->topic, p, 1});
                 most--;
             }

@@ -170,6 +170,90 @@ Test(migration, members_keep_what_they_had)
     cr_assert_eq(trial_commit(&t, g, a, 3, red, 5, 5, "").error, KAFKA_ILLEGAL_GENERATION);
 }
 
+/* Lets [change] happen between the chunks of an upgrade and its end. A node that has started from a
+ * snapshot meanwhile has done no work ahead, and must come to the same facts. */
+static void upgrade_in_chunks(void (*change)(void))
+{
+    classic_group(subscription(3), subscription(1));
+    assign(assignment("red", (const int32_t[]){0, 6, -1}, "green", (const int32_t[]){0, -1},
+                      SPAN_NULL),
+           assignment("blue", (const int32_t[]){1, -1}, "red", NONE, SPAN_NULL));
+    struct record_consumer_upgrade record = {g, 3, t.index + 1, true, 1};
+    for (int i = 0; i < 3; i++, record.is_first = false) {
+        cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+        cr_assert_null(trial_facts(&t, g)->consumer);
+    }
+    if (change != NULL) {
+        change();
+    }
+    struct trial other;
+    struct buf bytes = trial_snapshot(&t);
+    trial_init(&other);
+    cr_assert_eq(state_restore(other.state, buf_span(&bytes)), 0);
+    other.index = t.index;
+    other.term = t.term;
+    other.stamp_ms = t.stamp_ms;
+    record.steps = 0;
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
+    cr_assert_eq(consumer_held_run(trial_facts(&t, g), red, 0)->position, record.position);
+    buf_close(&bytes);
+    trial_close(&other);
+}
+
+static void add_green(void)
+{
+    trial_topic(&t, "green", 1);
+}
+
+static void split_red(void)
+{
+    struct record_shard_end end = {.partition = 5};
+    struct record_shards_sealed record = {red, &end, 1, 2};
+    cr_assert_eq(trial_put(&t, RECORD_SHARDS_SEALED, &record).error, 0);
+}
+
+static void remove_b(void)
+{
+    struct record_members_removed record = {
+        .group = g, .members = &(uint64_t){id_of("b")}, .members_count = 1};
+    cr_assert_eq(trial_put(&t, RECORD_MEMBERS_REMOVED, &record).error, 0);
+}
+
+Test(migration, chunks_only_do_work_ahead)
+{
+    upgrade_in_chunks(NULL);
+    cr_assert_eq(consumers_owner(&t, g, blue, 1), id_of("b"));
+}
+
+Test(migration, a_new_topic_between_chunks_counts)
+{
+    upgrade_in_chunks(add_green);
+    cr_assert_eq(consumer_owned(trial_member(&t, g, "a")).count, 2);
+}
+
+Test(migration, a_split_between_chunks_counts)
+{
+    upgrade_in_chunks(split_red);
+    cr_assert_eq(consumers_owner(&t, g, red, 6), id_of("a"));
+}
+
+Test(migration, a_member_that_leaves_between_chunks_is_gone)
+{
+    upgrade_in_chunks(remove_b);
+    cr_assert_eq(consumers_owner(&t, g, blue, 1), 0);
+}
+
+Test(migration, an_upgrade_has_no_ownership_epoch_of_the_future)
+{
+    usual_group();
+    struct record_consumer_upgrade record = {g, 3, t.index + 2, true, 0};
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, KAFKA_INVALID_REQUEST);
+    record.steps = 3; /* the state is freed with work that was done ahead */
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+}
+
 Test(migration, of_two_that_have_a_partition_the_first_has_it)
 {
     classic_group(subscription(0), subscription(0));

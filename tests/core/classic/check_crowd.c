@@ -8,7 +8,7 @@
 #include "rpc/schema.h"
 #include "tests/core/rig.h"
 
-enum { MEMBERS = 2 * LIMIT_REMOVED_SEATS + 1 };
+enum { MEMBERS = 3 * LIMIT_REMOVED_SEATS + 1 };
 
 static struct rig rig;
 static struct arena arena;

@@ -83,3 +83,42 @@ Test(runs, owners_know_who_has_what)
     consumer_owners_free(NULL);
     cr_assert_eq(consumer_owners_find(NULL, 1, 1), 0);
 }
+
+/* The runs are many, so that their leaves split and become one again. */
+Test(runs, owners_agree_with_a_plain_array)
+{
+    enum { PER_TOPIC = 7, SLOTS = 90 * PER_TOPIC };
+    static uint64_t members[SLOTS];
+    struct consumer_owners *owners = consumer_owners_new();
+    struct consumer_owners_place place = {0};
+    uint32_t chance = 1;
+    for (int step = 0; step < 30000; step++) {
+        chance = chance * 1664525 + 1013904223;
+        int slot = step / SLOTS % 5 == 0 ? step % SLOTS : (int)(chance >> 8) % SLOTS;
+        bool is_filling = step / 3000 % 2 == 0;
+        uint64_t to = is_filling == (chance >> 28 != 0) ? 1 + (uint64_t)step : 0;
+        struct held_run run = {
+            .topic = 1 + (uint64_t)slot / PER_TOPIC, .first = slot % PER_TOPIC * 3, .count = 2};
+        if (members[slot] != to) {
+            consumer_owners_move(owners, &run, members[slot], to);
+            members[slot] = to;
+        }
+        for (int i = 0; step % 100 == 0 && i < 3 * SLOTS; i++) {
+            int32_t partition = i % (3 * PER_TOPIC);
+            struct consumer_owners_stretch found =
+                consumer_owners_from(owners, 1 + (uint64_t)i / (3 * PER_TOPIC), partition, &place);
+            int next = i + 1;
+            while (found.member == 0 && next % (3 * PER_TOPIC) != 0 &&
+                   (next % 3 == 2 || members[next / 3] == 0)) {
+                next++;
+            }
+            int32_t end = found.member != 0             ? partition / 3 * 3 + 2
+                          : next % (3 * PER_TOPIC) == 0 ? INT32_MAX
+                                                        : partition + next - i;
+            if (found.member != (i % 3 == 2 ? 0 : members[i / 3]) || found.end != end) {
+                cr_assert_fail("step %d, partition %d", step, i);
+            }
+        }
+    }
+    consumer_owners_free(owners);
+}

@@ -14,7 +14,7 @@ target_link_libraries(sim_random PRIVATE random_lives sim_shared core)
 
 # The same lives with small_limits.h. The linker prefers these objects to those of the archive.
 set(SLICED classic/lineup.c classic/rebalance_turn.c classic/removal.c classic/sync_assignment.c
-    live/backlog.c)
+    classic/leave_group.c consumer/job_assign.c consumer/study.c live/backlog.c mixed/upgrade.c)
 list(TRANSFORM SLICED PREPEND ${PROJECT_SOURCE_DIR}/server/core/)
 add_executable(sim_sliced ${SLICED})
 target_compile_options(sim_sliced PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/small_limits.h)
@@ -31,6 +31,7 @@ random_test(classic 3 147)
 random_test(subscribers 3 97 --subscribers)
 random_test(mixed 3 97 --mixed)
 add_test(NAME core.random.sliced COMMAND sim_sliced 1 6)
+add_test(NAME core.random.sliced_subscribers COMMAND sim_sliced --subscribers 1 2)
 add_test(NAME core.random.sliced_mixed COMMAND sim_sliced --mixed 1 3)
 
 # Run by hand and without sanitizers, for a group of 10,000 members.

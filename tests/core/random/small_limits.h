@@ -1,13 +1,18 @@
 /* The groups of a life are small. With these limits they take the paths of large ones: chunks, the
- * backlog, pauses of the gate, and removals in several records. CMakeLists.txt compiles the files
- * that use them once more, with this header in front. */
+ * backlog, pauses of the gate, studies, and removals in several records. CMakeLists.txt compiles
+ * the files that use them once more, with this header in front. */
 #ifndef TESTS_CORE_RANDOM_SMALL_LIMITS_H
 #define TESTS_CORE_RANDOM_SMALL_LIMITS_H
 
 #include "server/core/limits.h"
+#include "server/core/records/feature_level.h"
 
 #define LIMIT_CHUNK_MEMBERS 2
+#define LIMIT_CHEAP_STEPS 0
+#define LIMIT_LEAVING_MEMBERS 1
 #define LIMIT_REMOVED_SEATS 1
 #define LIMIT_SLICE_ANSWERS 1
+#define LIMIT_TARGET_SHARES 1
+#define FEATURE_LEVEL_SLICES FEATURE_LEVEL_FIRST
 
 #endif

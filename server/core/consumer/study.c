@@ -1,0 +1,122 @@
+#include "server/core/consumer/study.h"
+
+#include "rpc/errors.h"
+#include "rpc/schema.h"
+#include "server/core/call/reply.h"
+#include "server/core/consumer/consumer_report.h"
+#include "server/core/store/names.h"
+#include "server/core/store/sort.h"
+
+enum { LOOKUP_STEPS = 4 }; /* a lookup waits for memory twice */
+
+static struct study *study_of(struct call *call)
+{
+    if (call->study == NULL) {
+        call->study = arena_alloc(call->arena, sizeof *call->study);
+    }
+    return call->study;
+}
+
+/* ---- The request ---- */
+
+static const void *read_request(struct coordinator *c, struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    struct study *study = study_of(call);
+    study->names_count = request->subscribed_topic_names_count;
+    if (study->names_count > 0) {
+        study->names = names_sort_paced(call->arena, request->subscribed_topic_names,
+                                        &study->names_count, call->pace);
+    }
+    study->report = consumer_report_of(c, call);
+    study->has_report = true;
+    return study;
+}
+
+bool study_reads_request(struct coordinator *c, struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    int64_t items = request->subscribed_topic_names_count;
+    if (call->study != NULL) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->topic_partitions_count && items <= LIMIT_CHEAP_STEPS; i++) {
+        items += 1 + request->topic_partitions[i].partitions_count;
+    }
+    if (items <= LIMIT_CHEAP_STEPS) {
+        return false;
+    }
+    reply_after_study(c, call, read_request);
+    return true;
+}
+
+/* ---- The member's names ---- */
+
+/* NULL: the member has gone or changed. */
+static const struct member *find_member(const struct coordinator *c, const struct study *study)
+{
+    const struct group_slot *slot = state_group_by_id(c->state, study->group);
+    const struct member *member =
+        slot == NULL ? NULL : group_member_by_id(slot->facts, study->member);
+    return member != NULL && member->hash == study->member_hash ? member : NULL;
+}
+
+static bool is_lower(const void *a, const void *b, struct pace *pace)
+{
+    pace_steps(pace, 1);
+    return *(const uint64_t *)a < *(const uint64_t *)b;
+}
+
+static const void *look_up_names(struct coordinator *c, struct call *call)
+{
+    struct study *study = call->study;
+    const struct member *member = find_member(c, study);
+    int32_t names = member == NULL ? 0 : member->consumer->topics_count;
+    struct study_topics *found = &study->topics;
+    *found = (struct study_topics){
+        .ids = arena_alloc_raw(call->arena, (size_t)names * sizeof *found->ids),
+        .unborn = state_next_id(c->state),
+    };
+    for (int32_t i = 0; i < names && member != NULL; i++) {
+        const struct topic *topic = state_topic(c->state, member->consumer->topics[i]);
+        if (topic != NULL) {
+            found->ids[found->count++] = topic->id;
+        }
+        if (pace_steps(call->pace, LOOKUP_STEPS)) {
+            member = find_member(c, study);
+        }
+    }
+    study->has_topics = member != NULL;
+    found->ids = sort_items(found->ids, (size_t)found->count, sizeof *found->ids, is_lower,
+                            call->arena, call->pace);
+    return study;
+}
+
+const struct study_topics *study_topics_of(const struct call *call, const struct member *member)
+{
+    const struct study *study = call->study;
+    bool holds = study != NULL && study->has_topics && study->member_hash == member->hash;
+    return holds ? &study->topics : NULL;
+}
+
+bool study_looks_up_names(struct coordinator *c,
+                          struct call *call,
+                          const struct group *group,
+                          const struct member *member)
+{
+    int32_t runs = consumer_target_of(group, member).count + consumer_owned(member).count;
+    if (runs <= LIMIT_CHEAP_STEPS || member->consumer->topics_count == 0 ||
+        study_topics_of(call, member) != NULL) {
+        return false;
+    }
+    if (call->study != NULL && call->study->member != 0) { /* a newer call has changed it */
+        reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        return true;
+    }
+    struct study *study = study_of(call);
+    study->group = group->id;
+    study->member = member->id;
+    study->member_hash = member->hash;
+    reply_after_study(c, call, look_up_names);
+    return true;
+}
