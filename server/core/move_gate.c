@@ -99,13 +99,13 @@ static void look_at(struct gate *g, struct span name)
     }
 }
 
-/* Whether the group can have gone home unseen: it is idle here, and Kafka has all its offsets. */
+/* Whether the group can have gone home unseen: it is idle here, and Kafka lacks no reset. */
 static bool may_have_left(const struct gate *g)
 {
     const struct group *group = g->slot->facts;
     return !g->call->has_visited && wishes_have_mover(g->c) && group->members_count == 0 &&
            group->pending_count == 0 && group->offsets.count > 0 &&
-           group_move_is_mirrored(group_move_of(group)) && live_phase(g->slot) == GROUP_EMPTY;
+           !group_move_overrules(group_move_of(group)) && live_phase(g->slot) == GROUP_EMPTY;
 }
 
 static enum wish_kind need_of_write(struct gate *g, bool joins, bool creates)

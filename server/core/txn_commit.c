@@ -38,6 +38,7 @@ static int16_t name_partitions(struct coordinator *c,
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             }
             out->offsets[k].partition = (uint64_t)partition;
+            out->offsets[k].offset = asked->partitions[k].committed_offset;
             bool is_new = offsets_find(&group->offsets, topic->id, partition) == NULL;
             if (is_new && room_take_offset(c, call, ROOM_NEW, group->name, WEIGHT_OFFSET).error !=
                               KAFKA_NONE) {

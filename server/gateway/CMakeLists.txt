@@ -44,6 +44,7 @@ add_library(gateway STATIC
     # Offsets that move in and out
     offsets/import.c
     offsets/learn.c
+    offsets/ledger.c
     offsets/mirror.c
     offsets/mover.c
     offsets/portion.c

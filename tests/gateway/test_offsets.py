@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import os
 import pathlib
 import sys
@@ -19,25 +20,27 @@ from stand_in import GROUP_ID_NOT_FOUND, HANG_UP, UNKNOWN_TOPIC, InFront, StandI
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
-INVALID_TOPIC = 17
+INVALID_TOPIC, INVALID_GROUP = 17, 24
+LEDGER = "__roster-ledger-azpasza."
 RETRIABLE = (3, LOADING, 15, 16)
 STRANGER = [{"member_id": "m", "client_id": "old-billing", "client_host": "/192.0.2.7"}]
 SETTINGS = {"gateway.offsets.mirror.interval.ms": 50}
 
 
 class Kafka(StandIn):
-    """Also has transactions, and deletes."""
+    """Also has transactions, and deletes. A plain commit replaces a pending offset."""
 
     def __init__(self, **more):
         super().__init__(1, KAFKA_PORT, **more)
-        self.pending, self.classic = {}, set()
+        self.pending = {}
         self.create_topic("t", 3)
         self.create_topic("wide", 5001)
 
     def end(self, group, commits):
-        if commits:
-            self.offsets.setdefault(group, {}).update(self.pending[group])
-        del self.pending[group]
+        for name in [name for name in (group, LEDGER + group) if name in self.pending]:
+            if commits:
+                self.offsets.setdefault(name, {}).update(self.pending[name])
+            del self.pending[name]
 
     def offset(self, group, partition=0):
         return self.offsets.get(group, {}).get(("t", partition), (None,))[0]
@@ -50,7 +53,8 @@ class Kafka(StandIn):
                 return UNKNOWN_TOPIC
             assert request["generation_id_or_member_epoch"] == -1 and not request["member_id"]
             self.pending.setdefault(request["group_id"], {})[name, part["partition_index"]] = (
-                part["committed_offset"], -1, "")
+                part["committed_offset"], part["committed_leader_epoch"],
+                part["committed_metadata"])
             return 0
 
         return {"topics": [{"name": t["name"], "partitions": [
@@ -66,14 +70,14 @@ class Kafka(StandIn):
                     part.update(error_code=UNSTABLE, committed_offset=-1)
         return answer
 
-    def _describe_groups(self, call, request):
-        answer = super()._describe_groups(call, request)
-        for group in answer["groups"]:
-            group["protocol_type"] = "consumer" if group["group_id"] in self.classic else ""
-        return answer
+    def _offset_commit(self, call, request):
+        for named in request["topics"]:
+            for part in named["partitions"]:
+                key = self._topic(call, named)[0].name, part["partition_index"]
+                self.pending.get(request["group_id"], {}).pop(key, None)
+        return super()._offset_commit(call, request)
 
     def _delete_groups(self, call, request):
-        self.classic -= set(request["groups_names"])
         return {"results": [
             {"group_id": name, "error_code": 0 if self.offsets.pop(name, 0) else GROUP_ID_NOT_FOUND}
             for name in request["groups_names"]]}
@@ -123,6 +127,18 @@ class Client:
     def join(self, **more):
         return self.call("JoinGroup", 3, group_id=self.group, protocol_type="connect",
                          session_timeout_ms=600000, rebalance_timeout_ms=600000, **more)
+
+    def commit_as_member(self, *offsets):
+        """Joins first. Further commits of this member name **self.member."""
+        joined = self.joined()
+        member, generation = joined["member_id"], joined["generation_id"]
+        self.call("SyncGroup", 0, group_id=self.group, generation_id=generation, member_id=member)
+        self.member = {"member_id": member, "generation_id_or_member_epoch": generation}
+        for offset in offsets:
+            self.commit(offset, **self.member)
+
+    def leave(self):
+        self.call("LeaveGroup", 0, group_id=self.group, member_id=self.member["member_id"])
 
     def joined(self, metadata=b"", **more):
         return wait(lambda: (reply := self.join(protocols=[{"name": "p", "metadata": metadata}],
@@ -306,22 +322,87 @@ class OneNode(Case):
         reply = client.call("DescribeGroups", 5, groups=[self.group])
         self.assertEqual(reply["groups"][0]["error_code"], 0)
 
-    def test_no_transaction_overtakes_a_write_that_lost_its_connection(self):
-        client = self.client()
-        client.commit(1)
-        self.wait_mirrored(1)
+    def hold_write(self, name):
+        """The next such request for the group loses its connection. The list gets it."""
+        held = []
 
         def cut(call):
-            if call.request["group_id"] == self.group:
-                del self.kafka.hooks["OffsetCommit"]
+            if self.group in (call.request.get("group_id"), *call.request.get("groups_names", [])):
+                del self.kafka.hooks[name]
+                held.append(call)
                 return HANG_UP
 
-        self.kafka.hooks["OffsetCommit"] = cut
-        began = time.monotonic()
-        client.commit(2)
+        self.kafka.hooks[name] = cut
+        return held
+
+    def test_a_late_write_undoes_no_transaction(self):
+        client = self.client()
+        for offset, is_open in (10, True), (20, False):
+            held = self.hold_write("OffsetCommit")
+            client.commit(offset)
+            wait(lambda: held, self.cluster.tails)
+            self.assertEqual(client.transact({0: offset + 5}), 0)
+            if is_open:
+                self.kafka.answer(held[0])
+            with self.mirror_refused():
+                self.kafka.end(self.group, commits=True)
+                self.kafka.answer(held[0])
+                self.assertEqual(client.fetched(), offset + 5)
+
+    def test_a_late_deletion_undoes_no_transaction(self):
+        client = self.client()
+        client.commit(1)
+        held = self.hold_write("DeleteGroups")
+        client.call("DeleteGroups", 2, groups_names=[self.group])
         self.assertEqual(client.transact({0: 3}), 0)
-        self.assertGreater(time.monotonic() - began, 4.9)  # A stall only adds to the time.
-        self.kafka.end(self.group, commits=False)
+        self.kafka.pending[self.group].clear()
+        self.kafka.end(self.group, commits=True)
+        self.kafka.answer(held[0])
+        self.assertEqual(client.fetched(), 3)
+
+    def test_an_abort_brings_back_no_earlier_series(self):
+        client = self.client()
+        erase = functools.partial(client.call, "DeleteGroups", 2, groups_names=[self.group])
+        for change, after in (lambda: client.commit(7), 7), (erase, -1):
+            self.assertEqual(client.transact({0: 50}), 0)
+            self.kafka.end(self.group, commits=True)
+            self.assertEqual(client.fetched(), 50)
+            change()
+            self.assertEqual(client.transact({0: 60}), 0)
+            self.kafka.end(self.group, commits=False)
+            self.assertEqual(client.fetched(), after)
+        self.assertEqual(client.call("OffsetFetch", 7, group_id=self.group, topics=None)["topics"],
+                         [])
+
+    def test_a_transaction_keeps_epoch_and_metadata_here_and_at_home(self):
+        client = self.client()
+        client.commit(1)
+        part = {"committed_offset": 4, "committed_leader_epoch": 3, "committed_metadata": "mine"}
+        client.call("TxnOffsetCommit", 4, group_id=self.group, transactional_id="ann",
+                    topics=[{"name": "t", "partitions": [part]}])
+        self.kafka.end(self.group, commits=True)
+        self.assertEqual(self.kafka.offsets[self.group]["t", 0], (4, 3, "mine"))
+        reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
+        got = reply["topics"][0]["partitions"][0]
+        self.assertEqual((got["committed_leader_epoch"], got["metadata"]), (3, "mine"))
+
+    def test_a_ledger_has_the_hash_of_its_group_and_is_nobodys_group(self):
+        self.assertEqual(self.client().transact({0: 1}), 0)
+        self.kafka.end(self.group, commits=True)
+        self.assertEqual(functools.reduce(lambda h, c: (31 * h + ord(c)) % 2**32, LEDGER, 0), 0)
+        client = self.client(LEDGER + self.group)
+        self.assertEqual(client.transact({0: 2}), INVALID_GROUP)
+        self.assertEqual(client._write("OffsetCommit", 8, {0: 2}), LOADING)
+        client.call("DeleteGroups", 2, groups_names=[client.group])
+        self.assertEqual((client.fetched(), self.kafka.offset(client.group)), (-1, 1))
+
+    def test_a_stay_at_home_with_transactions(self):
+        client = self.client()
+        self.assertEqual(client.transact({0: 1}), 0)
+        self.kafka.end(self.group, commits=True)
+        with self.mirror_refused():
+            self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
+            self.assertEqual(client.fetched(), 9)
 
     def test_a_stay_at_home_that_nobody_saw(self):
         client = self.client()
@@ -341,12 +422,6 @@ class OneNode(Case):
         del self.kafka.offsets[self.group]
         self.assertEqual(client.fetched(), 4)
         self.wait_mirrored(4)
-
-    def test_a_first_transaction_renews_a_classic_group(self):
-        self.kafka.offsets[self.group] = {("t", 1): (5, -1, "")}
-        self.kafka.classic.add(self.group)
-        self.assertEqual(self.client().transact({0: 1}), 0)
-        self.assertEqual((self.kafka.classic, self.kafka.offset(self.group, 1)), (set(), 5))
 
     def test_an_abort_goes_back_to_the_last_plain_commit(self):
         client, other = self.client(), self.client()
@@ -385,11 +460,10 @@ class Haste(Case):
         client = self.client()
         client.commit(1)
         self.wait_mirrored(1)
-        member = client.joined()["member_id"]
-        client.call("SyncGroup", 0, group_id=self.group, generation_id=1, member_id=member)
+        client.commit_as_member()
         self.kafka.members[self.group] = STRANGER
-        client.commit(5, member_id=member, generation_id_or_member_epoch=1)
-        client.call("LeaveGroup", 0, group_id=self.group, member_id=member)
+        client.commit(5, **client.member)
+        client.leave()
 
         def visits():
             return sum(call.request["groups"] == [self.group]
@@ -405,6 +479,33 @@ class Haste(Case):
         self.assertEqual((client.fetched(), self.kafka.offset(self.group)), (900, 900))
 
 
+class Absence(Case):
+    """Groups go on at Kafka while Roster is down. A restored Roster finds the same."""
+
+    def test_progress_at_kafka_is_not_overwritten(self):
+        left, busy, reset, back = clients = [self.client(name) for name in
+                                             ("left", "busy", "reset", "back")]
+        for client in clients:
+            client.commit_as_member(3)
+            wait(lambda: self.kafka.offset(client.group) == 3, self.cluster.tails)
+        with self.mirror_refused():
+            for client, offset in zip(clients, (5, 5, 5, 2)):
+                client.commit(offset, **client.member)
+            left.leave()
+            reset.leave()
+            reset.commit(6)
+            self.cluster.kill(1)
+            self.kafka.offsets.update({c.group: {("t", 0): (900, -1, "")} for c in clients})
+        self.cluster.start(1)
+        self.cluster.wait_logged(1, "mirror_failed", "group=busy", "kafka-is-ahead")
+        self.cluster.wait_logged(1, "group_gone_home", "group=left")
+        wait(lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
+             self.cluster.tails)
+        self.assertEqual(self.client("left").fetched(), 900)
+        self.client("busy").commit(901, **busy.member)
+        wait(lambda: self.kafka.offset("busy") == 901, self.cluster.tails)
+
+
 class Failover(Case):
     NODES = 3
 
@@ -418,7 +519,6 @@ class Failover(Case):
                         topics=[{"name": "t", "partitions": [{"partition_index": 0}]}])
             self.client().commit(5)
             self.cluster.wait_logged(old, "mirror_failed", self.group)
-            killed = time.monotonic()
             self.cluster.kill(old)
         self.wait_mirrored(5)
         wait(lambda: not self.kafka.offset("erased"), self.cluster.tails)
@@ -426,9 +526,6 @@ class Failover(Case):
         self.assertEqual(client.fetched(), -UNSTABLE)
         self.kafka.end("open", commits=True)
         self.assertEqual(client.fetched(), 8)
-        # The last write of the old leader might still be on its way. A stall only adds to the time.
-        self.assertEqual(self.client().transact({0: 6}), 0)
-        self.assertGreater(time.monotonic() - killed, 4.9)
 
 
 class Logins(Case):

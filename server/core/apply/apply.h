@@ -65,8 +65,12 @@ void apply_empty(struct apply *apply, struct group *group, int32_t members_befor
 int16_t apply_judge_commit(const struct state *state,
                            const struct group *group,
                            const struct record_offsets *record);
-/* Notes that the mirror owes a change of the offsets, if the group has been taken over. */
-void apply_move_changed(struct state *state, struct group_slot *slot, bool is_deletion);
+/* Note that the mirror owes a change of the offsets, if the group has been taken over. Call the
+ * first one before the commit is stored. */
+void apply_move_committed(struct state *state,
+                          struct group_slot *slot,
+                          const struct record_offsets *record);
+void apply_move_erased(struct state *state, struct group_slot *slot);
 /* Kafka is forgotten, so no group has been taken over from it. */
 void apply_move_forgotten(struct state *state);
 /* Stores the offsets of a commit, without a check. */

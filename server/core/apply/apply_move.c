@@ -1,6 +1,7 @@
 /* Records about offsets that move between Kafka and Roster (facts/group_move.h). */
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/store/hash.h"
 
 static void set_move(struct state *state, struct group_slot *slot, struct group_move move)
 {
@@ -16,17 +17,6 @@ static void tell(struct state *state, const struct group_slot *slot)
 {
     if (state->events.group_moved != NULL) {
         state->events.group_moved(state->events_ctx, slot->facts);
-    }
-}
-
-void apply_move_changed(struct state *state, struct group_slot *slot, bool is_deletion)
-{
-    struct group_move move = *group_move_of(slot->facts);
-    if (move.stage == MOVE_TAKEN) {
-        move.changed = state->totals.index;
-        move.erased = is_deletion ? move.changed : move.erased;
-        set_move(state, slot, move);
-        tell(state, slot);
     }
 }
 
@@ -97,6 +87,7 @@ static struct offset_value renewed(const struct item *item, enum offset_keeper k
             row == NULL ? SPAN_EMPTY : arena_copy(&item->state->arena, offset_row_metadata(row)),
         .commit_ms = item->state->totals.stamp_ms,
         .expire_ms = -1,
+        .series = row == NULL ? 0 : offset_row_series(row),
         .version = item->state->totals.index,
         .keeper = keeper,
     };
@@ -177,6 +168,44 @@ void apply_group_released(struct apply *apply, const void *body)
 
 /* ---- R29 (mirror) ---- */
 
+static void set_changed(struct state *state, struct group_slot *slot, struct group_move move)
+{
+    if (move.stage == MOVE_TAKEN) {
+        move.changed = state->totals.index;
+        set_move(state, slot, move);
+        tell(state, slot);
+    }
+}
+
+/* A pending row may be lower than the partition's offset. */
+static bool is_progress(const struct item *item)
+{
+    const struct record_offsets *record = item->record;
+    const struct offset_row *row = item->row;
+    return record->member != 0 &&
+           (row == NULL ||
+            (item->from->offset >= row->offset && offset_row_keeper(row) != KEEPER_PENDING));
+}
+
+void apply_move_committed(struct state *state,
+                          struct group_slot *slot,
+                          const struct record_offsets *record)
+{
+    struct group_move move = *group_move_of(slot->facts);
+    if (!each_item((struct item){.state = state, .slot = slot, .record = record}, record->topics,
+                   record->topics_count, is_progress)) {
+        move.reset = state->totals.index;
+    }
+    set_changed(state, slot, move);
+}
+
+void apply_move_erased(struct state *state, struct group_slot *slot)
+{
+    struct group_move move = *group_move_of(slot->facts);
+    move.erased = state->totals.index;
+    set_changed(state, slot, move);
+}
+
 void apply_group_mirrored(struct apply *apply, const void *body)
 {
     const struct record_group_mirrored *record = body;
@@ -196,9 +225,20 @@ static bool is_mirrored(const struct item *item)
     return !group_move_owes(item->slot->facts, item->row);
 }
 
+static bool is_of_series(const struct item *item)
+{
+    uint64_t series = (uint64_t)item->from->offset;
+    return series == 0 || (item->row != NULL && offset_row_series(item->row) == series);
+}
+
 static bool mark_item(const struct item *item)
 {
+    const struct state_totals *totals = &item->state->totals;
     struct offset_value value = renewed(item, KEEPER_PENDING);
+    if (value.series == 0) {
+        uint64_t hash = hash_word(hash_begin(totals->index), (uint64_t)totals->stamp_ms);
+        value.series = hash_end(hash) >> (64 - OFFSET_SERIES_BITS) | 1;
+    }
     put(item, &value);
     return true;
 }
@@ -222,7 +262,8 @@ void apply_offsets_pending(struct apply *apply, const void *body)
     if (apply->verdict.error != KAFKA_NONE) {
         return;
     }
-    if (!each_item(item, record->topics, record->topics_count, is_mirrored)) {
+    if (!each_item(item, record->topics, record->topics_count, is_mirrored) ||
+ !each_item(item, record->topics, record->topics_count, is_of_series)) {
         apply->verdict.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return;
     }
@@ -233,28 +274,23 @@ void apply_offsets_pending(struct apply *apply, const void *body)
     tell(state, slot);
 }
 
+/* A row stays even if it has no offset. Its series must go on, since a relay may be under way. */
 static bool learn_item(const struct item *item)
 {
     const struct record_offsets_learned *record = item->record;
     const struct offset_row *row = item->row;
-    if (row == NULL) {
+    if (row == NULL || offset_row_keeper(row) == KEEPER_ROSTER) {
         return true;
     }
     enum offset_keeper keeper = offset_row_keeper(row);
     bool is_settled = record->is_stable && offset_row_version(row) <= record->index;
     struct offset_value value = renewed(item, is_settled ? KEEPER_KAFKA : keeper);
     value.commit_ms = row->commit_ms;
-    if (item->from->offset >= 0 && keeper != KEEPER_ROSTER) {
-        value.version = is_settled ? value.version : offset_row_version(row);
+    value.version = is_settled ? value.version : offset_row_version(row);
+    if (item->from->offset >= 0) {
         take_offset(&value, item->from);
-        put(item, &value);
-    } else if (item->from->offset < 0 && is_settled && row->offset < 0) {
-        drop(item);
-    } else if (item->from->offset < 0 && is_settled) {
-        value.keeper = KEEPER_ROSTER;
-        put(item, &value);
-        apply_move_changed(item->state, item->slot, false);
     }
+    put(item, &value);
     return true;
 }
 

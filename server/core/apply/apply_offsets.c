@@ -145,11 +145,11 @@ void apply_put_offsets(struct state *state,
                        struct group_slot *slot,
                        const struct record_offsets *record)
 {
+    if (group_move_of(slot->facts)->stage == MOVE_TAKEN && record->topics_count > 0) {
+        apply_move_committed(state, slot, record);
+    }
     for (int32_t i = 0; i < record->topics_count; i++) {
         put_topic(state, slot, &record->topics[i], record);
-    }
-    if (group_move_of(slot->facts)->stage == MOVE_TAKEN && record->topics_count > 0) {
-        apply_move_changed(state, slot, false);
     }
 }
 
@@ -224,7 +224,7 @@ void apply_offsets_deleted(struct apply *apply, const void *body)
             remove_row(apply->state, slot, row);
         }
     }
-    apply_move_changed(apply->state, slot, true);
+    apply_move_erased(apply->state, slot);
 }
 
 void apply_offsets_expired(struct apply *apply, const void *body)

@@ -15,6 +15,7 @@ uint64_t group_move_hash(uint64_t group, const struct group_move *move)
     hash = hash_word(hash, move->changed);
     hash = hash_word(hash, move->erased);
     hash = hash_word(hash, move->mirrored);
+    hash = move->reset == 0 ? hash : hash_word(hash, move->reset);
     return hash_end(hash_word(hash, (uint64_t)move->mirrored_ms));
 }
 

@@ -24,6 +24,7 @@ struct group_move {
     uint64_t since;      /* the takeover */
     uint64_t changed;    /* the last change of offsets that Kafka has to hear of */
     uint64_t erased;     /* the last deletion among these */
+    uint64_t reset;      /* the last commit among these that lowers an offset, or has no member */
     uint64_t mirrored;   /* Kafka has all changes up to here */
     int64_t mirrored_ms; /* the stamp of the entry that has said so; 0: none has */
 };
@@ -31,6 +32,12 @@ struct group_move {
 static inline bool group_move_is_mirrored(const struct group_move *move)
 {
     return move->changed <= move->mirrored;
+}
+
+/* Whether Kafka lacks a change that is meant to replace even a higher offset there. */
+static inline bool group_move_overrules(const struct group_move *move)
+{
+    return move->erased > move->mirrored || move->reset > move->mirrored;
 }
 
 struct group;

@@ -7,7 +7,7 @@
 /* It never changes, so versions of a group share it. */
 struct annex {
     uint64_t version;
-    int64_t expire_ms;
+    int64_t expire_ms; /* Rows of transactions have none, and keep their series here. */
     uint32_t made; /* in which edition (copy on write) */
     uint32_t len : 30;
     uint32_t keeper : 2;
@@ -34,7 +34,13 @@ struct span offset_row_metadata(const struct offset_row *row)
 int64_t offset_row_expire_ms(const struct offset_row *row)
 {
     const struct annex *annex = annex_of(row);
-    return annex == NULL ? -1 : annex->expire_ms;
+    return annex == NULL || annex->keeper != KEEPER_ROSTER ? -1 : annex->expire_ms;
+}
+
+uint64_t offset_row_series(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL || annex->keeper == KEEPER_ROSTER ? 0 : (uint64_t)annex->expire_ms;
 }
 
 uint64_t offset_row_version(const struct offset_row *row)
@@ -59,6 +65,9 @@ void offset_row_set(const struct editions *editions,
     struct annex *annex = memory_resize(NULL, sizeof *annex + len);
     *annex = (struct annex){value->version, value->expire_ms, editions->current,
                             (uint32_t)len & 0x3fffffff, value->keeper & 3};
+    if (value->keeper != KEEPER_ROSTER) {
+        annex->expire_ms = (int64_t)value->series;
+    }
     if (len > 0) {
         memcpy(annex->metadata, value->metadata.data, len);
     }
@@ -86,5 +95,5 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
     /* hash_span() makes the same of empty metadata. */
     return annex_of(row) == NULL
                ? hash_end(hash_word(hash, 0))
-               : hash_end(hash_span(hash + offset_row_keeper(row), offset_row_metadata(row)));
+               : hash_end(hash_span(hash + offset_row_keeper(row) + (offset_row_series(row) << 2), offset_row_metadata(row)));
 }

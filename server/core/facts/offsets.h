@@ -23,8 +23,14 @@ struct offset_row {
 enum offset_keeper {
     KEEPER_ROSTER,  /* The row is the offset. */
     KEEPER_PENDING, /* A transaction has committed one at Kafka. The row is older, and may be -1. */
-    KEEPER_KAFKA,   /* That transaction has ended, and the row is what Kafka has said since. */
+    KEEPER_KAFKA,   /* That transaction has ended, and the row has its outcome. It may be -1. */
 };
+
+/* The transactions of a partition between two plain commits are a series. Its number is a hash of
+ * the entry that has begun it, so it also differs from those of another or a restored cluster. */
+enum { OFFSET_SERIES_BITS = 48 };
+/* 0: the row is KEEPER_ROSTER. */
+uint64_t offset_row_series(const struct offset_row *row);
 
 enum offset_keeper offset_row_keeper(const struct offset_row *row);
 struct span offset_row_metadata(const struct offset_row *row);

@@ -99,6 +99,7 @@ struct offset_value {
     int64_t offset;
     int64_t commit_ms;
     int64_t expire_ms;
+    uint64_t series;
     uint64_t version;
     struct span metadata;
 };

@@ -57,7 +57,7 @@ static bool fill_partition(struct fetch *fetch,
 {
     const struct offset_row *row = offsets_find(offsets_of(fetch), key.topic, key.partition);
     struct span metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
-    bool is_there = row != NULL;
+    bool is_there = row != NULL && (row->offset >= 0 || offset_row_keeper(row) != KEEPER_KAFKA);
     partition->partition_index = key.partition;
     partition->committed_offset = is_there ? row->offset : -1;
     partition->committed_leader_epoch = is_there ? row->leader_epoch : -1;

@@ -72,6 +72,7 @@ bool restore_group(struct restoring *r, const void *body)
                                   .since = row->since,
                                   .changed = row->changed,
                                   .erased = row->erased,
+.reset = row->reset,
                                   .mirrored = row->mirrored,
                                   .mirrored_ms = row->mirrored_ms,
                               });
@@ -183,6 +184,7 @@ static bool restore_offset(struct restoring *r,
         .version = from->version,
         .metadata = from->metadata,
         .keeper = (enum offset_keeper)from->keeper,
+        .series = from->series,
     };
     state_put_offset(r->state, group, topic, (int32_t)from->partition, &value, more);
     return true;

@@ -178,6 +178,7 @@ static uint32_t put_offsets_of_topic(struct encoding *e,
             .version = offset_row_version(row),
             .metadata = offset_row_metadata(row),
             .keeper = offset_row_keeper(row),
+            .series = offset_row_series(row),
         };
     }
     chunk.offsets_count = (int32_t)n;
@@ -226,6 +227,7 @@ static void put_group(struct encoding *e, const struct group *group)
         .since = group_move_of(group)->since,
         .changed = group_move_of(group)->changed,
         .erased = group_move_of(group)->erased,
+        .reset = group_move_of(group)->reset,
         .mirrored = group_move_of(group)->mirrored,
         .mirrored_ms = group_move_of(group)->mirrored_ms,
     };

@@ -19,7 +19,6 @@ struct mover {
 
     uint64_t term;       /* in which this node leads; 0: it does not */
     uint64_t term_index; /* all entries of earlier leaders are up to here */
-    int64_t term_ms;     /* when this node has noticed that it leads */
     bool knows_all;
     int64_t idle_ms;                              /* when the next idle wish may begin */
     int32_t wishes, idle_wishes, rounds, commits; /* runners of each kind */
@@ -53,8 +52,8 @@ bool import_to_erase(struct runner *r);
 
 enum mirror_scope {
     MIRROR_OWED,
-    MIRROR_ALL,  /* writes the other offsets again, too */
-    MIRROR_FIRST /* what is owed, and what else must precede the group's first transaction */
+    MIRROR_ALL,   /* writes the other offsets again, too */
+    MIRROR_FORCED /* what is owed, even over somebody else's higher offsets */
 };
 bool mirror_write(struct runner *r, enum mirror_scope scope);
 
@@ -65,8 +64,7 @@ bool visit_release(struct runner *r, int64_t index, bool deletes);
 
 enum learn_scope {
     LEARN_PENDING, /* offsets whose transactions were open when last seen */
-    LEARN_KAFKAS,  /* also those that earlier transactions have committed */
-    LEARN_ALL      /* also finds the others that Kafka has lost */
+    LEARN_KAFKAS   /* also those that earlier transactions have committed */
 };
 bool learn_offsets(struct runner *r, enum learn_scope scope);
 

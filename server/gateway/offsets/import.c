@@ -3,6 +3,7 @@
 #include "rpc/errors.h"
 #include "server/core/facts/kafka_cluster.h"
 #include "server/core/store/key.h"
+#include "server/gateway/offsets/ledger.h"
 #include "server/gateway/offsets/remote.h"
 
 /* A read does not write a copy again that is equal and younger than this. An older one might expire
@@ -182,6 +183,9 @@ bool import_group(struct runner *r, bool takes)
     }
     if (!takes && !r->mover->server->config->gateway.takes_over) {
         return true;
+    }
+    if (ledger_is_name(r->ward->name)) {
+        return !takes || refuse(r, "reserved-name", "give the group another name");
     }
     if (!await_kafka(r)) {
         return refuse(r, "kafka-not-seen", "rosterctl gateway says what keeps the leader from it");

@@ -1,31 +1,24 @@
-/* Asks Kafka what has become of the offsets of transactions, and puts that into the log: R30
- * (transactions). Calls are answered from the facts alone. */
+/* Asks the group's ledger what has become of the offsets of transactions, and puts that into the
+ * log: R30 (transactions). Calls are answered from the facts alone.
+ *
+ * No row begins another series between an answer and its entry. The mirror would have to write the
+ * plain commit before that, and it needs the ward's lock. */
 #include "rpc/errors.h"
 #include "server/gateway/offsets/remote.h"
 
 static bool is_asked(const void *ctx, const struct group *group, const struct offset_row *row)
 {
-    enum learn_scope scope = *(const enum learn_scope *)ctx;
-    switch (offset_row_keeper(row)) {
-        case KEEPER_PENDING:
-            return true;
-        case KEEPER_KAFKA:
-            return scope >= LEARN_KAFKAS;
-        default:
-            return scope == LEARN_ALL && row->offset >= 0 && !group_move_owes(group, row);
-    }
+    const enum learn_scope *scope = ctx;
+    (void)group;
+    return offset_row_keeper(row) == KEEPER_PENDING ||
+           (offset_row_keeper(row) == KEEPER_KAFKA && *scope == LEARN_KAFKAS);
 }
 
 /* Adds what the facts do not say yet. */
-static void note(struct portion *news, struct remote_offset *offset, bool is_stable)
+static void note(struct portion *news, const struct remote_offset *offset, bool is_stable)
 {
-    enum offset_keeper keeper = offset_row_keeper(offset->row);
-    bool is_same = remote_is_same(offset);
-    if (keeper == KEEPER_ROSTER) {
-        offset->item.is.offset = -1; /* Whatever Kafka has, it is not the offset. */
-    }
-    if (is_stable ? !is_same || keeper == KEEPER_PENDING
-                  : !is_same && offset->item.is.offset >= 0) {
+    if ((is_stable && offset_row_keeper(offset->row) == KEEPER_PENDING) ||
+        (offset->item.is.offset >= 0 && !remote_is_same(offset))) {
         portion_add(news, offset->item);
     }
 }
@@ -51,7 +44,7 @@ static bool learn_portion(struct runner *r, struct portion *asked, int64_t index
     struct portion news;
     portion_init(&news);
     portion_order(asked);
-    bool is_good = remote_fetch(r, asked, is_stable, &offsets);
+    bool is_good = remote_fetch_ledger(r, asked, is_stable, &offsets);
     portion_clear(asked);
     for (struct remote_offset offset; is_good && remote_next(r, &offsets, &offset);) {
         if (offset.row != NULL && offset.error == KAFKA_NONE) {
@@ -70,7 +63,8 @@ static bool learn_portion(struct runner *r, struct portion *asked, int64_t index
 
 bool learn_offsets(struct runner *r, enum learn_scope scope)
 {
-    /* Each mark up to here was made after Kafka had the offsets, so Kafka's answers cover it. */
+    /* Each client that has heard of success has a mark, which was made after Kafka had the offsets.
+     * So Kafka's answers cover those up to here. */
     int64_t index = runner_confirm(r);
     bool is_good = index >= 0;
     bool is_open = false;

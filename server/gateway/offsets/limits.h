@@ -25,10 +25,9 @@ enum {
     MOVER_QUIET_INTERVALS = 6,   /* without a commit, until a group that is behind may go home */
     MOVER_AUDIT_INTERVALS = 120, /* in which each group is compared with its copy */
 
-    /* R30 (transactions). The times of a write to Kafka. */
+    /* A write to Kafka. These make late ones rare, but R30 (transactions) does not rest on them. */
     MOVER_FRESH_MS = 1000, /* It begins so soon after this node was last known to lead. */
-    MOVER_WRITE_MS = 3000, /* Then it is given up. */
-    MOVER_LATE_MS = 5000,  /* If its outcome is unknown, transactions wait so long for it. */
+    MOVER_WRITE_MS = 3000, /* One of the mirror is then given up, since relays wait for it. */
 };
 
 #endif

@@ -4,6 +4,14 @@
 #include "server/gateway/offsets/remote.h"
 
 enum { DRAIN_POLL_MS = 1 };
+static const char *const AHEAD = "kafka-is-ahead";
+
+/* One pass over a group's offsets. */
+struct pass {
+    bool refreshes;  /* It also writes those that Kafka should have already. */
+    bool is_wary;    /* It looks first whether Kafka has higher ones, and leaves those. */
+    bool has_spared; /* It has found one. */
+};
 
 static bool delete_portion(struct runner *r, struct portion *portion)
 {
@@ -32,22 +40,46 @@ static bool prune(struct runner *r, struct portion *portion)
 
 static bool is_due(const void *ctx, const struct group *group, const struct offset_row *row)
 {
-    const bool *refreshes = ctx;
+    const struct pass *pass = ctx;
+    bool is_settled = offset_row_keeper(row) != KEEPER_PENDING && row->offset >= 0;
     return group_move_of(group)->stage == MOVE_TAKEN &&
-           (group_move_owes(group, row) || (*refreshes && !group_move_of(group)->transacts));
+           (group_move_owes(group, row) || (pass->refreshes && is_settled));
 }
 
-static bool write_rows(struct runner *r, struct portion *portion, bool refreshes)
+/* Takes the offsets out of the portion that somebody has passed at Kafka. */
+static bool spare(struct runner *r, struct portion *portion, struct pass *pass)
 {
-    for (struct portion_walk walk = {.takes = is_due, .ctx = &refreshes};;) {
+    struct remote_offsets offsets;
+    portion_order(portion);
+    bool is_good = remote_fetch(r, portion, false, &offsets);
+    for (struct remote_offset offset; is_good && remote_next(r, &offsets, &offset);) {
+        pass->has_spared |= portion_drop_below(portion, &offset.item);
+    }
+    remote_close(&offsets);
+    return is_good && runner_confirm(r) >= 0;
+}
+
+static bool write_portion(struct runner *r, struct portion *portion, struct pass *pass)
+{
+    if (pass->is_wary && !spare(r, portion, pass)) {
+        return false;
+    }
+    portion_order(portion);
+    if (portion->count > 0 && !remote_commit(r, portion)) {
+        return false;
+    }
+    r->mover->counters.offsets_mirrored += (uint64_t)portion->count;
+    portion_clear(portion);
+    return true;
+}
+
+static bool write_rows(struct runner *r, struct portion *portion, struct pass *pass)
+{
+    for (struct portion_walk walk = {.takes = is_due, .ctx = pass};;) {
         portion_gather(portion, r, &walk);
-        if (portion->count > 0 && (walk.has_ended || portion_is_full(portion))) {
-            portion_order(portion);
-            if (!remote_commit(r, portion)) {
-                return false;
-            }
-            r->mover->counters.offsets_mirrored += (uint64_t)portion->count;
-            portion_clear(portion);
+        if (portion->count > 0 && (walk.has_ended || portion_is_full(portion)) &&
+            !write_portion(r, portion, pass)) {
+            return false;
         }
         if (walk.has_ended || runner_confirm(r) < 0) {
             return walk.has_ended;
@@ -55,42 +87,33 @@ static bool write_rows(struct runner *r, struct portion *portion, bool refreshes
     }
 }
 
-static bool write_all(struct runner *r, bool refreshes)
+/* Kafka's copy may have gone on without Roster while no leader has written it: before this one, who
+ * may have a restored state, or since a try has failed. Unless a reset is owed, the mirror has
+ * written nothing that is higher than the rows. So a higher offset is somebody else's progress. */
+static bool write_all(struct runner *r, enum mirror_scope scope, bool had_failed)
 {
     int64_t index = runner_confirm(r);
     const struct group *group = errands_taken(r);
     if (index < 0 || group == NULL) {
         return index >= 0;
     }
-    bool was_behind = !group_move_is_mirrored(group_move_of(group));
+    const struct group_move *move = group_move_of(group);
+    bool was_behind = !group_move_is_mirrored(move);
+    struct pass pass = {.refreshes = scope == MIRROR_ALL,
+                        .is_wary = scope != MIRROR_FORCED && !group_move_overrules(move) &&
+                                   (had_failed || move->mirrored <= r->mover->term_index)};
     struct portion portion;
     portion_init(&portion);
     bool is_good =
-        (!group_move_owes(group, NULL) || prune(r, &portion)) && write_rows(r, &portion, refreshes);
+        (!group_move_owes(group, NULL) || prune(r, &portion)) && write_rows(r, &portion, &pass);
     portion_close(&portion);
+    if (is_good && pass.has_spared) {
+        r->ward->trouble = AHEAD;
+        return false;
+    }
     struct move_request request = {.group_id = r->ward->name, .index = index};
     return is_good &&
            (!was_behind || runner_call(r, CALL_MOVE_MIRRORED, &request).error_code == KAFKA_NONE);
-}
-
-/* If a classic group has once had members at Kafka, Kafka counts the retention from the day when
- * the last one left, and then drops even the newest offsets. That could hit those of a transaction
- * before Roster has learned them. A group that is made anew by a commit has no such day. */
-static bool prepare(struct runner *r)
-{
-    if (!remote_members(r)) {
-        return false;
-    }
-    const struct group *group = errands_taken(r);
-    bool renews = group != NULL && !group_move_of(group)->transacts && r->ward->was_classic &&
-                  r->ward->strays == 0;
-    bool is_good =
-        (!renews || (runner_confirm(r) >= 0 && remote_delete_group(r))) && write_all(r, renews);
-    if (renews && !is_good) {
-        ward_queue(r->mover, r->ward, WARD_AUDIT);
-    }
-    r->ward->is_prepared = is_good;
-    return is_good;
 }
 
 /* Kafka refuses a commit without a member while the group has members there. */
@@ -98,11 +121,14 @@ static void complain(struct runner *r)
 {
     const char *trouble = r->ward->trouble;
     r->mover->counters.mirror_failures++;
-    if (strcmp(trouble, kafka_error_name(KAFKA_UNKNOWN_MEMBER_ID)) == 0) {
+    if (trouble == AHEAD || strcmp(trouble, kafka_error_name(KAFKA_UNKNOWN_MEMBER_ID)) == 0) {
         r->ward->needs |= WARD_VISIT;
     }
     ward_warn(r, "mirror_failed", trouble,
-              "see to it that the gateway can commit for the group at Kafka; it goes on trying");
+              trouble == AHEAD
+                  ? "the group has got further at Kafka than here; stop its members to go on from "
+                    "Kafka's offsets, or reset it to overwrite them"
+                  : "see to it that the gateway can commit for the group at Kafka; it goes on trying");
 }
 
 bool mirror_write(struct runner *r, enum mirror_scope scope)
@@ -115,7 +141,7 @@ bool mirror_write(struct runner *r, enum mirror_scope scope)
     }
     const char *trouble = ward->trouble;
     ward->trouble = NULL;
-    bool is_good = scope == MIRROR_FIRST ? prepare(r) : write_all(r, scope == MIRROR_ALL);
+    bool is_good = write_all(r, scope, trouble != NULL);
     ward->is_writing = false;
     if (!is_good && ward->trouble != NULL) {
         complain(r);

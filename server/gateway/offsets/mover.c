@@ -102,12 +102,9 @@ static void begin_rounds(struct mover *mover, int64_t now_ms)
         if (ward->needs != 0) {
             mover->rounds++;
             runner_new(mover, ward, run_round);
-            continue;
+        } else {
+            ward_release(mover, ward);
         }
-        if (ward->late_ms > now_ms) {
-            ward_queue(mover, ward, 0);
-        }
-        ward_release(mover, ward);
     }
 }
 
@@ -135,7 +132,6 @@ static void follow_leadership(struct mover *mover)
     if (mover->term == 0 && driver_is_leading(driver)) {
         mover->term = term;
         mover->term_index = totals->index;
-        mover->term_ms = runners_now_ms(mover);
         runner_new(mover, NULL, sweep_groups);
         runner_new(mover, NULL, sweep_kafka);
         runner_new(mover, NULL, sweep_lags);

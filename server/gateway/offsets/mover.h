@@ -4,7 +4,7 @@
  *   mirror.c   writes changed offsets to Kafka                         R29 (mirror)
  *   visit.c    notices clients that use Kafka itself, and groups that have gone home
  *   txn.c      gives a transaction's offsets to Kafka                  R30 (transactions)
- *   learn.c    finds out what has become of them
+ *   learn.c    finds out what has become of them, in the group's ledger (ledger.h)
  *
  * The coordinator says what it needs (core/gateway/wishes.h), and keeps all that must outlive this
  * leader (core/facts/group_move.h). Each errand is a runner (runner.h). */

@@ -49,6 +49,18 @@ static int compare(const void *left, const void *right)
                : (a->is.partition > b->is.partition) - (a->is.partition < b->is.partition);
 }
 
+bool portion_drop_below(struct portion *portion, const struct portion_item *other)
+{
+    int32_t count = portion->count;
+    for (int32_t i = count - 1; i >= 0; i--) {
+        struct portion_item *item = &portion->items[i];
+        if (compare(item, other) == 0 && item->is.offset < other->is.offset) {
+            *item = portion->items[--portion->count];
+        }
+    }
+    return portion->count < count;
+}
+
 void portion_order(struct portion *portion)
 {
     size_t count = (size_t)portion->count;

@@ -25,6 +25,8 @@ void portion_clear(struct portion *portion);
 
 /* Copies the item. There is room for MOVER_PORTION_OFFSETS. */
 void portion_add(struct portion *portion, struct portion_item item);
+/* Takes out the item of [other]'s partition if its offset is lower; false: there is none such. */
+bool portion_drop_below(struct portion *portion, const struct portion_item *other);
 bool portion_is_full(const struct portion *portion);
 void portion_order(struct portion *portion);
 

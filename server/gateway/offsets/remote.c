@@ -2,6 +2,7 @@
 
 #include "rpc/codec.h"
 #include "rpc/errors.h"
+#include "server/gateway/offsets/ledger.h"
 
 /* Frees the ask, and returns whether it has succeeded. */
 static bool conclude(struct runner *r, struct ask *ask, const void *response, int16_t error)
@@ -60,7 +61,6 @@ bool remote_members(struct runner *r)
     }
     const struct describe_groups_response_group *group = response->groups;
     bool has_members = group->members_count > 0;
-    r->ward->was_classic = group->protocol_type.len > 0;
     if (has_members) {
         ward_set_strays(r->mover, r->ward, group->members_count, group->members->client_id,
                         group->members->client_host);
@@ -102,7 +102,8 @@ static struct offset_fetch_request_topic *topics_to_fetch(struct runner *r,
     return topics;
 }
 
-bool remote_fetch(struct runner *r,
+static bool fetch(struct runner *r,
+ bool is_ledger,
                   const struct portion *portion,
                   bool is_stable,
                   struct remote_offsets *offsets)
@@ -115,11 +116,11 @@ bool remote_fetch(struct runner *r,
     request->require_stable = is_stable;
     request->groups = group;
     request->groups_count = 1;
-    request->group_id = group->group_id = r->ward->name;
+    request->group_id = group->group_id = is_ledger ? ledger_name(&ask->arena, r->ward->name) : r->ward->name;
     request->topics = group->topics = portion == NULL ? NULL : topics_to_fetch(r, ask, portion);
     request->topics_count = group->topics_count = portion == NULL ? -1 : portion->topics_count;
     const struct offset_fetch_response *response = runner_ask(r, ask);
-    *offsets = (struct remote_offsets){0};
+    *offsets = (struct remote_offsets){.is_ledger = is_ledger};
     bool has_groups = response != NULL && ask->version >= 8;
     if (response == NULL || (has_groups && response->groups_count != 1)) {
         return conclude(r, ask, response, KAFKA_UNKNOWN_SERVER_ERROR);
@@ -132,6 +133,16 @@ bool remote_fetch(struct runner *r,
     offsets->topics = has_groups ? response->groups->topics : response->topics;
     offsets->topics_count = has_groups ? response->groups->topics_count : response->topics_count;
     return true;
+}
+
+bool remote_fetch(struct runner *r, const struct portion *portion, bool is_stable, struct remote_offsets *offsets)
+{
+    return fetch(r, false, portion, is_stable, offsets);
+}
+
+bool remote_fetch_ledger(struct runner *r, const struct portion *portion, bool is_stable, struct remote_offsets *offsets)
+{
+    return fetch(r, true, portion, is_stable, offsets);
 }
 
 bool remote_next(struct runner *r, struct remote_offsets *offsets, struct remote_offset *offset)
@@ -165,6 +176,9 @@ bool remote_next(struct runner *r, struct remote_offsets *offsets, struct remote
         offset->row =
             group == NULL ? NULL : offsets_find(&group->offsets, topic->id, from->partition_index);
     }
+    if (offsets->is_ledger && offset->row != NULL) {
+        ledger_unseal(&offset->item.is, offset_row_series(offset->row));
+    }
     return true;
 }
 
@@ -185,19 +199,10 @@ void remote_close(struct remote_offsets *offsets)
 
 /* ---- Writing ---- */
 
-const void *remote_write(struct runner *r, struct ask *ask)
+static const void *send_write(struct runner *r, struct ask *ask)
 {
-    if (!runner_is_fresh(r)) {
-        return NULL;
-    }
-    int64_t began_ms = runners_now_ms(r->mover);
     ask->timeout_ms = MOVER_WRITE_MS;
-    const void *response = runner_ask(r, ask);
-    if (response == NULL || ask->was_cut) {
-        r->ward->late_ms = began_ms + MOVER_LATE_MS;
-        ward_queue(r->mover, r->ward, 0);
-    }
-    return response;
+    return runner_is_fresh(r) ? runner_ask(r, ask) : NULL;
 }
 
 bool remote_commit(struct runner *r, const struct portion *portion)
@@ -223,7 +228,7 @@ bool remote_commit(struct runner *r, const struct portion *portion)
             topic->partitions[k].committed_metadata = from->offsets[k].metadata;
         }
     }
-    const struct offset_commit_response *response = remote_write(r, ask);
+    const struct offset_commit_response *response = send_write(r, ask);
     int16_t error = KAFKA_NONE;
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
         const struct offset_commit_response_topic *topic = &response->topics[i];
@@ -254,7 +259,7 @@ bool remote_delete_offsets(struct runner *r, const struct portion *portion)
             topic->partitions[k].partition_index = (int32_t)from->offsets[k].partition;
         }
     }
-    const struct offset_delete_response *response = remote_write(r, ask);
+    const struct offset_delete_response *response = send_write(r, ask);
     int16_t error = response == NULL ? KAFKA_NONE : unless_missing(response->error_code);
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
         const struct offset_delete_response_topic *topic = &response->topics[i];
@@ -271,7 +276,7 @@ bool remote_delete_group(struct runner *r)
     struct delete_groups_request *request = ask->request;
     request->groups_names = &r->ward->name;
     request->groups_names_count = 1;
-    const struct delete_groups_response *response = remote_write(r, ask);
+    const struct delete_groups_response *response = send_write(r, ask);
     return conclude(r, ask, response,
                     response == NULL || response->results_count != 1
                         ? KAFKA_UNKNOWN_SERVER_ERROR

@@ -5,7 +5,7 @@
 
 #include "server/gateway/offsets/portion.h"
 
-/* Finds the group's members at Kafka, for ward.strays and ward.was_classic. */
+/* Finds the group's members at Kafka, for ward.strays. */
 bool remote_members(struct runner *r);
 
 /* Kafka's offsets, to be read one by one. */
@@ -15,6 +15,7 @@ struct remote_offsets {
     int32_t topics_count;
     int32_t topic, partition; /* the next one */
     uint32_t read;
+    bool is_ledger;
 };
 
 struct remote_offset {
@@ -30,6 +31,11 @@ bool remote_fetch(struct runner *r,
                   const struct portion *portion,
                   bool is_stable,
                   struct remote_offsets *offsets);
+/* The same at the group's ledger. The offsets come as the clients have committed them. */
+bool remote_fetch_ledger(struct runner *r,
+                         const struct portion *portion,
+                         bool is_stable,
+                         struct remote_offsets *offsets);
 /* False: there are no more. It pauses now and then. */
 bool remote_next(struct runner *r, struct remote_offsets *offsets, struct remote_offset *offset);
 /* Whether the group has a row that says the same. */
@@ -40,7 +46,5 @@ void remote_close(struct remote_offsets *offsets);
 bool remote_commit(struct runner *r, const struct portion *portion);
 bool remote_delete_offsets(struct runner *r, const struct portion *portion);
 bool remote_delete_group(struct runner *r);
-/* Sends a write that the caller has made. NULL: as runner_ask(). */
-const void *remote_write(struct runner *r, struct ask *ask);
 
 #endif

@@ -2,25 +2,28 @@
  * keeps its offsets.
  *
  *   1. The coordinator looks whether the member may commit.
- *   2. The mirror writes what it owes, since an abort goes back to Kafka's copy.
- *   3. Kafka gets the offsets, without a member. From now on it says that they are pending.
- *   4. An entry of the log checks the member, and marks the partitions.
+ *   2. The mirror writes what it owes, since at home an abort goes back to Kafka's copy.
+ *   3. If a partition has no series, an entry of the log begins one.
+ *   4. The group's ledger gets the offsets, without a member, and then its namesake does. From now
+ *      on Kafka says that they are pending. Roster reads the first; the second is for going home.
+ *   5. An entry of the log checks the member and the series, and marks the partitions.
  *
  * The client hears of success only after the last step. A client that is refused there aborts. */
 #include "rpc/codec.h"
 #include "rpc/errors.h"
-#include "server/gateway/offsets/remote.h"
+#include "server/gateway/offsets/errands.h"
+#include "server/gateway/offsets/ledger.h"
 #include "server/local/txn_offset_commit.h"
 
-enum { WAIT_POLL_MS = 2, QUIET_POLL_MS = 100 };
+enum { WAIT_POLL_MS = 2 };
 
 struct commit {
     struct call *call;
     mover_done *done;
 };
 
-/* The request as move_calls.h wants it. Only the partitions matter there. */
-static const struct offset_commit_request *plain_of(struct runner *r,
+/* The request as move_calls.h wants it. survey() fills in the series. */
+static struct offset_commit_request *plain_of(struct runner *r,
                                                     const struct txn_offset_commit_request *from)
 {
     struct offset_commit_request *plain = codec_new(&r->arena, offset_commit_request_schema(), 1);
@@ -43,49 +46,70 @@ static const struct offset_commit_request *plain_of(struct runner *r,
     return plain;
 }
 
-static bool is_owed(const struct runner *r,
-                    const struct group *group,
-                    const struct offset_commit_request *request)
+/* What keeps a commit from Kafka. The later one counts. */
+enum hitch { HITCH_NONE, HITCH_NO_SERIES, HITCH_OWED };
+
+static enum hitch survey(const struct runner *r,
+                         const struct group *group,
+                         struct offset_commit_request *plain)
 {
-    for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct offset_commit_request_topic *asked = &request->topics[i];
-        const struct topic *topic = state_topic(errands_state(r->mover), asked->name);
-        for (int32_t k = 0; topic != NULL && k < asked->partitions_count; k++) {
-            int32_t partition = asked->partitions[k].partition_index;
-            if (group_move_owes(group, offsets_find(&group->offsets, topic->id, partition))) {
-                return true;
+    enum hitch hitch = HITCH_NONE;
+    for (int32_t i = 0; i < plain->topics_count; i++) {
+        const struct topic *topic = state_topic(errands_state(r->mover), plain->topics[i].name);
+        for (int32_t k = 0; k < plain->topics[i].partitions_count; k++) {
+            struct offset_commit_request_partition *asked = &plain->topics[i].partitions[k];
+            const struct offset_row *row =
+                topic == NULL ? NULL : offsets_find(&group->offsets, topic->id, asked->partition_index);
+            if (group_move_owes(group, row)) {
+                return HITCH_OWED;
             }
+            asked->committed_offset = row == NULL ? 0 : (int64_t)offset_row_series(row);
+            hitch = asked->committed_offset == 0 ? HITCH_NO_SERIES : hitch;
         }
     }
-    return false;
+    return hitch;
 }
 
-/* Whether a write of the mirror may still be on its way to Kafka: one of this leader that was given
- * up, or one of an earlier leader. In a group with transactions each write is owed in the log
- * first, so a new leader has repeated it, which mirrored_ms shows. */
-static bool may_be_overtaken(const struct runner *r, const struct group *group)
+static void turn_to_ledger(struct ask *ask, const struct offset_commit_request *plain)
 {
-    const struct mover *mover = r->mover;
-    const struct group_move *move = group_move_of(group);
-    int64_t now_ms = runners_now_ms(mover);
-    int64_t stamp_ms = state_totals(errands_state(mover))->stamp_ms;
-    return now_ms < r->ward->late_ms ||
-           (now_ms < mover->term_ms + MOVER_LATE_MS && move->since <= mover->term_index &&
-            (!move->transacts || stamp_ms - move->mirrored_ms < MOVER_LATE_MS));
+    struct txn_offset_commit_request *request = ask->request;
+    const struct txn_offset_commit_request_topic *from = request->topics;
+    request->group_id = ledger_name(&ask->arena, request->group_id);
+    request->topics = arena_alloc(&ask->arena, (size_t)request->topics_count * sizeof *from);
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        struct txn_offset_commit_request_topic *topic = &request->topics[i];
+        *topic = from[i];
+        topic->partitions =
+            arena_alloc(&ask->arena, (size_t)topic->partitions_count * sizeof *topic->partitions);
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            uint64_t series = (uint64_t)plain->topics[i].partitions[k].committed_offset;
+            topic->partitions[k] = from[i].partitions[k];
+            topic->partitions[k].committed_metadata =
+                ledger_seal(&ask->arena, series, from[i].partitions[k].committed_metadata);
+        }
+    }
 }
 
-/* Returns the first error of Kafka's answer. The version is the client's, because from v5 on Kafka
- * also adds the group to the transaction. */
-static int16_t relay(struct runner *r, const struct call *call)
+/* Gives the offsets to the ledger if [series] has theirs, and else to the namesake. Returns the
+ * first error of Kafka's answer. The version is the client's, because from v5 on Kafka also adds
+ * the group to the transaction. */
+static int16_t relay(struct runner *r, const struct call *call, const struct offset_commit_request *series)
 {
+    if (!runner_is_fresh(r) && (runner_confirm(r) < 0 || !runner_is_fresh(r))) {
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    }
     struct ask *ask = ask_new(r->mover->upstream, API_TxnOffsetCommit);
     struct txn_offset_commit_request *request = ask->request;
     *request = *(const struct txn_offset_commit_request *)call->request;
     request->generation_id_or_member_epoch = -1;
     request->member_id = SPAN_EMPTY;
     request->group_instance_id = SPAN_NULL;
+    if (series != NULL) {
+        turn_to_ledger(ask, series);
+    }
     ask->min_version = ask->max_version = call->api_version;
-    const struct txn_offset_commit_response *response = remote_write(r, ask);
+    ask->timeout_ms = LIMIT_WISHES_MS;
+    const struct txn_offset_commit_response *response = runner_ask(r, ask);
     int16_t error = response == NULL ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
     for (int32_t i = 0; response != NULL && i < response->topics_count; i++) {
         const struct txn_offset_commit_response_topic *topic = &response->topics[i];
@@ -97,43 +121,54 @@ static int16_t relay(struct runner *r, const struct call *call)
     return error;
 }
 
-static bool flush(struct runner *r, enum mirror_scope scope)
+static int16_t relay_and_mark(struct runner *r, const struct call *call, const struct offset_commit_request *plain)
+{
+    r->ward->relays++;
+    int16_t error = relay(r, call, plain);
+    if (error == KAFKA_NONE) {
+        error = relay(r, call, NULL);
+    }
+    if (error == KAFKA_NONE) {
+        error = runner_call(r, CALL_MOVE_TXN_MARK, plain).error_code;
+    }
+    r->ward->relays--;
+    return error;
+}
+
+static bool flush(struct runner *r)
 {
     if (!ward_lock(r)) {
         return false;
     }
-    bool is_good = mirror_write(r, scope);
+    bool is_good = mirror_write(r, MIRROR_FORCED);
     r->ward->is_locked = false;
     return is_good;
 }
 
 static int16_t commit_offsets(struct runner *r, const struct call *call)
 {
-    const struct offset_commit_request *plain = plain_of(r, call->request);
+    struct offset_commit_request *plain = plain_of(r, call->request);
     int64_t until_ms = runners_now_ms(r->mover) + LIMIT_WISHES_MS;
     for (bool goes_on = true; goes_on && !call->gone && runners_now_ms(r->mover) < until_ms;) {
         int16_t error = runner_call(r, CALL_MOVE_TXN_CHECK, plain).error_code;
         const struct group *group = errands_taken(r);
         if (error != KAFKA_NONE) {
             return error;
-        } else if (group == NULL || r->ward->is_writing) {
+        }
+        if (group == NULL || r->ward->is_writing) {
             goes_on = runner_rest(r, WAIT_POLL_MS);
-        } else if (!group_move_of(group)->transacts && !r->ward->is_prepared) {
-            goes_on = flush(r, MIRROR_FIRST);
-        } else if (is_owed(r, group, plain)) {
-            goes_on = flush(r, MIRROR_OWED);
-        } else if (may_be_overtaken(r, group)) {
-            goes_on = runner_rest(r, QUIET_POLL_MS);
-        } else {
-            r->ward->relays++;
-            error = relay(r, call);
-            if (error == KAFKA_NONE) {
-                error = runner_call(r, CALL_MOVE_TXN_MARK, plain).error_code;
-            }
-            r->ward->relays--;
-            if (error != KAFKA_UNSTABLE_OFFSET_COMMIT) { /* A plain commit has come between. */
-                return error;
-            }
+            continue;
+        }
+        enum hitch hitch = survey(r, group, plain);
+        if (hitch == HITCH_OWED) {
+            goes_on = flush(r);
+            continue;
+        }
+        error = hitch == HITCH_NONE ? relay_and_mark(r, call, plain)
+                                    : runner_call(r, CALL_MOVE_TXN_MARK, plain).error_code;
+        /* UNSTABLE_OFFSET_COMMIT says that a plain commit has come between. */
+        if (error == KAFKA_NONE ? hitch == HITCH_NONE : error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
+            return error;
         }
     }
     return r->is_void ? KAFKA_NOT_COORDINATOR : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -172,7 +207,7 @@ static int16_t refusal_of(struct mover *mover, const struct txn_offset_commit_re
                   request->transactional_id, why);
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
-    if (request->group_id.len > LIMIT_GROUP_ID_BYTES) {
+    if (request->group_id.len > LIMIT_GROUP_ID_BYTES || ledger_is_name(request->group_id)) {
         return KAFKA_INVALID_GROUP_ID;
     }
     if (mover->term == 0) {

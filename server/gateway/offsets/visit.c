@@ -64,13 +64,14 @@ static bool send_home(struct runner *r, int64_t index, const char *why)
     return true;
 }
 
-/* An offset that is lower at Kafka proves nothing: it may be a late write of an earlier leader. */
+/* An offset that is lower at Kafka proves nothing: it may be a late write of an earlier leader.
+ * Nor does a higher one of a pending row, which may be that of its transaction. */
 static bool find_progress(struct runner *r, bool *is_ahead)
 {
     struct remote_offsets offsets;
     bool is_good = remote_fetch(r, NULL, false, &offsets);
     for (struct remote_offset offset; is_good && remote_next(r, &offsets, &offset);) {
-        *is_ahead |= offset.row != NULL && offset_row_keeper(offset.row) == KEEPER_ROSTER &&
+        *is_ahead |= offset.row != NULL && offset_row_keeper(offset.row) != KEEPER_PENDING && offset.row->offset >= 0 &&
                      offset.item.is.offset > offset.row->offset;
     }
     remote_close(&offsets);
@@ -103,7 +104,7 @@ static bool are_reached(struct runner *r, struct portion *owed)
 /* Members may go home before the mirror has written their last commits, and Kafka then refuses
  * these. If the group stayed here, the mirror would write them over far newer offsets as soon as
  * the members pause. So the group goes home too, once they have read past all that is owed. */
-static bool send_home_late(struct runner *r)
+static bool send_home_late(struct runner *r, const char *why)
 {
     int64_t index = runner_confirm(r);
     bool is_good = index >= 0 && is_empty(r) && !group_move_owes(errands_taken(r), NULL);
@@ -115,7 +116,7 @@ static bool send_home_late(struct runner *r)
         portion_clear(&owed);
     }
     portion_close(&owed);
-    return is_good && send_home(r, index, "members");
+    return is_good && send_home(r, index, why);
 }
 
 bool visit_group(struct runner *r, bool repairs)
@@ -127,12 +128,12 @@ bool visit_group(struct runner *r, bool repairs)
     /* Any later change makes the release fail. */
     int64_t index = (int64_t)group_move_of(group)->mirrored;
     bool is_ahead = false;
-    if (!remote_members(r)) {
+    if ((group_move_of(group)->transacts && !learn_offsets(r, LEARN_KAFKAS)) || !remote_members(r)) {
         return false;
     }
     if (r->ward->strays > 0) {
         bool is_home =
-            is_idle(r) ? send_home(r, index, "members") : is_empty(r) && send_home_late(r);
+            is_idle(r) ? send_home(r, index, "members") : is_empty(r) && send_home_late(r, "members");
         if (!is_home) {
             ward_warn_of_strays(r, "group_goes_round",
                                 "give these clients the gateway as bootstrap.servers; until then "
@@ -141,17 +142,12 @@ bool visit_group(struct runner *r, bool repairs)
         }
         return true;
     }
-    if (is_idle(r) && !find_progress(r, &is_ahead)) {
+    if (is_empty(r) && !group_move_overrules(group_move_of(errands_taken(r))) &&
+        !find_progress(r, &is_ahead)) {
         return false;
     }
     if (is_ahead) {
-        return send_home(r, index, "offsets");
+        return is_idle(r) ? send_home(r, index, "offsets") : send_home_late(r, "offsets");
     }
-    group = errands_taken(r);
-    if (!repairs || group == NULL || !r->mover->server->config->gateway.mirrors) {
-        return true;
-    }
-    /* Each write to a group with transactions is in the log first: R30 (transactions). */
-    return group_move_of(group)->transacts ? learn_offsets(r, LEARN_ALL)
-                                           : mirror_write(r, MIRROR_ALL);
+    return !repairs || !r->mover->server->config->gateway.mirrors || mirror_write(r, MIRROR_ALL);
 }

@@ -34,9 +34,6 @@ struct ward {
     bool is_locked;   /* An errand is under way. Commits in transactions need no lock. */
     bool is_writing;  /* It writes to Kafka, or waits until there are no relays. */
     int32_t relays;   /* commits in transactions between Kafka and their mark */
-    bool is_prepared; /* for its first transaction */
-    bool was_classic; /* Kafka knows it as a classic group that has had members */
-    int64_t late_ms;  /* until then a write that was given up may still arrive */
 
     int64_t owed_ms;     /* since when Kafka lacks a change; -1: it lacks none */
     const char *trouble; /* NULL: none */

@@ -230,7 +230,6 @@ static void on_ended(struct ticket *ticket, enum trouble trouble, struct buf *fr
         a->chore = slicer_add(a->upstream->slicer, &decoding, a);
         return;
     }
-    a->ask.was_cut |= a->line != NULL;
     drop_try(a);
     (a->to == TO_BROKER || trouble == TROUBLE_LARGE ? give_up : try_again)(a, trouble);
 }

@@ -29,7 +29,6 @@ struct ask {
     /* done() finds these. They are valid until ask_free(). */
     enum trouble trouble;
     const void *response; /* NULL unless the trouble is TROUBLE_NONE */
-    bool was_cut;         /* A try has lost its connection. It may yet be carried out. */
     int16_t version;
     int32_t broker_id; /* who has answered; -1: an address of gateway.bootstrap.servers */
 };
