@@ -168,7 +168,7 @@ enum {
     /* Calls that wait for Kafka (gateway/wishes.h). COORDINATOR_LOAD_IN_PROGRESS ends the wait. */
     LIMIT_WISH_MS = 3000,      /* for one group */
     LIMIT_WISHES_MS = 15000,   /* for all groups of a call */
-    LIMIT_WISHED_CALLS = 2000, /* so many wait, and as many about names that no group has */
+    LIMIT_WISHED_CALLS = 2000, /* so many wait in each queue of gateway/wishes.h */
     LIMIT_GATE_LOOKS = 1000,   /* none: so many names of a call are looked up in one turn */
 
     /* Quotas of clients. */

@@ -156,10 +156,10 @@ static enum wish_kind need_of_fetch(struct gate *g,
 
 static enum wish_kind need_of_deletion(const struct gate *g)
 {
-    if (g->stage == MOVE_TAKEN) {
-        return unused_is_group(g->slot) ? WISH_ERASE : WISH_NONE;
+    if (g->slot != NULL && !unused_is_group(g->slot)) {
+        return WISH_NONE; /* The handler refuses it. */
     }
-    return need_of_look(g) == WISH_NONE ? WISH_NONE : WISH_ERASE;
+    return g->stage == MOVE_TAKEN || need_of_look(g) != WISH_NONE ? WISH_ERASE : WISH_NONE;
 }
 
 /* Looks at the group with this place in a request; false: the request has no more. */

@@ -16,11 +16,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import apis
 import logins
-from stand_in import GROUP_ID_NOT_FOUND, HANG_UP, UNKNOWN_TOPIC, InFront, StandIn, wait
+from stand_in import GROUP_ID_NOT_FOUND, HANG_UP, SILENCE, UNKNOWN_TOPIC, InFront, StandIn, wait
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
-INVALID_TOPIC, INVALID_GROUP = 17, 24
+INVALID_TOPIC, INVALID_GROUP, NON_EMPTY = 17, 24, 68
 LEDGER = "__roster-ledger-azpasza."
 RETRIABLE = (3, LOADING, 15, 16)
 STRANGER = [{"member_id": "m", "client_id": "old-billing", "client_host": "/192.0.2.7"}]
@@ -30,8 +30,8 @@ SETTINGS = {"gateway.offsets.mirror.interval.ms": 50}
 class Kafka(StandIn):
     """Also has transactions, and deletes. A plain commit replaces a pending offset."""
 
-    def __init__(self, **more):
-        super().__init__(1, KAFKA_PORT, **more)
+    def __init__(self, brokers=1, **more):
+        super().__init__(brokers, KAFKA_PORT, **more)
         self.pending = {}
         self.create_topic("t", 3)
         self.create_topic("wide", 5001)
@@ -197,7 +197,71 @@ class SickKafka(Case):
         self.client().commit(1)
 
 
+class SilentCoordinator(Case):
+    KAFKA, MORE = {"brokers": 2}, SickKafka.MORE
+
+    def test_it_holds_up_only_its_own_groups(self):
+        silent = [f"silent-{i}" for i in range(40)]
+        self.kafka.coordinators.update({**dict.fromkeys(silent, 2), self.group: 1})
+        self.client().fetched()
+        self.kafka.brokers[2].hooks["DescribeGroups"] = lambda _: SILENCE
+        for name in silent:
+            apis.send(self.client().connection, "OffsetCommit", 8, group_id=name,
+                      topics=[{"name": "t", "partitions": [{}]}])
+        wait(lambda: sum(call.broker.id == 2 for call in self.kafka.calls("DescribeGroups")) >= 4,
+             self.cluster.tails)
+        self.client().commit(1)
+        for name in "abcd":  # One of these would look for its coordinator at the silent broker.
+            self.kafka.coordinators[name] = 1
+            self.client(name).commit(1)
+
+
 class OneNode(Case):
+    def test_takeovers_begin_5_ms_apart(self):
+        clients = [self.client(f"{self.group}-{i}") for i in range(100)]
+        clients[0].fetched()
+        began = time.monotonic()
+        for client in clients:
+            apis.send(client.connection, "OffsetCommit", 8, group_id=client.group,
+                      topics=[{"name": "t", "partitions": [{}]}])
+        for client in clients:
+            self.client(client.group).commit(1)
+        self.assertGreater(time.monotonic() - began, 0.48)  # A stall only adds to the time.
+
+    def test_a_group_with_members_at_kafka_fails_no_other_of_a_call(self):
+        stuck, other = names = [self.group + end for end in "ab"]
+        self.kafka.members[stuck] = STRANGER
+        client = self.client(other)
+        client.commit(1)
+        wait(lambda: self.kafka.offset(other), self.cluster.tails)
+
+        def errors(name, version, field, results):
+            return [result["error_code"]
+                    for result in client.call(name, version, **{field: names})[results]]
+
+        self.assertEqual(errors("DescribeGroups", 5, "groups", "groups"), [LOADING, 0])
+        self.assertEqual(errors("ConsumerGroupDescribe", 0, "group_ids", "groups"),
+                         [LOADING, GROUP_ID_NOT_FOUND])
+        self.assertEqual(errors("DeleteGroups", 2, "groups_names", "results"), [LOADING, 0])
+
+    def test_a_deletion_of_several_groups_tells_the_truth_about_each(self):
+        """While the last one is deleted at Kafka, one is joined and one is left."""
+        joined, left, last = clients = [self.client(self.group + end) for end in "abc"]
+        for client in clients:
+            client.commit(5)
+            wait(lambda: self.kafka.offset(client.group), self.cluster.tails)
+        left.commit_as_member()
+
+        def meanwhile(call):
+            if call.request["groups_names"] == [last.group]:
+                joined.joined()
+                left.leave()
+
+        self.kafka.hooks["DeleteGroups"] = meanwhile
+        reply = self.client().call("DeleteGroups", 2, groups_names=[c.group for c in clients])
+        self.assertEqual([result["error_code"] for result in reply["results"]][:2], [0, NON_EMPTY])
+        self.assertEqual([joined.fetched(), left.fetched()], [-1, 5])
+
     def test_takeover_has_all_and_happens_once(self):
         stored = {("wide", p): (p + 1, 7, f"at {p}") for p in range(1200)}
         self.kafka.offsets[self.group] = {**stored, ("t", 0): (5, 1, "")}
@@ -496,7 +560,7 @@ class Absence(Case):
             reset.commit(6)
             self.cluster.kill(1)
             self.kafka.offsets.update({c.group: {("t", 0): (900, -1, "")} for c in clients})
-        self.cluster.start(1)
+        self.cluster.start()
         self.cluster.wait_logged(1, "mirror_failed", "group=busy", "kafka-is-ahead")
         self.cluster.wait_logged(1, "group_gone_home", "group=left")
         wait(lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],

@@ -241,11 +241,11 @@ static void run_wishes(struct command *cmd)
 {
     static const char *const kinds[] = {"none", "take", "learn", "visit", "erase", "copy"};
     struct wish_order order;
-    for (int idle = 0; idle < 2; idle++) {
-        while (wishes_next(coordinator_of(cmd), idle, cmd->w->now_ms, &order)) {
+    for (enum wish_queue queue = 0; queue < WISH_QUEUES; queue++) {
+        while (wishes_next(coordinator_of(cmd), queue, cmd->w->now_ms, &order)) {
             print_format(&cmd->w->out, "%" PRId64 " wish %" PRIu64 " %s %s%s\n", cmd->w->now_ms,
                          order.number, kinds[order.kind], cstr(cmd, order.group),
-                         idle ? " idle" : "");
+                         queue == WISHES_IDLE ? " idle" : "");
         }
     }
 }

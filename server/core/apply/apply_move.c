@@ -182,9 +182,8 @@ static bool is_progress(const struct item *item)
 {
     const struct record_offsets *record = item->record;
     const struct offset_row *row = item->row;
-    return record->member != 0 &&
-           (row == NULL ||
-            (item->from->offset >= row->offset && offset_row_keeper(row) != KEEPER_PENDING));
+    return record->member != 0 && (row == NULL || (item->from->offset >= row->offset &&
+                                                   offset_row_keeper(row) != KEEPER_PENDING));
 }
 
 void apply_move_committed(struct state *state,
@@ -263,7 +262,7 @@ void apply_offsets_pending(struct apply *apply, const void *body)
         return;
     }
     if (!each_item(item, record->topics, record->topics_count, is_mirrored) ||
- !each_item(item, record->topics, record->topics_count, is_of_series)) {
+        !each_item(item, record->topics, record->topics_count, is_of_series)) {
         apply->verdict.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return;
     }

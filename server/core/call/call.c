@@ -28,7 +28,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->study = NULL;
     call->hold = NULL;
     call->moved = 0;
-    call->is_stuck = NULL;
+    call->fates = NULL;
     call->has_visited = false;
     call->attempts = 0;
     call->epoch = 0;

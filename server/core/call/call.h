@@ -64,7 +64,7 @@ struct call {
     struct study *study;     /* of a large heartbeat (consumer/study.h); else NULL */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
     int32_t moved;           /* so many of its groups need no more of Kafka (move_gate.h) */
-    bool *is_stuck;          /* for each of them, whether Kafka has failed it; NULL: none */
+    uint8_t *fates;          /* of each of them: fate.h; NULL: none has one */
     bool has_visited;        /* it has waited for Kafka */
     bool is_audited;         /* the audit log is told of its changes (audit.h) */
     int32_t throttle_ms;     /* for the reply: how long its client is to rest (rates.h) */

@@ -8,7 +8,7 @@
 struct annex {
     uint64_t version;
     int64_t expire_ms; /* Rows of transactions have none, and keep their series here. */
-    uint32_t made; /* in which edition (copy on write) */
+    uint32_t made;     /* in which edition (copy on write) */
     uint32_t len : 30;
     uint32_t keeper : 2;
     uint8_t metadata[];
@@ -95,5 +95,6 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
     /* hash_span() makes the same of empty metadata. */
     return annex_of(row) == NULL
                ? hash_end(hash_word(hash, 0))
-               : hash_end(hash_span(hash + offset_row_keeper(row) + (offset_row_series(row) << 2), offset_row_metadata(row)));
+               : hash_end(hash_span(hash + offset_row_keeper(row) + (offset_row_series(row) << 2),
+                                    offset_row_metadata(row)));
 }

@@ -4,6 +4,7 @@
 
 #include "rpc/api.h"
 #include "rpc/errors.h"
+#include "server/core/call/fate.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/reply.h"
 #include "server/core/store/editions.h"
@@ -13,19 +14,18 @@
 
 struct wish {
     struct wish_order order;
-    bool is_idle;
+    enum wish_queue queue;
     bool is_open; /* Further calls may join it. */
     bool is_taken;
     struct call_list calls; /* Empty: the wish only keeps a place for callers that come again. */
     struct deadline due;
 };
 
-/* Arrays of two have the idle wishes behind the others. */
 struct wishes {
     struct wishes_observer observer;
-    struct roll by_number[2];
-    uint64_t untaken[2]; /* where wishes_next() goes on */
-    size_t calls[2];
+    struct roll by_number[WISH_QUEUES];
+    uint64_t untaken[WISH_QUEUES]; /* where wishes_next() goes on */
+    size_t calls[WISH_QUEUES];
     struct table open;
     uint64_t last_number;
 };
@@ -56,22 +56,39 @@ static void shut(struct wishes *w, struct wish *wish)
     }
 }
 
-/* Each group of such a call has an error of its own, so the others can still be answered. */
-static void pass_over(struct call *call)
+/* How many groups the call names that each have an answer of their own. */
+static int32_t items_of(const struct call *call)
 {
-    const struct offset_fetch_request *fetch = call->request;
-    if (call->api_key != API_OffsetFetch || fetch->groups_count < 2) {
-        return;
+    switch (call->api_key) {
+        case API_OffsetFetch:
+            return ((const struct offset_fetch_request *)call->request)->groups_count;
+        case API_DescribeGroups:
+            return ((const struct describe_groups_request *)call->request)->groups_count;
+        case API_ConsumerGroupDescribe:
+            return ((const struct consumer_group_describe_request *)call->request)->group_ids_count;
+        case API_DeleteGroups:
+            return ((const struct delete_groups_request *)call->request)->groups_names_count;
+        default:
+            return 0;
     }
-    if (call->is_stuck == NULL) {
-        call->is_stuck = arena_alloc(call->arena, (size_t)fetch->groups_count * sizeof(bool));
+}
+
+/* Notes the fate of the wish's group in each call that names at least [items] groups. */
+static void set_fates(struct wish *wish, enum fate fate, int32_t items)
+{
+    for (struct call *call = wish->calls.first; call != NULL; call = call->next) {
+        if (items_of(call) >= items) {
+            if (call->fates == NULL) {
+                call->fates = arena_alloc(call->arena, (size_t)items_of(call));
+            }
+            call->fates[call->moved] = (uint8_t)fate;
+        }
     }
-    call->is_stuck[call->moved] = true;
 }
 
 static void go_on(struct coordinator *c, struct call *call, enum wish_kind kind, bool has_failed)
 {
-    has_failed = has_failed && (call->is_stuck == NULL || !call->is_stuck[call->moved]);
+    has_failed = has_failed && fate_of(call, call->moved) != FATE_STUCK;
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         reply_deposed(c, call);
     } else if (has_failed && kind != WISH_VISIT) {
@@ -84,7 +101,7 @@ static void go_on(struct coordinator *c, struct call *call, enum wish_kind kind,
 
 static void let_go(struct coordinator *c, struct wish *wish, bool has_failed)
 {
-    c->wishes->calls[wish->is_idle] -= wish->calls.count;
+    c->wishes->calls[wish->queue] -= wish->calls.count;
     for (struct call *call; (call = call_list_pop(&wish->calls)) != NULL;) {
         go_on(c, call, wish->order.kind, has_failed);
     }
@@ -99,7 +116,7 @@ static void end(struct coordinator *c, struct wish *wish, bool has_failed)
 {
     struct wishes *w = c->wishes;
     shut(w, wish);
-    roll_remove(&w->by_number[wish->is_idle], wish->order.number);
+    roll_remove(&w->by_number[wish->queue], wish->order.number);
     deadline_clear(&c->deadlines, &wish->due);
     let_go(c, wish, has_failed);
     principal_release(wish->order.principal);
@@ -113,7 +130,9 @@ static void expire(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct wish *wish = container_of(deadline, struct wish, due);
-    if (wish->is_taken || wish->calls.count == 0 || wish->order.kind == WISH_VISIT) {
+    if (wish->is_taken) {
+        wishes_grant(c, wish->order.number, true);
+    } else if (wish->calls.count == 0 || wish->order.kind == WISH_VISIT) {
         end(c, wish, true);
     } else {
         give_time(c, wish, c->now_ms);
@@ -121,7 +140,15 @@ static void expire(void *ctx, struct deadline *deadline)
     }
 }
 
-static struct wish *wish_new(struct coordinator *c, struct wish_order order, bool is_idle)
+static enum wish_queue queue_of(const struct coordinator *c, enum wish_kind kind, struct span group)
+{
+    if (kind == WISH_TAKE) {
+        return WISHES_TAKING;
+    }
+    return state_group(c->state, group) == NULL ? WISHES_IDLE : WISHES_KNOWN;
+}
+
+static struct wish *wish_new(struct coordinator *c, struct wish_order order, enum wish_queue queue)
 {
     struct wishes *w = c->wishes;
     struct wish *wish = memory_new(sizeof *wish + order.group.len + order.client_host.len);
@@ -136,10 +163,10 @@ static struct wish *wish_new(struct coordinator *c, struct wish_order order, boo
     }
     order.number = ++w->last_number;
     order.principal = order.principal == NULL ? NULL : principal_hold(order.principal);
-    *wish = (struct wish){.order = order, .is_idle = is_idle, .is_open = true};
+    *wish = (struct wish){.order = order, .queue = queue, .is_open = true};
     call_list_init(&wish->calls);
     deadline_init(&wish->due, expire);
-    roll_put(&w->by_number[is_idle], order.number, wish);
+    roll_put(&w->by_number[queue], order.number, wish);
     table_put(&w->open, hash_of(&order), wish);
     return wish;
 }
@@ -148,7 +175,7 @@ static struct wish *wish_new(struct coordinator *c, struct wish_order order, boo
 static void offer(struct coordinator *c, struct wish *wish)
 {
     struct wishes *w = c->wishes;
-    uint64_t *untaken = &w->untaken[wish->is_idle];
+    uint64_t *untaken = &w->untaken[wish->queue];
     *untaken = wish->order.number < *untaken ? wish->order.number : *untaken;
     give_time(c, wish, c->now_ms);
     w->observer.wished(w->observer.ctx);
@@ -158,34 +185,36 @@ void wishes_add(struct coordinator *c, struct call *call, enum wish_kind kind, s
 {
     struct wishes *w = c->wishes;
     struct wish *wish = find_open(w, kind, group);
-    bool is_idle =
-        wish != NULL ? wish->is_idle : kind != WISH_TAKE && state_group(c->state, group) == NULL;
+    enum wish_queue queue = wish != NULL ? wish->queue : queue_of(c, kind, group);
     if (!wishes_have_mover(c)) {
         effects_log(&c->effects, EFFECT_WARN,
                     "group_needs_gateway group=%s what_to_do=\"set gateway.bootstrap.servers on "
                     "every node, or have the cluster forget Kafka\"",
                     effect_text(&c->effects, group));
         go_on(c, call, kind, true);
-    } else if (w->calls[is_idle] >= LIMIT_WISHED_CALLS ||
+    } else if (w->calls[queue] >= LIMIT_WISHED_CALLS ||
                c->now_ms - call->arrived_ms >= LIMIT_WISHES_MS) {
         go_on(c, call, kind, true);
     } else {
         struct wish_order order = {0, kind, group, call->principal, call->client_host};
-        wish = wish != NULL ? wish : wish_new(c, order, is_idle);
+        wish = wish != NULL ? wish : wish_new(c, order, queue);
         if (wish->calls.count == 0) {
             offer(c, wish);
         }
-        w->calls[is_idle]++;
+        w->calls[queue]++;
         call_list_push(&wish->calls, call);
     }
 }
 
-bool wishes_next(struct coordinator *c, bool idle, int64_t now_ms, struct wish_order *order)
+bool wishes_next(struct coordinator *c,
+                 enum wish_queue queue,
+                 int64_t now_ms,
+                 struct wish_order *order)
 {
     struct wishes *w = c->wishes;
     struct wish *wish;
     do {
-        wish = roll_next(&w->by_number[idle], &w->untaken[idle]);
+        wish = roll_next(&w->by_number[queue], &w->untaken[queue]);
     } while (wish != NULL && (wish->is_taken || wish->calls.count == 0));
     if (wish == NULL) {
         return false;
@@ -201,15 +230,16 @@ bool wishes_next(struct coordinator *c, bool idle, int64_t now_ms, struct wish_o
 
 void wishes_grant(struct coordinator *c, uint64_t number, bool has_failed)
 {
-    for (int idle = 0; idle < 2; idle++) {
-        struct wish *wish = roll_find(&c->wishes->by_number[idle], number);
+    for (int queue = 0; queue < WISH_QUEUES; queue++) {
+        struct wish *wish = roll_find(&c->wishes->by_number[queue], number);
         if (wish == NULL) {
             continue;
         }
         if (has_failed && wish->order.kind != WISH_VISIT) {
-            for (struct call *call = wish->calls.first; call != NULL; call = call->next) {
-                pass_over(call);
-            }
+            set_fates(wish, FATE_STUCK, 2);
+        } else if (wish->order.kind == WISH_ERASE &&
+                   state_group(c->state, wish->order.group) != NULL) {
+            set_fates(wish, FATE_ERASED, 1);
         }
         end(c, wish, has_failed);
     }
@@ -249,9 +279,9 @@ void wishes_moved(struct coordinator *c, const struct group *group)
 
 void wishes_drop(struct coordinator *c)
 {
-    for (int idle = 0; idle < 2; idle++) {
+    for (int queue = 0; queue < WISH_QUEUES; queue++) {
         uint64_t at = 0;
-        for (struct wish *wish; (wish = roll_next(&c->wishes->by_number[idle], &at)) != NULL;) {
+        for (struct wish *wish; (wish = roll_next(&c->wishes->by_number[queue], &at)) != NULL;) {
             end(c, wish, true);
         }
     }
@@ -265,8 +295,9 @@ void wishes_init(struct coordinator *c)
 
 void wishes_close(struct coordinator *c)
 {
-    roll_close(&c->wishes->by_number[0]);
-    roll_close(&c->wishes->by_number[1]);
+    for (int queue = 0; queue < WISH_QUEUES; queue++) {
+        roll_close(&c->wishes->by_number[queue]);
+    }
     table_close(&c->wishes->open);
     free(c->wishes);
 }

@@ -23,6 +23,10 @@ enum wish_kind {
     WISH_COPY,  /* Copy its offsets, if Kafka has any. */
 };
 
+/* Anybody can invent names. So takeovers, and questions about names that no group has, have queues
+ * and limits of their own. */
+enum wish_queue { WISHES_KNOWN, WISHES_TAKING, WISHES_IDLE, WISH_QUEUES };
+
 /* What the mover is told. It must copy or hold what it keeps. */
 struct wish_order {
     uint64_t number;
@@ -44,9 +48,11 @@ struct wishes_observer {
 
 /* NULL: the node has no mover any more. */
 void wishes_observe(struct coordinator *c, const struct wishes_observer *observer);
-/* Gives the oldest wish that nobody has taken; false: there is none. Anybody can ask about names
- * that no group has, so such wishes are [idle], and have a queue and a limit of their own. */
-bool wishes_next(struct coordinator *c, bool idle, int64_t now_ms, struct wish_order *order);
+/* Gives the queue's oldest wish that nobody has taken; false: there is none. */
+bool wishes_next(struct coordinator *c,
+                 enum wish_queue queue,
+                 int64_t now_ms,
+                 struct wish_order *order);
 
 /* ---- For the coordinator ---- */
 

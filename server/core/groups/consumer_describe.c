@@ -4,6 +4,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/fate.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
@@ -202,7 +203,9 @@ static const void *describe(struct coordinator *c, struct call *call)
         struct consumer_group_describe_response_group *out = &response->groups[i];
         pace_steps(call->pace, 1);
         bool has_room = bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
-        if (has_room) {
+        if (fate_of(call, i) == FATE_STUCK) {
+            out->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        } else if (has_room) {
             describe_one(c, call, &bytes, out);
         }
         if (!has_room || bytes > LIMIT_REPLY_BYTES) {

@@ -3,10 +3,14 @@
  * Only a group without members is deleted. The handler checks this, and apply checks it again,
  * because the log may hold a join that is not applied yet. Apply also refuses while a client holds
  * a member id to join with. So the handler withdraws such ids first, and these clients start anew.
- */
+ *
+ * Behind a gateway Kafka has deleted the group before (move_gate.h), and that cannot be undone. A
+ * client that comes between the two finds no offsets. So he counts as one who has come after the
+ * deletion, and has made a new group. */
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/audit.h"
+#include "server/core/call/fate.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
@@ -54,7 +58,10 @@ static int16_t check_group(const struct group_slot *slot, const struct audit *au
     if (slot == NULL) {
         return KAFKA_GROUP_ID_NOT_FOUND;
     }
-    if (!unused_is_group(slot) || (slot->facts->pending_count > 0 && !can_withdraw(slot, audit))) {
+    /* Kafka still has such a group, or has a new one. */
+    bool is_taken = group_move_of(slot->facts)->stage == MOVE_TAKEN;
+    if (is_taken || !unused_is_group(slot) ||
+        (slot->facts->pending_count > 0 && !can_withdraw(slot, audit))) {
         return KAFKA_NON_EMPTY_GROUP;
     }
     return KAFKA_NONE;
@@ -76,8 +83,8 @@ static void withdraw_ids(struct coordinator *c, struct audit *audit, const struc
 static void refuse_item(struct call *call, void *response, int32_t item, int16_t error)
 {
     struct delete_groups_response *answer = response;
-    (void)call;
-    set_error(&answer->results[item], error);
+    bool is_new = error == KAFKA_NON_EMPTY_GROUP && fate_of(call, item) == FATE_ERASED;
+    set_error(&answer->results[item], is_new ? KAFKA_NONE : error);
 }
 
 void delete_groups_handle(struct coordinator *c, struct call *call)
@@ -98,11 +105,13 @@ void delete_groups_handle(struct coordinator *c, struct call *call)
             continue;
         }
         const struct group_slot *slot = state_group(c->state, result->group_id);
-        set_error(result, check_group(slot, audit));
+        int16_t error = fate_of(call, i) == FATE_STUCK ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+                                                       : check_group(slot, audit);
+        refuse_item(call, response, i, error);
         if (result->error_code == KAFKA_NON_EMPTY_GROUP) {
             live_log_in_use(c, slot, call);
         }
-        if (result->error_code == KAFKA_NONE) {
+        if (error == KAFKA_NONE) {
             if (slot->facts->pending_count > 0) {
                 withdraw_ids(c, audit, slot->facts);
             }

@@ -10,6 +10,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/fate.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
@@ -145,7 +146,9 @@ static const void *describe(struct coordinator *c, struct call *call)
         }
         set_error(out, permit_item(c, call, ACL_DESCRIBE, ACL_GROUP, out->group_id));
         pace_steps(call->pace, ACCESS_STEPS);
-        if (out->error_code == KAFKA_NONE) {
+        if (fate_of(call, i) == FATE_STUCK) {
+            out->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        } else if (out->error_code == KAFKA_NONE) {
             reading_run(c, call, out->group_id, &bytes, fill_asked, out);
         }
     }

@@ -7,6 +7,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/fate.h"
 #include "server/core/call/internal.h"
 #include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
@@ -175,7 +176,7 @@ static struct offset_fetch_response_topic *fill_all(struct fetch *fetch, int32_t
     for (int32_t at = 0, n; at < count && !is_too_large(fetch); at += n) {
         n = same_topic(fetch, keys, count, at);
         if (fill_listed(fetch, keys + at, n, &topics[*topics_count])) {
-            ++*topics_count;
+            *topics_count += topics[*topics_count].partitions_count > 0;
         } else {
             fetch->bytes += (int64_t)n * PARTITION_BYTES; /* they took memory and time, too */
         }
@@ -256,7 +257,7 @@ static void fill_groups(struct fetch *fetch,
             is_denied ? KAFKA_GROUP_AUTHORIZATION_FAILED : check_member(fetch, asked);
         if (is_denied) {
             pace_steps(fetch->call->pace, ACCESS_STEPS);
-        } else if (fetch->call->is_stuck != NULL && fetch->call->is_stuck[i]) {
+        } else if (fate_of(fetch->call, i) == FATE_STUCK) {
             group->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         } else if (group->error_code == KAFKA_NONE) {
             group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,

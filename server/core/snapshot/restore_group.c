@@ -72,7 +72,7 @@ bool restore_group(struct restoring *r, const void *body)
                                   .since = row->since,
                                   .changed = row->changed,
                                   .erased = row->erased,
-.reset = row->reset,
+                                  .reset = row->reset,
                                   .mirrored = row->mirrored,
                                   .mirrored_ms = row->mirrored_ms,
                               });

@@ -3,6 +3,7 @@
 #define SERVER_GATEWAY_OFFSETS_ERRANDS_H
 
 #include "server/core/facts/state.h"
+#include "server/core/gateway/wishes.h"
 #include "server/gateway/offsets/limits.h"
 #include "server/gateway/offsets/mover.h"
 #include "server/gateway/offsets/runner.h"
@@ -20,8 +21,8 @@ struct mover {
     uint64_t term;       /* in which this node leads; 0: it does not */
     uint64_t term_index; /* all entries of earlier leaders are up to here */
     bool knows_all;
-    int64_t idle_ms;                              /* when the next idle wish may begin */
-    int32_t wishes, idle_wishes, rounds, commits; /* runners of each kind */
+    int64_t next_ms[WISH_QUEUES]; /* when the queue's next wish may begin */
+    int32_t wishes[WISH_QUEUES], rounds, stragglers, commits; /* runners of each kind */
 };
 
 static inline const struct state *errands_state(const struct mover *mover)

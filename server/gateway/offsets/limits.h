@@ -5,9 +5,14 @@
 enum {
     /* Errands at a time. Further ones wait. */
     MOVER_WISHES = 32,
-    MOVER_IDLE_WISHES = 4,  /* about names that no group has, ... */
-    MOVER_IDLE_GAP_MS = 10, /* ... which begin at least so far apart */
-    MOVER_ROUNDS = 16,      /* that no call waits for */
+    MOVER_TAKEOVERS = 32,      /* beside these, ... */
+    MOVER_TAKEOVER_GAP_MS = 5, /* ... which begin at least so far apart */
+    MOVER_IDLE_WISHES = 4,     /* about names that no group has, ... */
+    MOVER_IDLE_GAP_MS = 10,    /* ... and the same for these */
+    MOVER_ROUNDS = 16,         /* that no call waits for */
+    /* An errand that waits for a silent broker leaves its place to another one, so that this broker
+     * holds up only its own groups. So many may wait without a place. */
+    MOVER_STRAGGLERS = 1000,
     /* An errand waits so long for a coordinator that Kafka lacks. Then others get its place. */
     MOVER_PAUSES_MS = 1500,
 

@@ -124,11 +124,12 @@ static void complain(struct runner *r)
     if (trouble == AHEAD || strcmp(trouble, kafka_error_name(KAFKA_UNKNOWN_MEMBER_ID)) == 0) {
         r->ward->needs |= WARD_VISIT;
     }
-    ward_warn(r, "mirror_failed", trouble,
-              trouble == AHEAD
-                  ? "the group has got further at Kafka than here; stop its members to go on from "
-                    "Kafka's offsets, or reset it to overwrite them"
-                  : "see to it that the gateway can commit for the group at Kafka; it goes on trying");
+    ward_warn(
+        r, "mirror_failed", trouble,
+        trouble == AHEAD
+            ? "the group has got further at Kafka than here; stop its members to go on from "
+              "Kafka's offsets, or reset it to overwrite them"
+            : "see to it that the gateway can commit for the group at Kafka; it goes on trying");
 }
 
 bool mirror_write(struct runner *r, enum mirror_scope scope)

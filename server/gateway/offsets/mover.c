@@ -4,7 +4,6 @@
 
 #include "rpc/errors.h"
 #include "server/core/coordinator.h"
-#include "server/core/gateway/wishes.h"
 #include "server/core/store/editions.h"
 #include "server/gateway/offsets/errands.h"
 
@@ -20,7 +19,15 @@ static void look_soon(struct mover *mover)
 struct wished {
     uint64_t number;
     enum wish_kind kind;
-    int32_t *count; /* of the runners of its kind */
+};
+
+static const struct {
+    int32_t places;
+    int64_t gap_ms;
+} QUEUES[WISH_QUEUES] = {
+    [WISHES_KNOWN] = {MOVER_WISHES, 0},
+    [WISHES_TAKING] = {MOVER_TAKEOVERS, MOVER_TAKEOVER_GAP_MS},
+    [WISHES_IDLE] = {MOVER_IDLE_WISHES, MOVER_IDLE_GAP_MS},
 };
 
 static bool fulfil(struct runner *r, enum wish_kind kind)
@@ -47,24 +54,34 @@ static void run_wish(struct runner *r)
         r->ward->is_locked = false;
     }
     runner_call(r, CALL_MOVE_GRANT, &grant);
-    --*wished->count;
     look_soon(r->mover);
 }
 
-static bool begin_wish(struct mover *mover, bool is_idle)
+static bool begin_wish(struct mover *mover, enum wish_queue queue)
 {
     struct wish_order order;
-    if (!wishes_next(mover->server->driver.coordinator, is_idle, runners_now_ms(mover), &order)) {
+    if (!wishes_next(mover->server->driver.coordinator, queue, runners_now_ms(mover), &order)) {
         return false;
     }
     struct runner *r = runner_new(mover, ward_hold(mover, order.group), run_wish);
     struct wished *wished = r->data = arena_alloc(&r->arena, sizeof *wished);
-    *wished =
-        (struct wished){order.number, order.kind, is_idle ? &mover->idle_wishes : &mover->wishes};
-    ++*wished->count;
+    *wished = (struct wished){order.number, order.kind};
+    r->place = &mover->wishes[queue];
+    ++*r->place;
     r->call.principal = order.principal == NULL ? NULL : principal_hold(order.principal);
     r->call.client_host = arena_copy(&r->arena, order.client_host);
     return true;
+}
+
+/* Returns when to look at the queue again. */
+static int64_t begin_wishes(struct mover *mover, enum wish_queue queue, int64_t now_ms)
+{
+    int64_t *next_ms = &mover->next_ms[queue];
+    while (mover->wishes[queue] < QUEUES[queue].places && now_ms >= *next_ms &&
+           begin_wish(mover, queue)) {
+        *next_ms = now_ms + QUEUES[queue].gap_ms;
+    }
+    return *next_ms > now_ms ? *next_ms - now_ms : TICK_MS;
 }
 
 /* ---- Rounds ---- */
@@ -89,7 +106,6 @@ static void run_round(struct runner *r)
     } else {
         ward_queue(r->mover, ward, 0);
     }
-    r->mover->rounds--;
     look_soon(r->mover);
 }
 
@@ -101,7 +117,7 @@ static void begin_rounds(struct mover *mover, int64_t now_ms)
          n++) {
         if (ward->needs != 0) {
             mover->rounds++;
-            runner_new(mover, ward, run_round);
+            runner_new(mover, ward, run_round)->place = &mover->rounds;
         } else {
             ward_release(mover, ward);
         }
@@ -143,16 +159,15 @@ static void tick(void *ctx, struct deadline *deadline)
     struct mover *mover = ctx;
     int64_t now_ms = runners_now_ms(mover);
     follow_leadership(mover);
+    int64_t rest_ms = TICK_MS;
     if (mover->term != 0) {
-        while (mover->wishes < MOVER_WISHES && begin_wish(mover, false)) {
-        }
-        if (mover->idle_wishes < MOVER_IDLE_WISHES && now_ms >= mover->idle_ms &&
-            begin_wish(mover, true)) {
-            mover->idle_ms = now_ms + MOVER_IDLE_GAP_MS;
+        for (enum wish_queue queue = 0; queue < WISH_QUEUES; queue++) {
+            int64_t ms = begin_wishes(mover, queue, now_ms);
+            rest_ms = ms < rest_ms ? ms : rest_ms;
         }
         begin_rounds(mover, now_ms);
     }
-    runners_set(mover, deadline, mover->idle_ms > now_ms ? mover->idle_ms - now_ms : TICK_MS);
+    runners_set(mover, deadline, rest_ms);
 }
 
 static void wished(void *ctx)

@@ -103,7 +103,7 @@ static struct offset_fetch_request_topic *topics_to_fetch(struct runner *r,
 }
 
 static bool fetch(struct runner *r,
- bool is_ledger,
+                  bool is_ledger,
                   const struct portion *portion,
                   bool is_stable,
                   struct remote_offsets *offsets)
@@ -116,7 +116,8 @@ static bool fetch(struct runner *r,
     request->require_stable = is_stable;
     request->groups = group;
     request->groups_count = 1;
-    request->group_id = group->group_id = is_ledger ? ledger_name(&ask->arena, r->ward->name) : r->ward->name;
+    request->group_id = group->group_id =
+        is_ledger ? ledger_name(&ask->arena, r->ward->name) : r->ward->name;
     request->topics = group->topics = portion == NULL ? NULL : topics_to_fetch(r, ask, portion);
     request->topics_count = group->topics_count = portion == NULL ? -1 : portion->topics_count;
     const struct offset_fetch_response *response = runner_ask(r, ask);
@@ -135,12 +136,18 @@ static bool fetch(struct runner *r,
     return true;
 }
 
-bool remote_fetch(struct runner *r, const struct portion *portion, bool is_stable, struct remote_offsets *offsets)
+bool remote_fetch(struct runner *r,
+                  const struct portion *portion,
+                  bool is_stable,
+                  struct remote_offsets *offsets)
 {
     return fetch(r, false, portion, is_stable, offsets);
 }
 
-bool remote_fetch_ledger(struct runner *r, const struct portion *portion, bool is_stable, struct remote_offsets *offsets)
+bool remote_fetch_ledger(struct runner *r,
+                         const struct portion *portion,
+                         bool is_stable,
+                         struct remote_offsets *offsets)
 {
     return fetch(r, true, portion, is_stable, offsets);
 }

@@ -10,7 +10,7 @@
 #include "server/system/clock.h"
 
 /* A runner gives the coordinator inputs, whose effects are carried out on its stack. */
-enum { STACK_BYTES = 256 << 10, STEPS_PER_TURN = 8, ARENA_KEPT = 4096 };
+enum { STACK_BYTES = 256 << 10, STEPS_PER_TURN = 8, ARENA_KEPT = 4096, STALL_POLL_MS = 100 };
 
 int64_t runners_now_ms(const struct mover *mover)
 {
@@ -62,6 +62,9 @@ static void step(void *ctx, struct deadline *deadline)
     }
     deadline_clear(&mover->runners.deadlines, &r->wake);
     LIST_REMOVE(r, link);
+    if (r->place != NULL) {
+        --*r->place;
+    }
     if (r->ward != NULL) {
         ward_release(mover, r->ward);
     }
@@ -177,10 +180,26 @@ static void asked(void *ctx, struct ask *ask)
     go_on(ctx, ask->response);
 }
 
-static const void *await(struct runner *r)
+static void straggle(struct runner *r)
+{
+    if (r->mover->stragglers < MOVER_STRAGGLERS) {
+        --*r->place;
+        r->place = &r->mover->stragglers;
+        ++*r->place;
+    }
+}
+
+static const void *await(struct runner *r, const struct ask *ask)
 {
     while (r->is_waiting && !r->is_void) {
+        bool has_place = r->place != NULL && r->place != &r->mover->stragglers;
+        if (has_place) {
+            runners_set(r->mover, &r->wake, STALL_POLL_MS);
+        }
         coroutine_pause(&r->coroutine);
+        if (has_place && r->is_waiting && ask_is_stalled(ask)) {
+            straggle(r);
+        }
     }
     return r->is_void ? NULL : r->response;
 }
@@ -192,7 +211,7 @@ const void *runner_ask(struct runner *r, struct ask *ask)
         ask->pauses_ms = MOVER_PAUSES_MS;
         ask_coordinator(ask, r->ward->name, asked, r);
     }
-    return await(r);
+    return await(r, ask);
 }
 
 const void *runner_ask_broker(struct runner *r, struct ask *ask, int32_t broker_id)
@@ -201,5 +220,5 @@ const void *runner_ask_broker(struct runner *r, struct ask *ask, int32_t broker_
     if (!r->is_void) {
         ask_broker(ask, broker_id, asked, r);
     }
-    return await(r);
+    return await(r, ask);
 }

@@ -23,6 +23,7 @@ struct runner {
     void *data;
     struct call call; /* the errand may set who makes its calls */
     bool is_void;
+    int32_t *place;    /* the count of its kind, which it lowers at its end; NULL: none */
     int64_t called_ms; /* when its last call to the coordinator began, by the monotonic clock */
 
     void (*run)(struct runner *r);

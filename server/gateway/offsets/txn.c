@@ -24,7 +24,7 @@ struct commit {
 
 /* The request as move_calls.h wants it. survey() fills in the series. */
 static struct offset_commit_request *plain_of(struct runner *r,
-                                                    const struct txn_offset_commit_request *from)
+                                              const struct txn_offset_commit_request *from)
 {
     struct offset_commit_request *plain = codec_new(&r->arena, offset_commit_request_schema(), 1);
     plain->group_id = from->group_id;
@@ -59,7 +59,8 @@ static enum hitch survey(const struct runner *r,
         for (int32_t k = 0; k < plain->topics[i].partitions_count; k++) {
             struct offset_commit_request_partition *asked = &plain->topics[i].partitions[k];
             const struct offset_row *row =
-                topic == NULL ? NULL : offsets_find(&group->offsets, topic->id, asked->partition_index);
+                topic == NULL ? NULL
+                              : offsets_find(&group->offsets, topic->id, asked->partition_index);
             if (group_move_owes(group, row)) {
                 return HITCH_OWED;
             }
@@ -93,7 +94,9 @@ static void turn_to_ledger(struct ask *ask, const struct offset_commit_request *
 /* Gives the offsets to the ledger if [series] has theirs, and else to the namesake. Returns the
  * first error of Kafka's answer. The version is the client's, because from v5 on Kafka also adds
  * the group to the transaction. */
-static int16_t relay(struct runner *r, const struct call *call, const struct offset_commit_request *series)
+static int16_t relay(struct runner *r,
+                     const struct call *call,
+                     const struct offset_commit_request *series)
 {
     if (!runner_is_fresh(r) && (runner_confirm(r) < 0 || !runner_is_fresh(r))) {
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -121,7 +124,9 @@ static int16_t relay(struct runner *r, const struct call *call, const struct off
     return error;
 }
 
-static int16_t relay_and_mark(struct runner *r, const struct call *call, const struct offset_commit_request *plain)
+static int16_t relay_and_mark(struct runner *r,
+                              const struct call *call,
+                              const struct offset_commit_request *plain)
 {
     r->ward->relays++;
     int16_t error = relay(r, call, plain);

@@ -71,8 +71,8 @@ static bool find_progress(struct runner *r, bool *is_ahead)
     struct remote_offsets offsets;
     bool is_good = remote_fetch(r, NULL, false, &offsets);
     for (struct remote_offset offset; is_good && remote_next(r, &offsets, &offset);) {
-        *is_ahead |= offset.row != NULL && offset_row_keeper(offset.row) != KEEPER_PENDING && offset.row->offset >= 0 &&
-                     offset.item.is.offset > offset.row->offset;
+        *is_ahead |= offset.row != NULL && offset_row_keeper(offset.row) != KEEPER_PENDING &&
+                     offset.row->offset >= 0 && offset.item.is.offset > offset.row->offset;
     }
     remote_close(&offsets);
     return is_good;
@@ -128,12 +128,13 @@ bool visit_group(struct runner *r, bool repairs)
     /* Any later change makes the release fail. */
     int64_t index = (int64_t)group_move_of(group)->mirrored;
     bool is_ahead = false;
-    if ((group_move_of(group)->transacts && !learn_offsets(r, LEARN_KAFKAS)) || !remote_members(r)) {
+    if ((group_move_of(group)->transacts && !learn_offsets(r, LEARN_KAFKAS)) ||
+        !remote_members(r)) {
         return false;
     }
     if (r->ward->strays > 0) {
-        bool is_home =
-            is_idle(r) ? send_home(r, index, "members") : is_empty(r) && send_home_late(r, "members");
+        bool is_home = is_idle(r) ? send_home(r, index, "members")
+                                  : is_empty(r) && send_home_late(r, "members");
         if (!is_home) {
             ward_warn_of_strays(r, "group_goes_round",
                                 "give these clients the gateway as bootstrap.servers; until then "

@@ -95,11 +95,14 @@ bool ward_lock(struct runner *r)
 {
     int64_t until_ms = runners_now_ms(r->mover) + LIMIT_WISH_MS;
     while (r->ward->is_locked) {
-        if (runners_now_ms(r->mover) >= until_ms || !runner_rest(r, LOCK_POLL_MS)) {
+        int64_t now_ms = runners_now_ms(r->mover);
+        if (now_ms >= until_ms || now_ms >= r->ward->locked_ms + LIMIT_WISH_MS ||
+            !runner_rest(r, LOCK_POLL_MS)) {
             return false;
         }
     }
     r->ward->is_locked = true;
+    r->ward->locked_ms = runners_now_ms(r->mover);
     return true;
 }
 

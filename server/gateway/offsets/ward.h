@@ -31,9 +31,10 @@ struct ward {
     int64_t due_ms;
     TAILQ_ENTRY(ward) link;
 
-    bool is_locked;   /* An errand is under way. Commits in transactions need no lock. */
-    bool is_writing;  /* It writes to Kafka, or waits until there are no relays. */
-    int32_t relays;   /* commits in transactions between Kafka and their mark */
+    bool is_locked;    /* An errand is under way. Commits in transactions need no lock. */
+    int64_t locked_ms; /* since when */
+    bool is_writing;   /* It writes to Kafka, or waits until there are no relays. */
+    int32_t relays;    /* commits in transactions between Kafka and their mark */
 
     int64_t owed_ms;     /* since when Kafka lacks a change; -1: it lacks none */
     const char *trouble; /* NULL: none */
@@ -62,7 +63,8 @@ void ward_queue_group(struct mover *mover, const struct group *group);
 /* Takes the first ward that is due at [now_ms] out of the queue, and holds it; NULL: none is. */
 struct ward *ward_next_due(struct mover *mover, int64_t now_ms);
 
-/* Waits for the lock of the runner's ward; false: that has taken too long. */
+/* Waits for the lock of the runner's ward; false: that has taken too long, or another errand has
+ * had it for too long. */
 bool ward_lock(struct runner *r);
 void ward_set_owed(struct mover *mover, struct ward *ward, int64_t owed_ms);
 void ward_set_strays(struct mover *mover,

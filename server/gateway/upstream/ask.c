@@ -250,7 +250,9 @@ static void on_found(void *ctx, struct ask *finding)
     struct endpoint at = {0};
     uint32_t hash;
     a->finding = NULL;
-    if (found == NULL) {
+    if (found == NULL && finding->trouble == TROUBLE_SILENT) {
+        try_again(a, TROUBLE_SILENT);
+    } else if (found == NULL) {
         give_up(a, finding->trouble);
     } else if (((struct asking *)finding)->complaint.denied != 0) {
         give_up(a, TROUBLE_DENIED);
@@ -278,7 +280,8 @@ static void seek_coordinator(struct asking *a)
     }
     a->finding = ask_new(a->upstream, API_FindCoordinator);
     a->finding->max_version = 3; /* the last with one key */
-    a->finding->timeout_ms = a->due_ms - now_of(a);
+    /* Another broker may know what a silent one does not tell. Each try has more time. */
+    a->finding->timeout_ms = UPSTREAM_STUCK_MS + now_of(a) - (a->due_ms - a->ask.timeout_ms);
     ((struct find_coordinator_request *)a->finding->request)->key =
         arena_copy(&a->finding->arena, a->group);
     ask_any(a->finding, on_found, a);
@@ -344,6 +347,13 @@ void ask_coordinator(struct ask *ask, struct span group, ask_done *done, void *c
 {
     ((struct asking *)ask)->group = arena_copy(&ask->arena, group);
     begin(ask, TO_COORDINATOR, done, ctx);
+}
+
+bool ask_is_stalled(const struct ask *ask)
+{
+    const struct asking *a = (const struct asking *)ask;
+    a = a->finding != NULL ? (const struct asking *)a->finding : a;
+    return a->ticket.station != NULL && station_is_silent(a->ticket.station);
 }
 
 struct ask *ask_new(struct upstream *upstream, enum api_key key)

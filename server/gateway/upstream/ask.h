@@ -49,4 +49,7 @@ void ask_broker(struct ask *ask, int32_t broker_id, ask_done *done, void *ctx);
  * If the gateway's user may not describe the group, the trouble is TROUBLE_DENIED. */
 void ask_coordinator(struct ask *ask, struct span group, ask_done *done, void *ctx);
 
+/* Whether it waits for a broker that has lately answered nobody. One that is only busy is not. */
+bool ask_is_stalled(const struct ask *ask);
+
 #endif

@@ -70,6 +70,15 @@ static bool is_stuck(const struct station *station, const struct station_place *
            now_of(station) - line->heard_ms >= UPSTREAM_STUCK_MS;
 }
 
+bool station_is_silent(const struct station *station)
+{
+    bool has_idle = false;
+    for (const struct station_place *place = station->places; place < end_of(station); place++) {
+        has_idle |= is_idle(place);
+    }
+    return !has_idle && now_of(station) - station->heard_ms >= UPSTREAM_STUCK_MS;
+}
+
 /* Gives idle lines to those who wait, and opens one more line if that is needed. */
 static void pump(struct station *station)
 {
@@ -138,6 +147,7 @@ static struct station_place *place_of(const struct line *line)
 static void on_ready(struct line *line)
 {
     struct station *station = line->ctx;
+    station->heard_ms = now_of(station);
     set_status(station, true, TROUBLE_NONE);
     pump(station);
 }
@@ -188,7 +198,7 @@ struct station *station_new(struct links *links, int32_t id, const struct endpoi
     struct station *station = malloc(sizeof *station);
     ensure(station != NULL);
     *station = (struct station){.links = links, .id = id, .at = *at, .status.is_reached = true};
-    station->status.since_ms = now_of(station);
+    station->heard_ms = station->status.since_ms = now_of(station);
     TAILQ_INIT(&station->waiting);
     return station;
 }

@@ -27,6 +27,7 @@ struct station {
     bool has_answered; /* since its last failure */
     int64_t pause_ms;  /* after the last failure; 0: there was a success since */
     int64_t next_try_ms;
+    int64_t heard_ms; /* when a line last had a reply */
     struct station_place {
         struct line *line;     /* NULL: the place is free */
         struct ticket *ticket; /* that has the line; NULL: none */
@@ -40,6 +41,9 @@ void station_free(struct station *station);
 
 /* Call this several times a second. It opens, probes and closes lines. */
 void station_tend(struct station *station, bool is_kept);
+
+/* Whether no line is idle, and none has had a reply for UPSTREAM_STUCK_MS. */
+bool station_is_silent(const struct station *station);
 
 /* Its functions may be called before this returns. While the station has trouble, it ends so. */
 void station_enter(struct station *station, struct ticket *ticket);

@@ -95,7 +95,7 @@ struct upstream_status upstream_status(const struct upstream *upstream, int32_t 
 /* The higher, the better. A broker that refuses the gateway's login may still serve clients. */
 static int rank_of(const struct station *station)
 {
-    if (station->has_answered && station->is_kept) {
+    if (station->has_answered && station->is_kept && !station_is_silent(station)) {
         return station->id >= 0 ? 4 : 3;
     }
     return station->status.trouble == TROUBLE_NONE ? 2 : station->status.is_reached ? 1 : 0;
