@@ -416,17 +416,23 @@ def _(e, measured):
         e.dismiss(group, [("m", 0)])
 
 
-@attack("JoinGroup", "a classic member names 700 kB of topics in a server-assigned group")
-def _(e, measured):
+def classic_among_subscribers(make_names, e, measured):
     group = e.new_name()
     members = e.subscribe(group, [{"names": []}])
-    wish = groups.subscription(f"{i:0240}" for i in range(2900))
+    wish = groups.subscription(make_names(e))
     with measured(), e.connect() as client:
         joined = client.join(group, instance="i", session_ms=LONG_MS, protocols=[("range", wish)])
+        client.sync(group, joined.generation, joined.member, {}, "i")
         client.leave(group, [(joined.member, None)])
     e.dismiss(group, members)
     if joined.error != 0:
         raise RuntimeError(f"its join is refused with error {joined.error}")
+
+
+for what, maker in (("700 kB of topics", lambda e: (f"{i:0240}" for i in range(2900))),
+                    ("40,000 topics", lambda e: random.sample(e.topics, e.part(40_000)))):
+    attack("JoinGroup", f"a classic member names {what} in a server-assigned group")(
+        functools.partial(classic_among_subscribers, maker))
 
 
 @attack("ConsumerGroupDescribe", "a member with 40,000 topics, 16 times", is_sliced=True)

@@ -20,8 +20,9 @@ static void end(struct apply *apply,
     for (int32_t i = 0; i < count; i++) {
         struct member facts = *group->members[i];
         struct span metadata = group_member_metadata(group, group->members[i]);
-        facts.assignment = consumer_assignment_write(state, group->members[i],
-                                                     consumer_protocol_version(metadata), &arena);
+        facts.assignment =
+            consumer_assignment_write(state, consumer_owned(group->members[i]),
+                                      consumer_protocol_version(metadata), &arena, NULL);
         facts.consumer = NULL;
         made[i] = member_new(&facts, group->id, editions->current);
     }

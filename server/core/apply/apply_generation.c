@@ -7,7 +7,7 @@
 #include "server/core/facts/rehearsal.h"
 
 /* Members lie all over the heap. A loop asks for the memory of one that is so far ahead. */
-enum { AHEAD = 4, AHEAD_BYTES = 384 };
+enum { AHEAD = 8, AHEAD_BYTES = 384 };
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
  * members of the old one. */

@@ -23,6 +23,7 @@ static void answer_syncs(struct coordinator *c, struct live_group *live)
 {
     deadline_clear(&c->deadlines, &live->sync_due);
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
+        seat_expect(seat);
         seat_answer_sync(c, seat, KAFKA_REBALANCE_IN_PROGRESS);
     }
 }

@@ -20,7 +20,7 @@
 /* ---- After apply ---- */
 
 /* Members lie all over the heap. A loop asks for the memory of one that is so far ahead. */
-enum { AHEAD = 4 };
+enum { AHEAD = 8 };
 
 /* Nobody will ever use the id if its client has gone: R3 (unlearned member ids). */
 static bool never_learns(const struct seat *seat, const struct call *join)
@@ -127,10 +127,6 @@ static void seat_and_answer_later(struct coordinator *c, struct live_group *live
         seat = give_seat(c, live, seat, member);
         if (i + AHEAD < group->members_count) {
             memory_fetch(group->members[i + AHEAD], sizeof *member + 2 * seat->member_id_len);
-        }
-        if (seat->next != NULL) {
-            memory_fetch(seat->next->next, sizeof *seat + seat->member_id_len);
-            memory_fetch(seat->next->join, sizeof *seat->join);
         }
         struct call *join = seat_take_join(seat);
         if (join != NULL && member == leader) {

@@ -7,7 +7,6 @@
 #include "server/core/classic/rebalance.h"
 #include "server/core/live/backlog.h"
 #include "server/core/live/gate.h"
-#include "server/core/store/editions.h"
 
 /* ---- After apply ---- */
 
@@ -43,7 +42,6 @@ static void answer_all(struct coordinator *c, struct live_group *live)
         const struct member *member = group->members[i];
         seat = seat_find_behind(live, seat, member->member_id);
         ensure(seat != NULL);
-        memory_fetch(seat->next, sizeof *seat + seat->member_id_len);
         struct call *call = seat_take_sync(seat);
         if (call == NULL) {
             continue;

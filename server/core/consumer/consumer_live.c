@@ -73,6 +73,7 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live)
 {
     for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
         next = seat->next;
+        seat_expect(seat);
         if (seat->kind != SEAT_MEMBER) {
             seat_free(c, seat);
         } else {
@@ -107,6 +108,7 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     job_free(own->target);
     job_free(own->patterns);
     free(own->released);
+    buf_close(&own->common);
     free(own);
     live->consumer = NULL;
 }
@@ -209,7 +211,9 @@ static void decide_some(struct coordinator *c,
         }
         struct call *call = call_list_pop(list);
         *left -= 1 + (call->is_large ? (int32_t)(call->arena->used / CALL_BYTES) : 0);
+        int64_t looked = c->live.looked;
         call_decide(c, call);
+        *left -= (int32_t)((c->live.looked - looked) * LIMIT_BATCH_CALLS / LIMIT_SLICE_LOOKS);
         *left = call->is_admitted ? 0 : *left;
     }
 }

@@ -49,6 +49,11 @@ struct consumer_live {
     uint64_t lost_topics_version;
     uint64_t lost_steps;
 
+    /* A protocol that all classic members supported at this group->members_changes; may be empty.
+     */
+    struct buf common;
+    uint32_t common_changes;
+
     struct batch batch;
     struct balance balance;
     struct census census;

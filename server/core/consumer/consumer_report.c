@@ -34,9 +34,9 @@ void consumer_report_add(struct consumer_report_list *list,
     }
 }
 
-struct run_set consumer_report_end(struct consumer_report_list *list, struct arena *arena)
+struct run_set consumer_report_end(struct consumer_report_list *list, struct call *call)
 {
-    return run_set_of_any(arena, list->runs, list->count);
+    return run_set_of_any_paced(call->arena, list->runs, list->count, call->pace);
 }
 
 struct run_set consumer_report_of(struct coordinator *c, struct call *call)
@@ -61,7 +61,7 @@ struct run_set consumer_report_of(struct coordinator *c, struct call *call)
             pace_step(call->pace, (size_t)count * sizeof *list.runs);
         }
     }
-    return run_set_of_any_paced(call->arena, list.runs, list.count, call->pace);
+    return consumer_report_end(&list, call);
 }
 
 /* ---- What it has acknowledged ---- */

@@ -29,7 +29,7 @@ void consumer_report_add(struct consumer_report_list *list,
                          const struct topic *topic,
                          const int32_t *partitions,
                          int32_t count);
-struct run_set consumer_report_end(struct consumer_report_list *list, struct arena *arena);
+struct run_set consumer_report_end(struct consumer_report_list *list, struct call *call);
 
 /* The partitions that a ConsumerGroupHeartbeat names. This may pause, if the call has a pace. */
 struct run_set consumer_report_of(struct coordinator *c, struct call *call);

@@ -165,11 +165,17 @@ static void append_removed(struct coordinator *c,
     }
 }
 
+enum { MEMBER_RUNS = 8 }; /* to free so many runs costs as much as to remove a member */
+
 void consumer_seat_remove(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     const struct seat *seat = live->removals;
     for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
+        const struct member *member = seat_member(seat);
+        if (member != NULL) {
+            n += (consumer_owned(member).count + consumer_revoking(member).count) / MEMBER_RUNS;
+        }
         seat = seat->next_removal;
     }
     own->batch.cause = live->removals->removal;

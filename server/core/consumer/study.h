@@ -1,4 +1,5 @@
-/* What a large heartbeat has found out in slices, before it is decided (reply_after_study()).
+/* What a large heartbeat or JoinGroup finds out in slices, before it is decided
+ * (reply_after_study()).
  *
  * A decision never pauses. It may go over 100,000 runs that stand in order, but to sort so many
  * names, or to look them up, takes ten times as long. So chores do that first. Their results are in
@@ -21,6 +22,9 @@ struct study {
     int32_t names_count;
     bool has_report;
     struct run_set report; /* consumer_report_of() */
+
+    /* Of a JoinGroup, in place of [names]; NULL: it cannot be read. */
+    const struct consumer_protocol_subscription *subscription;
 
     uint64_t group;
     uint64_t member;

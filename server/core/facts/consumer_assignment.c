@@ -26,15 +26,15 @@ static int32_t write_topic(const struct held_run *runs,
 }
 
 struct span consumer_assignment_write(const struct state *state,
-                                      const struct member *member,
+                                      struct held_runs owned,
                                       int16_t version,
-                                      struct arena *arena)
+                                      struct arena *arena,
+                                      struct pace *pace)
 {
-    struct held_runs owned = consumer_owned(member);
     struct consumer_protocol_assignment assignment;
     codec_set_defaults(consumer_protocol_assignment_schema(), &assignment);
     assignment.assigned_partitions =
-        arena_alloc(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);
+        arena_alloc_raw(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);
     for (int32_t i = 0; i < owned.count;) {
         const struct topic *topic = state_topic_by_id(state, owned.at[i].topic);
         struct consumer_protocol_topic_partition *out =
@@ -42,9 +42,10 @@ struct span consumer_assignment_write(const struct state *state,
         *out = (struct consumer_protocol_topic_partition){0};
         i += write_topic(&owned.at[i], owned.count - i, arena, out);
         if (topic != NULL) {
-            out->topic = topic->name;
+            out->topic = pace == NULL ? topic->name : arena_copy(arena, topic->name);
             assignment.assigned_partitions_count++;
         }
+        pace_step(pace, (size_t)out->partitions_count * sizeof *out->partitions);
     }
     struct buf bytes = BUF_EMPTY;
     consumer_protocol_write_assignment(&bytes, version, &assignment);

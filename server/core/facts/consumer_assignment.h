@@ -9,8 +9,9 @@
 /* Writes the version that the member's subscription has, into the arena, without topics that were
  * deleted. */
 struct span consumer_assignment_write(const struct state *state,
-                                      const struct member *member,
+                                      struct held_runs owned,
                                       int16_t version,
-                                      struct arena *arena);
+                                      struct arena *arena,
+                                      struct pace *pace);
 
 #endif

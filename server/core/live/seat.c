@@ -9,6 +9,7 @@
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
+#include "server/core/store/editions.h"
 #include "server/core/store/key.h"
 
 static struct span instance_of(const struct seat *seat)
@@ -32,11 +33,32 @@ struct seat *seat_find(const struct live_group *live, struct span member_id)
     return table_find(&live->by_id, key_hash(member_id), has_id, &member_id);
 }
 
+/* A list tells the next seat only when this one has come from memory. So in a large group each seat
+ * also knows the one that stood so far behind it when that was linked. */
+enum { AHEAD = 8 };
+
+void seat_expect(const struct seat *seat)
+{
+    if (seat->ahead == NULL) {
+        return;
+    }
+    memory_fetch(seat->ahead, sizeof *seat + seat->member_id_len + 64);
+    for (int i = 0; i < AHEAD / 2 && seat->next != NULL; i++) {
+        seat = seat->next;
+    }
+    if (seat->join != NULL) {
+        memory_fetch(seat->join, offsetof(struct call, promised));
+    }
+}
+
 struct seat *seat_find_behind(const struct live_group *live,
                               const struct seat *before,
                               struct span member_id)
 {
     struct seat *next = before == NULL ? live->seats : before->next;
+    if (next != NULL) {
+        seat_expect(next);
+    }
     return next != NULL && has_id(next, &member_id) ? next : seat_find(live, member_id);
 }
 
@@ -57,6 +79,13 @@ static void link_last(struct live_group *live, struct seat *seat)
     seat->link = live->seats_last;
     *live->seats_last = seat;
     live->seats_last = &seat->next;
+    if (live->by_id.count > LIMIT_SLICE_ANSWERS) {
+        struct seat *earlier = seat;
+        for (int i = 0; i < AHEAD && earlier->link != &live->seats; i++) {
+            earlier = container_of(earlier->link, struct seat, next);
+        }
+        earlier->ahead = seat;
+    }
 }
 
 static void unlink_seat(struct seat *seat)

@@ -57,6 +57,7 @@ struct seat {
     struct live_group *live;
     struct seat *next; /* in the order of joins */
     struct seat **link;
+    const void *ahead; /* seat_expect(); a later seat, or memory that was one */
 
     struct deadline session;
     struct call *join; /* the parked JoinGroup; NULL: none */
@@ -94,6 +95,9 @@ struct seat *seat_find(const struct live_group *live, struct span member_id);
 struct seat *seat_find_behind(const struct live_group *live,
                               const struct seat *before,
                               struct span member_id);
+/* For a pass over all seats, which lie all over the heap: asks the processor for the next ones and
+ * for their JoinGroups. */
+void seat_expect(const struct seat *seat);
 /* The candidate whose JoinGroup names this instance. */
 struct seat *seat_find_candidate(const struct live_group *live, struct span instance_id);
 /* The facts about it; NULL: it is no member yet, or none any more. */

@@ -3,8 +3,8 @@
 #include "server/core/live/join_request.h"
 #include "server/core/store/editions.h"
 
-/* Members, seats and calls lie all over the heap. A loop asks for them some rounds ahead. */
-enum { AHEAD = 4, MEMBER_BYTES = 320 };
+/* Members and requests lie all over the heap. A loop asks for them some rounds ahead. */
+enum { AHEAD = 6, MEMBER_BYTES = 320 };
 
 struct seat_view seat_view(struct seat *seat, const struct member *member)
 {
@@ -23,7 +23,7 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
 {
     const struct group *group = live->slot->facts;
     size_t most = (size_t)group->members_count + (size_t)live->candidates;
-    struct seat_view *views = arena_alloc(&c->effects.arena, most * sizeof *views);
+    struct seat_view *views = arena_alloc_raw(&c->effects.arena, most * sizeof *views);
     int32_t n = 0;
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -31,17 +31,10 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
             memory_fetch(group->members[i + AHEAD], MEMBER_BYTES);
         }
         seat = seat_find_behind(live, seat, group->members[i]->member_id);
-        if (seat != NULL && seat->next != NULL) {
-            memory_fetch(seat->next->next, sizeof *seat + seat->member_id_len);
-            __builtin_prefetch(seat->next->join);
-        }
         views[n++] = seat_view(seat, group->members[i]);
     }
     for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
-        if (seat->next != NULL) {
-            memory_fetch(seat->next->next, sizeof *seat);
-            __builtin_prefetch(seat->next->join);
-        }
+        seat_expect(seat);
         if (seat->kind == SEAT_CANDIDATE && seat->join != NULL) {
             views[n++] = seat_view(seat, NULL);
         }

@@ -3,14 +3,20 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
+#include "server/core/call/reply.h"
 #include "server/core/classic/join.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_member.h"
+#include "server/core/consumer/consumer_report.h"
+#include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/member_id.h"
+#include "server/core/store/names.h"
+
+enum { STEP_BYTES = 8 }; /* of a subscription: a short name */
 
 void joiner_init(struct joiner *joiner, struct call *call)
 {
@@ -52,13 +58,62 @@ bool joiner_find_old(struct joiner *joiner,
     return error == KAFKA_NONE;
 }
 
+/* ---- Its subscription ---- */
+
+struct run_set joiner_report(const struct joiner *joiner, struct coordinator *c, struct call *call)
+{
+    if (call->study != NULL && call->study->has_report) {
+        return call->study->report;
+    }
+    const struct consumer_protocol_subscription *subscription = &joiner->subscription;
+    struct consumer_report_list list;
+    size_t most = 0;
+    for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
+        most += (size_t)subscription->owned_partitions[i].partitions_count;
+    }
+    consumer_report_begin(&list, call->arena, most);
+    for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
+        const struct consumer_protocol_topic_partition *owned = &subscription->owned_partitions[i];
+        consumer_report_add(&list, state_topic(c->state, owned->topic), owned->partitions,
+                            owned->partitions_count);
+        pace_step(call->pace, (size_t)owned->partitions_count * sizeof *list.runs);
+    }
+    return consumer_report_end(&list, call);
+}
+
+/* A large subscription is read in slices, and only once (consumer/study.h). */
+static const void *study_subscription(struct coordinator *c, struct call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct study *study = call->study = arena_alloc(call->arena, sizeof *study);
+    struct joiner *joiner = arena_alloc(call->arena, sizeof *joiner);
+    struct consumer_protocol_subscription *subscription = &joiner->subscription;
+    if (consumer_protocol_read_subscription_paced(request->protocols[0].metadata, call->arena,
+                                                  subscription, call->pace)) {
+        subscription->topics = names_sort_paced(call->arena, subscription->topics,
+                                                &subscription->topics_count, call->pace);
+        study->report = joiner_report(joiner, c, call);
+        study->has_report = true;
+        study->subscription = subscription;
+    }
+    return study;
+}
+
 bool joiner_read_subscription(struct joiner *joiner, struct coordinator *c, struct call *call)
 {
     const struct join_group_request *request = call->request;
     if (request->protocols_count > 0) {
         struct span metadata = request->protocols[0].metadata;
         joiner->version = consumer_protocol_version(metadata);
-        if (consumer_protocol_read_subscription(metadata, call->arena, &joiner->subscription)) {
+        if (metadata.len <= LIMIT_CHEAP_STEPS * STEP_BYTES) {
+            if (consumer_protocol_read_subscription(metadata, call->arena, &joiner->subscription)) {
+                return true;
+            }
+        } else if (call->study == NULL) {
+            reply_after_study(c, call, study_subscription);
+            return false;
+        } else if (call->study->subscription != NULL) {
+            joiner->subscription = *call->study->subscription;
             return true;
         }
     }
@@ -70,15 +125,28 @@ bool joiner_read_subscription(struct joiner *joiner, struct coordinator *c, stru
 /* ---- Whether it may join ---- */
 
 /* The first classic member that does not support a protocol; NULL: there is none. */
-static const struct member *find_blocker(const struct group *group,
+static const struct member *find_blocker(struct coordinator *c,
+                                         const struct live_group *live,
                                          const struct member *but,
                                          struct span name)
 {
+    const struct group *group = live->slot->facts;
+    struct consumer_live *own = live->consumer;
+    if (own->common.len > 0 && own->common_changes == group->members_changes &&
+        span_equal(buf_span(&own->common), name)) {
+        return NULL;
+    }
+    c->live.looked += group->members_count;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         if (member != but && member->consumer->is_classic && !group_member_supports(member, name)) {
             return member;
         }
+    }
+    if (but == NULL || !but->consumer->is_classic || group_member_supports(but, name)) {
+        own->common.len = 0;
+        buf_append(&own->common, name.data, name.len);
+        own->common_changes = group->members_changes;
     }
     return NULL;
 }
@@ -86,7 +154,7 @@ static const struct member *find_blocker(const struct group *group,
 /* Whether the call has a protocol that all classic members support. If the group becomes classic
  * again, it needs one. If not, the reason is logged. */
 static bool is_compatible(struct coordinator *c,
-                          const struct group *group,
+                          const struct live_group *live,
                           const struct call *call,
                           const struct member *old)
 {
@@ -98,7 +166,7 @@ static bool is_compatible(struct coordinator *c,
     }
     for (int32_t i = 0; i < request->protocols_count; i++) {
         struct span name = request->protocols[i].name;
-        const struct member *blocker = find_blocker(group, old, name);
+        const struct member *blocker = find_blocker(c, live, old, name);
         if (blocker == NULL) {
             return true;
         }
@@ -144,7 +212,7 @@ bool joiner_may_join(const struct joiner *joiner,
         join_refuse(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
         return false;
     }
-    if (!is_compatible(c, group, call, joiner->old)) {
+    if (!is_compatible(c, live, call, joiner->old)) {
         refuse(c, call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return false;
     }

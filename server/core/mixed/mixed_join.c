@@ -13,6 +13,7 @@
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/consumer/study.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
@@ -24,24 +25,6 @@
 enum { GENERATION_SINCE = 2 };
 
 /* ---- Its share ---- */
-
-static struct run_set reported_of(struct coordinator *c,
-                                  struct call *call,
-                                  const struct consumer_protocol_subscription *subscription)
-{
-    struct consumer_report_list list;
-    size_t most = 0;
-    for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
-        most += (size_t)subscription->owned_partitions[i].partitions_count;
-    }
-    consumer_report_begin(&list, call->arena, most);
-    for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
-        const struct consumer_protocol_topic_partition *owned = &subscription->owned_partitions[i];
-        consumer_report_add(&list, state_topic(c->state, owned->topic), owned->partitions,
-                            owned->partitions_count);
-    }
-    return consumer_report_end(&list, call->arena);
-}
 
 static void answer(struct coordinator *c,
                    struct seat *seat,
@@ -77,9 +60,13 @@ static void advance(struct coordinator *c,
         answer(c, seat, member, call);
         return;
     }
+    if (study_looks_up_names(c, call, group, member)) {
+        return;
+    }
     struct consumer_report report = {
         .is_given = true,
-        .partitions = reported_of(c, call, &joiner->subscription),
+        .partitions = joiner_report(joiner, c, call),
+        .named = study_topics_of(call, member),
     };
     struct reconcile_outcome outcome =
         consumer_advance_look(c, group, NULL, member, call->arena, &report);

@@ -34,6 +34,42 @@ static int16_t check(const struct group *group,
                                                               : KAFKA_NONE;
 }
 
+/* An answer that lists a share. A large share is copied, and its answer is made in slices. */
+struct telling {
+    struct sync_group_response *response;
+    struct held_runs owned;
+    int16_t version;
+};
+
+static const void *tell(struct coordinator *c, struct call *call)
+{
+    const struct telling *telling = call->response;
+    telling->response->assignment = consumer_assignment_write(
+        c->state, telling->owned, telling->version, call->arena, call->pace);
+    return telling->response;
+}
+
+static void send_share(struct coordinator *c,
+                       struct call *call,
+                       const struct member *member,
+                       struct sync_group_response *response)
+{
+    struct held_runs owned = consumer_owned(member);
+    struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
+    *telling =
+        (struct telling){response, owned, consumer_protocol_version(member->protocols[0].metadata)};
+    call->response = telling;
+    if (held_runs_partitions(owned.at, owned.count) <= LIMIT_CHEAP_STEPS) {
+        reply_send(c, call, tell(c, call));
+        return;
+    }
+    struct span runs = span_of(owned.at, (size_t)owned.count * sizeof *owned.at);
+    telling->owned.at = (const void *)arena_copy(call->arena, runs).data;
+    response->protocol_type = arena_copy(call->arena, response->protocol_type);
+    response->protocol_name = arena_copy(call->arena, response->protocol_name);
+    reply_make(c, call, tell);
+}
+
 void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct sync_group_request *request = call->request;
@@ -65,7 +101,5 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     response->protocol_type = slot->facts->protocol_type;
     response->protocol_name =
         span_is_null(request->protocol_name) ? member->protocols[0].name : request->protocol_name;
-    response->assignment = consumer_assignment_write(
-        c->state, member, consumer_protocol_version(member->protocols[0].metadata), call->arena);
-    reply_send(c, call, response);
+    send_share(c, call, member, response);
 }

@@ -8,6 +8,7 @@
 #include "rpc/errors.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
+#include "server/core/facts/consumer_protocol.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
@@ -27,7 +28,7 @@ static struct call *making;
 static const void *reply;
 static int held_count, jobs_count;
 static int committed[RECORD_TYPES_END]; /* proposals, by their first record; 0: empty ones */
-static int studies;
+static int chores, studies;
 static void (*during_pause)(void);
 
 static void drain(void)
@@ -115,6 +116,7 @@ static void step(void)
         struct call *call = making;
         struct pace pace = {.pause_at = 1000, .pause = pause_work};
         making = NULL;
+        chores++;
         studies += call->is_studying;
         coordinator_made(core, call, coordinator_make(core, call, &pace), now_ms);
         ensure(pace.pause_at > 1000);
@@ -139,7 +141,7 @@ static const void *ask(int16_t api_key, int16_t version, const void *request)
                           .arena = &arena,
                           .is_sliced = true};
     reply = NULL;
-    studies = 0;
+    chores = studies = 0;
     memset(committed, 0, sizeof committed);
     coordinator_request(core, call, now_ms);
     drain();
@@ -362,6 +364,63 @@ static void check_upgrade_refused(void)
     end();
 }
 
+static struct join_group_request *classic_join(struct span member_id, struct span metadata)
+{
+    struct join_group_request *request = codec_new(&arena, join_group_request_schema(), 1);
+    request->group_id = SPAN_LITERAL("g");
+    request->member_id = member_id;
+    request->session_timeout_ms = request->rebalance_timeout_ms = 45000;
+    request->protocol_type = SPAN_LITERAL("consumer");
+    request->protocols = arena_alloc(&arena, sizeof *request->protocols);
+    request->protocols[0].name = SPAN_LITERAL("range");
+    request->protocols[0].metadata = metadata;
+    request->protocols_count = 1;
+    return request;
+}
+
+/* A classic client names so many topics in a server-assigned group, and gets them all. */
+static void check_classic_giant(void)
+{
+    begin(TOPICS);
+    lead();
+    beat(first_beat(0));
+    struct buf bytes = BUF_EMPTY;
+    struct consumer_protocol_subscription subscription = {
+        .topics = first_beat(TOPICS)->subscribed_topic_names, .topics_count = TOPICS};
+    buf_put_be16(&bytes, 0);
+    codec_encode(consumer_protocol_subscription_schema(), 0, &subscription, &bytes);
+    const struct join_group_response *joined =
+        ask(API_JoinGroup, 3, classic_join(SPAN_EMPTY, buf_span(&bytes)));
+    ensure(joined->error_code == KAFKA_NONE && studies == 2);
+    struct sync_group_request sync = {.group_id = SPAN_LITERAL("g"),
+                                      .generation_id = joined->generation_id,
+                                      .member_id = joined->member_id};
+    const struct sync_group_response *synced = ask(API_SyncGroup, 3, &sync);
+    struct consumer_protocol_assignment assignment;
+    ensure(consumer_protocol_read_assignment(synced->assignment, &arena, &assignment));
+    ensure(chores == 1 && assignment.assigned_partitions_count == TOPICS);
+    buf_close(&bytes);
+    end();
+}
+
+/* The leader remembers a protocol that all classic members support, but not one that a member has
+ * given up since. */
+static void check_common_protocol(void)
+{
+    static const uint8_t nothing[10];
+    struct span metadata = span_of(nothing, sizeof nothing);
+    begin(1);
+    add_classic(1, sizeof nothing, true);
+    beat(first_beat(1));
+    for (int i = 0; i < 3; i++) {
+        struct join_group_request *request = classic_join(i < 2 ? names[0] : SPAN_EMPTY, metadata);
+        request->protocols[0].name = i == 1 ? SPAN_LITERAL("other") : SPAN_LITERAL("range");
+        const struct join_group_response *joined = ask(API_JoinGroup, 3, request);
+        ensure(joined->error_code == (i < 2 ? KAFKA_NONE : KAFKA_INCONSISTENT_GROUP_PROTOCOL));
+    }
+    end();
+}
+
 /* An empty entry stands between two portions. */
 static void check_leave(int members, int portions)
 {
@@ -439,6 +498,8 @@ int main(void)
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
     check_upgrade_refused();
+    check_classic_giant();
+    check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);
     check_leave(LIMIT_LEAVING_MEMBERS + 1, 2);
     check_census(2 * LIMIT_COMBINED_MATCHES, 3);
