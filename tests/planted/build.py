@@ -43,9 +43,9 @@ def planted(bug):
     return texts
 
 
-def mirror(bug, tree):
-    """Makes [tree] a copy of ours, with [bug] planted in it."""
-    texts, ours = planted(bug), files_of(ROOT)
+def mirror(bug, tree, texts=None):
+    """Makes [tree] a copy of ours, with [bug] planted in it. [texts] replace whole files."""
+    texts, ours = planted(bug) | (texts or {}), files_of(ROOT)
     for gone in files_of(tree) - ours:
         (tree / gone).unlink()
     for file in ours:
@@ -57,12 +57,12 @@ def mirror(bug, tree):
             shutil.copymode(source, copy)
 
 
-def build(bug, targets, place=PLACE):
+def build(bug, targets, place=PLACE, texts=None):
     """Builds [targets] with bug [bug]; 0 means none. Returns the folder of the build. Builds that
     run at the same time need different [place]s."""
     tree, made = place / "tree", place / "build"
     try:
-        mirror(bug, tree)
+        mirror(bug, tree, texts)
     except edits.Misfit as misfit:
         raise SystemExit(misfit) from None
     for command in (["cmake", "-S", tree, "-B", made, "-G", "Ninja", "-DROSTER_WERROR=OFF",
