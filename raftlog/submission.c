@@ -81,11 +81,11 @@ static struct raft_buffer pack(struct raftlog *log)
     return buffer;
 }
 
+/* A proposal must wait, and none may be in flight. */
 static void submit(struct raftlog *log)
 {
     struct submission *submission = &log->submission;
-    if (submission->is_in_flight || submission->queue.count == 0 || !is_accepting(log) ||
-        log->raft.transfer != NULL) {
+    if (!is_accepting(log) || log->raft.transfer != NULL) {
         return;
     }
     struct raft_buffer buffer = pack(log);

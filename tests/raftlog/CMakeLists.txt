@@ -1,6 +1,7 @@
 # Tests of raftlog: units (Criterion), the guard in a simulation, and real processes.
 add_executable(test_raftlog
     directory.c
+    leader.c
     log_files.c
     syncs.c
     test_ballot.c
@@ -24,6 +25,7 @@ add_executable(test_raftlog
     test_repair.c
     test_rules.c
     test_snapshot.c
+    test_submission.c
     test_ticks.c
     test_truncation.c)
 target_link_libraries(test_raftlog PRIVATE raftlog PkgConfig::RAFT PkgConfig::CRITERION)

@@ -1,30 +1,9 @@
 /* Who may get leadership, and what happens to proposals meanwhile. */
 #include <criterion/criterion.h>
 
-#include "raftlog/internal.h"
+#include "tests/raftlog/leader.h"
 
-static struct raftlog log_;
-static struct peer peer;
-
-/* This node leads, and has one peer, which could lead. */
-static void set_up(void)
-{
-    log_.loop = uv_default_loop();
-    log_.is_started = true;
-    log_.options.proposal_bytes_max = 100;
-    log_.options.queue_bytes_max = 1000;
-    log_.raft.state = RAFT_LEADER;
-    log_.raft.current_term = 3;
-    log_.fsm.session = 1;
-    log_.guard.raft = &log_.raft;
-    log_.guard.rules = GUARD_ALL;
-    log_.guard.serving_term = 3;
-    peer = (struct peer){
-        .id = 2, .is_known = true, .standing = HELLO_VOTER, .heard_at_ms = uv_now(log_.loop)};
-    log_.peers = (struct peers){.items = &peer, .count = 1};
-}
-
-TestSuite(handover, .init = set_up);
+TestSuite(handover, .init = leader_set_up);
 
 Test(handover, is_possible_to_a_voter_with_room_on_its_disk)
 {
@@ -83,13 +62,6 @@ Test(handover, goes_to_the_most_complete_log_when_all_is_applied)
     raftlog_handover_close(&log_);
 }
 
-static void on_log(void *ctx, enum raftlog_level level, const char *line)
-{
-    (void)ctx;
-    (void)level;
-    (void)line;
-}
-
 /* The operator asks for node 2. Returns whether a handover is under way then. */
 static bool ask_for_peer(void)
 {
@@ -101,8 +73,6 @@ static bool ask_for_peer(void)
     log_.raft.leader_state.progress = progress;
     log_.guard.leading_term = log_.guard.barrier_term = 3;
     log_.options.election_timeout_ms = 100;
-    static const struct raftlog_events events = {.log = on_log};
-    log_.report.events = &events;
     peer.heard_at_ms = uv_now(log_.loop);
     cr_assert_eq(raftlog_transfer_to(&log_, 2, message, sizeof message), RAFTLOG_PENDING);
     return log_.handover.is_active;
@@ -130,21 +100,6 @@ Test(handover, of_a_node_that_stops_replaces_that_of_an_operator)
 
 /* ---- Proposals ---- */
 
-Test(handover, and_proposals_with_a_full_disk)
-{
-    log_.is_disk_low = true;
-    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_FULL);
-}
-
-Test(handover, only_a_leader_that_serves_takes_proposals)
-{
-    log_.guard.serving_term = 2;
-    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
-    log_.guard.serving_term = 3;
-    log_.is_closing = true;
-    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_NOT_LEADER);
-}
-
 /* A proposal that is taken could be submitted only if the handover failed. */
 Test(handover, takes_no_proposals)
 {
@@ -157,74 +112,6 @@ Test(handover, takes_no_proposals)
     proposal_queue_close(&log_.submission.queue);
 }
 
-static int submitted;
-static struct raft_apply *request_;
-static raft_apply_cb applied;
-
-int __wrap_raft_apply(struct raft *raft,
-                      struct raft_apply *request,
-                      const struct raft_buffer bufs[],
-                      unsigned n,
-                      raft_apply_cb done);
-
-int __wrap_raft_apply(struct raft *raft,
-                      struct raft_apply *request,
-                      const struct raft_buffer bufs[],
-                      unsigned n,
-                      raft_apply_cb done)
-{
-    (void)raft;
-    cr_assert_eq(n, 1);
-    raft_free(bufs[0].base);
-    submitted++;
-    request_ = request;
-    applied = done;
-    return 0;
-}
-
-/* Proposes, and gives the log two turns: in the first one it waits for more proposals. */
-static int propose(uint64_t number)
-{
-    cr_assert_eq(raftlog_propose(&log_, number, SPAN_LITERAL("a")), RAFTLOG_OK);
-    raftlog_submission_check(&log_);
-    raftlog_submission_check(&log_);
-    return submitted;
-}
-
-/* L1 (starved commits): one submission is in flight. While the library hands leadership over it
- * would refuse one, which ends the process. */
-Test(handover, and_submissions)
-{
-    struct raft_transfer transfer;
-    raftlog_submission_open(&log_);
-    log_.raft.id = log_.guard.leader_id = 1;
-    log_.guard.leading_term = log_.guard.barrier_term = 3;
-    log_.options.batch_bytes_max = 1000;
-    log_.raft.transfer = &transfer;
-    cr_assert_eq(propose(1), 0);
-    log_.raft.transfer = NULL;
-    cr_assert_eq(propose(2), 1);
-    cr_assert_eq(propose(3), 1);
-    applied(request_, 0, NULL);
-    cr_assert_eq(propose(4), 2);
-    proposal_queue_close(&log_.submission.queue);
-    buf_close(&log_.submission.scratch);
-}
-
-/* The loop is about to wait for events. A batch that is full waits for no further proposals. */
-Test(handover, what_a_timer_proposes_is_submitted_at_once)
-{
-    raftlog_submission_open(&log_);
-    log_.raft.id = log_.guard.leader_id = 1;
-    log_.guard.leading_term = log_.guard.barrier_term = 3;
-    log_.options.batch_bytes_max = proposal_queue_cost(SPAN_LITERAL("a"));
-    cr_assert_eq(raftlog_propose(&log_, 1, SPAN_LITERAL("a")), RAFTLOG_OK);
-    raftlog_submission_prepare(&log_);
-    cr_assert_eq(submitted, 1);
-    proposal_queue_close(&log_.submission.queue);
-    buf_close(&log_.submission.scratch);
-}
-
 /* ---- The end of an era: R23 (eras) ---- */
 
 static int close_era(uint64_t match_index, uint64_t alive_at_ms)
@@ -232,12 +119,11 @@ static int close_era(uint64_t match_index, uint64_t alive_at_ms)
     log_.raft.leader_state.progress[1].match_index = match_index;
     peer.alive_at_ms = alive_at_ms;
     raftlog_closing_turn(&log_);
-    return submitted;
+    return leader_seen.submitted;
 }
 
 Test(handover, of_the_whole_cluster_waits_for_a_running_node_with_the_whole_log)
 {
-    static const struct raftlog_events events = {.log = on_log};
     static const struct raftlog_change change = {.remove = &log_.options.node_id,
                                                  .remove_count = 1};
     static const struct raftlog_peer self = {1, "a", 1};
@@ -245,7 +131,6 @@ Test(handover, of_the_whole_cluster_waits_for_a_running_node_with_the_whole_log)
     static struct raft_progress progress[2];
     uint64_t now_ms = uv_now(log_.loop);
     char message[200];
-    log_.report.events = &events;
     log_.options.node_id = log_.raft.id = log_.guard.leader_id = log_.options.peers_count = 1;
     log_.options.peers = &self;
     log_.guard.leading_term = log_.guard.barrier_term = 3;
@@ -268,5 +153,6 @@ Test(handover, of_the_whole_cluster_waits_for_a_running_node_with_the_whole_log)
     cr_assert_eq(close_era(8, now_ms), 0);
     cr_assert_eq(close_era(9, now_ms - 1), 0);
     cr_assert_eq(close_era(9, now_ms), 1);
+    cr_assert(leader_seen.batch.ends_era && leader_seen.batch.count == 1);
     cr_assert(log_.closing.next.base_index == 9 && era_lists(&log_.closing.next, 2, 5));
 }

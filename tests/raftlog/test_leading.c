@@ -8,6 +8,8 @@ static struct guard guard;
 static raft_term up;
 static raft_term serving;
 static int downs;
+static raft_id leader;               /* as the owner was told last, ... */
+static int leaders;                  /* ... and how often */
 static struct raft_barrier *barrier; /* the latest that the library was given ... */
 static raft_barrier_cb committed;    /* ... and what it calls then */
 
@@ -42,16 +44,22 @@ static void on_down(void *ctx)
 static void on_leader(void *ctx, raft_id id)
 {
     (void)ctx;
-    (void)id;
+    leader = id;
+    leaders++;
 }
 
-Test(leading, waits_for_the_barrier_of_its_own_term)
+static void win(void)
 {
     static const struct guard_events events = {
         .stepped_up = on_up, .serving = on_serving, .stepped_down = on_down, .leader = on_leader};
     raft = (struct raft){.id = 1, .state = RAFT_LEADER, .current_term = 5};
     guard = (struct guard){.raft = &raft, .events = &events, .rules = GUARD_ALL};
     guard_poll(&guard);
+}
+
+Test(leading, waits_for_the_barrier_of_its_own_term)
+{
+    win();
     cr_assert_eq(up, 5);
     cr_assert_not(guard_is_serving(&guard));
     struct raft_barrier *old = barrier;
@@ -69,6 +77,41 @@ Test(leading, waits_for_the_barrier_of_its_own_term)
     cr_assert(guard_is_serving(&guard));
 }
 
+Test(leading, needs_the_barrier_to_commit)
+{
+    win();
+    committed(barrier, RAFT_LEADERSHIPLOST);
+    cr_assert_eq(serving, 0);
+}
+
+/* G12 (one era). */
+Test(leading, ends_with_the_era)
+{
+    win();
+    committed(barrier, 0);
+    guard.is_ending = true;
+    cr_assert_not(guard_is_serving(&guard));
+    raft.current_term++;
+    guard_poll(&guard);
+    committed(barrier, 0);
+    cr_assert_eq(serving, 5);
+}
+
+Test(leading, each_change_is_told_once)
+{
+    win();
+    committed(barrier, 0);
+    up = 0;
+    guard_poll(&guard);
+    cr_assert(leader == 1 && leaders == 1 && up == 0 && downs == 0);
+    raft.state = RAFT_FOLLOWER;
+    raft.follower_state.current_leader.id = 2;
+    guard_poll(&guard);
+    guard_poll(&guard);
+    cr_assert(leader == 2 && leaders == 2 && up == 0 && downs == 1);
+    cr_assert_not(guard_is_serving(&guard));
+}
+
 static void on_fatal(void *ctx, const char *what)
 {
     *(const char **)ctx = what;
@@ -83,4 +126,13 @@ Test(leading, the_node_ends_when_the_library_gives_up)
     guard = (struct guard){.raft = &raft, .events = &events, .ctx = &what, .rules = GUARD_ALL};
     guard_poll(&guard);
     cr_assert_not_null(what);
+}
+
+Test(leading, errors_are_expected_while_the_library_shuts_down)
+{
+    static const struct guard_events events = {.fatal = on_fatal};
+    const char *what = NULL;
+    guard = (struct guard){.events = &events, .ctx = &what, .rules = GUARD_ALL, .is_closing = true};
+    guard_stop(&guard, "a write was cancelled");
+    cr_assert_null(what);
 }

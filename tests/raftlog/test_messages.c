@@ -44,12 +44,16 @@ TestSuite(messages, .init = set_up);
 
 /* ---- G2 (own term first) ---- */
 
+static bool admits(raft_id from, struct raft_append_entries_result ack)
+{
+    return guard_acks_admit(&guard, &(struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
+                                                           .server_id = from,
+                                                           .append_entries_result = ack});
+}
+
 static bool admits_ack(raft_term term)
 {
-    return guard_acks_admit(&guard,
-                            &(struct raft_message){.type = RAFT_IO_APPEND_ENTRIES_RESULT,
-                                                   .server_id = PEER,
-                                                   .append_entries_result = {.term = term}});
+    return admits(PEER, (struct raft_append_entries_result){.term = term});
 }
 
 Test(messages, an_early_acknowledgement_is_counted_later)
@@ -77,6 +81,31 @@ Test(messages, an_early_acknowledgement_does_not_outlive_its_term)
     raft.state = RAFT_FOLLOWER;
     guard_acks_release(&guard);
     cr_assert_eq(guard.held_count, 0);
+}
+
+/* A higher term deposes the leader, and a refusal tells it where to go on. */
+Test(messages, only_acknowledgements_to_a_new_leader_wait)
+{
+    cr_assert(admits_ack(TERM), "a follower counts nothing");
+    raft.state = RAFT_LEADER;
+    cr_assert(admits_ack(TERM + 1));
+    cr_assert(admits(PEER, (struct raft_append_entries_result){.term = TERM, .rejected = 7}));
+}
+
+Test(messages, the_latest_early_acknowledgement_of_each_node_is_counted_once)
+{
+    raft.state = RAFT_LEADER;
+    for (raft_index index = 1; index <= 2; index++) {
+        for (raft_id id = 1; id <= GUARD_HELD_ACKS_MAX + 1; id++) {
+            admits(id, (struct raft_append_entries_result){.term = TERM, .last_log_index = index});
+        }
+    }
+    guard.ready_term = TERM;
+    guard_acks_release(&guard);
+    guard_acks_release(&guard);
+    cr_assert_eq(received, GUARD_HELD_ACKS_MAX);
+    cr_assert_eq(last.server_id, GUARD_HELD_ACKS_MAX);
+    cr_assert_eq(last.append_entries_result.last_log_index, 2);
 }
 
 /* ---- G3 (clamped acknowledgements) ---- */
@@ -117,6 +146,30 @@ Test(messages, a_snapshot_confirms_only_a_log_with_the_same_entry)
     cr_assert_eq(clamp(10), 10);
 }
 
+/* The entries 11 to 13 lie around the end of the library's ring. */
+Test(messages, the_log_has_the_terms_of_its_entries_and_no_others)
+{
+    struct raft_entry ring[4] = {{.term = 4}, {.term = 9}, {.term = 2}, {.term = 3}};
+    struct raft_log log = {.entries = ring, .size = 4, .front = 2, .back = 1, .offset = 10};
+    static const raft_term terms[] = {0, 0, 2, 3, 4, 0, 0};
+    for (raft_index index = 9; index <= 15; index++) {
+        cr_assert_eq(guard_verified_term_at(&log, index), terms[index - 9], "of %llu", index);
+    }
+    cr_assert_eq(guard_verified_term_at(&(struct raft_log){.offset = 10}, 11), 0, "it is empty");
+}
+
+Test(messages, an_acknowledgement_of_what_the_leader_has_sent_is_left_alone)
+{
+    struct raft_message append = {.type = RAFT_IO_APPEND_ENTRIES,
+                                  .append_entries = {.prev_log_index = 8}};
+    guard.handling = &append;
+    raft.last_stored = 10;
+    cr_assert_eq(clamp(8), 8);
+    cr_assert_eq(guard.counts[GUARD_CLAMPED], 0);
+    cr_assert_eq(clamp(9), 8);
+    cr_assert_eq(guard.counts[GUARD_CLAMPED], 1);
+}
+
 /* ---- How old the state may be ---- */
 
 Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
@@ -143,6 +196,46 @@ Test(messages, no_vote_while_votes_are_held)
     cr_assert_not(guard_votes_refuse(&guard, &request));
     guard.hold_votes = true;
     cr_assert(guard_votes_refuse(&guard, &request));
+}
+
+static bool refuses(raft_term term, raft_id candidate, bool is_pre_vote)
+{
+    struct raft_request_vote request = {
+        .term = term, .candidate_id = candidate, .pre_vote = is_pre_vote};
+    return guard_votes_refuse(&guard, &request);
+}
+
+/* G5 (one vote). */
+Test(messages, one_candidate_gets_the_vote_of_a_term)
+{
+    raft.voted_for = PEER;
+    cr_assert(refuses(TERM, PEER + 1, false));
+    cr_assert_not(refuses(TERM, PEER, false), "the answer may have been lost");
+    cr_assert_not(refuses(TERM + 1, PEER + 1, false));
+    cr_assert_not(refuses(TERM, PEER + 1, true), "a pre-vote binds nobody");
+}
+
+/* The term in the answer, in which the library has repeated that of the request. */
+static raft_term told(raft_term term, bool is_pre_vote, bool is_granted)
+{
+    struct raft_message request = {.type = RAFT_IO_REQUEST_VOTE,
+                                   .request_vote = {.term = term, .pre_vote = is_pre_vote}};
+    struct raft_request_vote_result result = {.term = term, .vote_granted = is_granted};
+    guard.handling = &request;
+    guard_votes_tell_term(&guard, &result);
+    guard.handling = NULL;
+    return result.term;
+}
+
+/* G4 (real term). */
+Test(messages, a_candidate_whose_pre_vote_is_too_old_hears_our_term)
+{
+    cr_assert_eq(told(TERM - 1, true, false), TERM);
+    cr_assert_eq(told(TERM, true, false), TERM);
+    cr_assert_eq(told(TERM + 1, true, false), TERM + 1);
+    cr_assert_eq(told(TERM - 1, true, true), TERM - 1);
+    cr_assert_eq(told(TERM - 1, false, false), TERM - 1);
+    cr_assert_eq(guard.counts[GUARD_TOLD_REAL_TERM], 1);
 }
 
 /* ---- G9 (compacted entries) and G10 (cut messages) ---- */

@@ -74,6 +74,17 @@ Test(rejoin, needs_to_know_how_far)
     cr_assert_not(ends());
 }
 
+Test(rejoin, learns_how_far_from_a_message_that_was_not_shortened)
+{
+    guard.is_handling_cut = true;
+    guard_verified_note(&guard, &(struct raft_append_entries){.prev_log_index = TARGET + 2});
+    cr_assert_eq(guard.rejoin_target, TARGET);
+    guard.is_handling_cut = false;
+    guard_verified_note(&guard, &(struct raft_append_entries){.prev_log_index = TARGET + 1});
+    guard_verified_note(&guard, &(struct raft_append_entries){.prev_log_index = TARGET - 1});
+    cr_assert_eq(guard.rejoin_target, TARGET + 1);
+}
+
 Test(rejoin, needs_a_follower)
 {
     raft.state = RAFT_CANDIDATE;

@@ -14,7 +14,8 @@ TestSuite(divergence, .fini = leaks_abort);
 TestSuite(options, .fini = leaks_abort);
 
 /* The states of the other nodes, one letter each: ? unknown, p pristine, f fresh, v voter, r
- * rejoining. Their terms are 1, 2, 3 ... in this order. */
+ * rejoining, o a voter of a cluster that leaves this node out. Their terms are 1, 2, 3 ... in this
+ * order. */
 static enum startup_step decide(const struct startup_state *state,
                                 const char *others,
                                 uint64_t *term)
@@ -25,7 +26,10 @@ static enum startup_step decide(const struct startup_state *state,
     for (size_t i = 0; i < peers.count; i++) {
         items[i].is_known = others[i] != '?';
         items[i].term = i + 1;
-        if (items[i].is_known) {
+        items[i].leaves_us_out = others[i] == 'o';
+        if (items[i].leaves_us_out) {
+            items[i].standing = HELLO_VOTER;
+        } else if (items[i].is_known) {
             items[i].standing = (enum hello_standing)(strchr(letters, others[i]) - letters);
         }
     }
@@ -69,6 +73,7 @@ Test(startup, fresh_waits_until_all_are_or_somebody_votes)
     cr_assert_eq(decide_as(HELLO_FRESH, "f?"), STARTUP_WAIT);
     cr_assert_eq(decide_as(HELLO_FRESH, "v?"), STARTUP_VOTE);
     cr_assert_eq(decide_as(HELLO_FRESH, "r?"), STARTUP_VOTE);
+    cr_assert_eq(decide_as(HELLO_FRESH, "oo"), STARTUP_WAIT);
 }
 
 Test(startup, voter_starts_and_rejoining_takes_a_term_first)
