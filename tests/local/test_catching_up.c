@@ -84,6 +84,18 @@ Test(catching_up, a_node_that_has_not_caught_up_does_not_deny_a_topic)
     cr_assert_eq(list_offsets("other"), KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* A list says that there is nothing else. */
+Test(catching_up, it_lists_no_users_and_no_quotas)
+{
+    struct describe_users_request users = {.users_count = -1};
+    struct describe_client_quotas_request quotas = {0};
+    cr_assert_not_null(fixture_ask(&f, API_DescribeUserScramCredentials, 0, &users));
+    cr_assert_not_null(fixture_ask(&f, API_DescribeClientQuotas, 1, &quotas));
+    f.ctx.has_caught_up = false;
+    cr_assert_null(fixture_ask(&f, API_DescribeUserScramCredentials, 0, &users));
+    cr_assert_null(fixture_ask(&f, API_DescribeClientQuotas, 1, &quotas));
+}
+
 Test(catching_up, it_answers_what_it_knows)
 {
     f.ctx.has_caught_up = false;

@@ -11,6 +11,7 @@ add_executable(test_shell
     test_conns.c
     test_conns_budget.c
     test_conns_end.c
+    test_conns_hold.c
     test_conns_limits.c
     test_conns_random.c
     test_conns_turn.c

@@ -22,6 +22,7 @@ static void answer_large(struct request *request)
 void stage_answer(size_t i)
 {
     static const struct heartbeat_response heartbeat;
+    static const struct consumer_group_heartbeat_response consumer_heartbeat;
     static const struct offset_commit_response commit;
     static const struct leave_group_response leave;
     static const struct produce_response produce;
@@ -42,6 +43,9 @@ void stage_answer(size_t i)
             break;
         case API_Produce:
             conn_reply(request, &produce);
+            break;
+        case API_ConsumerGroupHeartbeat:
+            conn_reply(request, &consumer_heartbeat);
             break;
         case API_Metadata:
             answer_large(request);

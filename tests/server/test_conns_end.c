@@ -105,6 +105,19 @@ Test(conns_end, a_join_dies_with_its_client)
     stage_end();
 }
 
+Test(conns_end, a_leave_behind_many_dead_joins_is_carried_out)
+{
+    static const int16_t keys[] = {API_JoinGroup, API_JoinGroup, API_JoinGroup, API_LeaveGroup};
+    stage_begin();
+    int fd = stage_dial();
+    stage_ask(fd, 1, 4, keys);
+    shut(fd);
+    cr_assert_eq(stage.gone, 3);
+    cr_assert_eq(stage.started, 4);
+    close(fd);
+    stage_end();
+}
+
 Test(conns_end, a_half_closed_connection_gets_fetch_replies_at_once)
 {
     static const int16_t keys[] = {API_Fetch, API_Heartbeat, API_Fetch};
@@ -174,5 +187,32 @@ Test(conns_end, a_sync_dies_with_its_client)
     cr_assert_eq(stage.gone, 1);
     cr_assert_eq(stage_next_reply(fd), -2);
     close(fd);
+    stage_end();
+}
+
+/* Returns a connection that has sent a ConsumerGroupHeartbeat, and then closed its half. */
+static int beat_and_shut(struct consumer_group_heartbeat_request *heartbeat)
+{
+    static const uint8_t frame[] = {0, 0, 0, 11, 0, API_ConsumerGroupHeartbeat, [12] = 255, 255, 0};
+    int fd = stage_dial();
+    cr_assert_eq(send(fd, frame, sizeof frame, 0), sizeof frame);
+    stage_turn();
+    stage.running[stage.started - 1]->call.request = heartbeat;
+    shut(fd);
+    return fd;
+}
+
+/* Otherwise its member would hold partitions for a whole session. A leave is carried out. */
+Test(conns_end, a_join_of_the_new_protocol_dies_with_its_client)
+{
+    static struct consumer_group_heartbeat_request leave = {.member_epoch = -1};
+    static struct consumer_group_heartbeat_request join = {.member_epoch = 0};
+    stage_begin();
+    int leaver = beat_and_shut(&leave);
+    cr_assert_eq(stage.gone, 0);
+    int joiner = beat_and_shut(&join);
+    cr_assert_eq(stage.gone, 1);
+    close(leaver);
+    close(joiner);
     stage_end();
 }

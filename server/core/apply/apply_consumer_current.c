@@ -39,7 +39,7 @@ static inline void push(struct held_list *list, struct held_run run)
         return;
     }
     if (list->count == list->cap) {
-        list->cap = list->cap == 0 ? 8 : 2 * list->cap;
+        list->cap *= 2; /* give() has made room for one run at least */
         list->at = memory_resize(list->at, (size_t)list->cap * sizeof *list->at);
     }
     list->at[list->count++] = run;

@@ -64,6 +64,57 @@ Test(consumer_current, keeps_one_topic_and_revokes_a_later_one)
     cr_assert_eq(consumers_step(&t, g, a, 3, part(0, 5), later).error, 0);
 }
 
+/* The member owns and revokes every other partition. */
+static int16_t interleave(uint64_t first_owned, uint64_t first_revoked)
+{
+    struct record_run owned[3];
+    struct record_run revoking[3];
+    for (uint64_t i = 0; i < 3; i++) {
+        owned[i] = (struct record_run){topic, first_owned + 2 * i, 1};
+        revoking[i] = (struct record_run){topic, first_revoked + 2 * i, 1};
+    }
+    struct record_consumer_current record = {.group = g,
+                                             .member = a,
+                                             .epoch = 3,
+                                             .state = CONSUMER_UNREVOKED,
+                                             .owned = owned,
+                                             .owned_count = 3,
+                                             .revoking = revoking,
+                                             .revoking_count = 3};
+    return trial_put(&t, RECORD_CONSUMER_CURRENT, &record).error;
+}
+
+Test(consumer_current, what_is_owned_and_revoked_may_touch_but_not_overlap)
+{
+    cr_assert_eq(interleave(0, 4), KAFKA_INVALID_REQUEST);
+    cr_assert_eq(interleave(4, 0), KAFKA_INVALID_REQUEST);
+    cr_assert_eq(interleave(0, 1), 0);
+    cr_assert_eq(interleave(1, 0), 0);
+}
+
+/* R15: neighbours share their numbers only if they came together. */
+Test(consumer_current, neighbours_keep_their_own_numbers)
+{
+    enum { PARTITIONS = 70 };
+    uint64_t positions[PARTITIONS];
+    topic = trial_topic(&t, "many", PARTITIONS);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        consumers_step(&t, g, a, 3, part(0, i + 1), NOTHING);
+        positions[i] = t.index;
+    }
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        cr_assert_eq(held(i)->position, positions[i]);
+    }
+}
+
+/* The runs are in the snapshot and in the hash, so every release must make the same ones. */
+Test(consumer_current, what_is_taken_back_and_what_is_new_become_one_run)
+{
+    consumers_step(&t, g, a, 3, part(0, 2), part(2, 1));
+    consumers_step(&t, g, a, 3, part(0, 5), NOTHING);
+    cr_assert(held(2)->first == 2 && held(2)->count == 3);
+}
+
 Test(consumer_current, gives_partitions_that_are_free)
 {
     uint64_t version = trial_facts(&t, g)->version;

@@ -1,6 +1,7 @@
 /* R8 (large decisions): a large decision comes in chunks, and apply acts on the record that closes
  * it. */
 #include <criterion/criterion.h>
+#include <malloc.h>
 
 #include "rpc/errors.h"
 #include "rpc/limits.h"
@@ -124,6 +125,34 @@ Test(staging, assignments_come_in_chunks_too)
     cr_assert(span_equal(trial_member(&t, g, "b")->assignment, text("B")));
     cr_assert(span_equal(trial_member(&t, g, "c")->assignment, SPAN_EMPTY));
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, KAFKA_ILLEGAL_GENERATION);
+}
+
+/* A generation and its assignment, each with a chunk. The member is assigned twice. */
+static void rebalance(uint64_t g, int32_t generation)
+{
+    int64_t weight = state_totals(t.state)->members_weight;
+    stage(g, generation, "a");
+    close_generation(g, generation, "b");
+    cr_assert(generation == 1 || state_totals(t.state)->members_weight <= weight);
+    struct record_member_assignment given = {trial_member(&t, g, "a")->id, text("A")};
+    struct record_assignments_staged chunk = {g, generation, &given, 1};
+    trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk);
+    trial_put(&t, RECORD_ASSIGNMENT, &(struct record_assignment){g, generation, &given, 1});
+    cr_assert(generation == 1 || state_totals(t.state)->members_weight == weight);
+}
+
+/* They would count against coordinator.max.state.bytes. With a sanitizer, mallinfo2() sees nothing,
+ * and end() finds leaks. */
+Test(staging, a_rebalance_leaves_no_chunk_and_no_memory_behind)
+{
+    enum { ROUNDS = 500 };
+    uint64_t g = trial_group(&t, "g");
+    rebalance(g, 1);
+    size_t before = mallinfo2().uordblks;
+    for (int32_t i = 0; i < ROUNDS; i++) {
+        rebalance(g, 2 + i);
+    }
+    cr_assert_lt(mallinfo2().uordblks, before + 16 * ROUNDS, "the smallest block has 32 bytes");
 }
 
 Test(staging, chunks_of_two_groups_take_turns)
