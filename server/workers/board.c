@@ -4,6 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "rpc/reader.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/fence.h"
 #include "server/core/store/key.h"
 #include "server/core/worker/shard_id.h"
@@ -96,6 +97,34 @@ static void begin_anew(struct board *board)
     forget_all(board);
 }
 
+static bool may_hold_deleted_topic(const struct board *board)
+{
+    const struct group *group = owner_group(board->all->state, board->group);
+    uint64_t topic = 0;
+    for (int count = 1; group != NULL; count++) {
+        topic = consumer_owners_next_topic(group->consumer->owners, topic);
+        if (topic == 0) {
+            break;
+        }
+        if (count > WORKERS_SEARCHED_TOPICS ||
+            state_topic_by_id(board->all->state, topic) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void board_update(struct board *board)
+{
+    uint64_t deletion = board->all->deletion;
+    if (board->deletion != deletion && may_hold_deleted_topic(board)) {
+        board->version = board->version > deletion ? board->version : deletion;
+        forget_all(board);
+        board->all->events.changed(board);
+    }
+    board->deletion = deletion;
+}
+
 /* ---- All boards ---- */
 
 static bool is_of_group(const void *board, const void *group)
@@ -117,25 +146,34 @@ static void on_changed(void *ctx, const struct group *group, const struct run *r
         if (!remember_runs(board, runs, count)) {
             forget_all(board);
         }
-        all->changed(board);
+        all->events.changed(board);
     } else if (group == NULL) {
+        all->deletion = state_totals(all->state)->index;
         board_expire(all, INT64_MAX);
         for (board = TAILQ_FIRST(&all->used); board != NULL; board = TAILQ_NEXT(board, link)) {
             begin_anew(board);
-            all->changed(board);
+            all->events.changed(board);
         }
     }
 }
 
+static void on_topic_deleted(void *ctx)
+{
+    struct boards *all = ctx;
+    all->deletion = state_totals(all->state)->index;
+    all->events.topic_deleted(all);
+}
+
 struct owners_observer board_init_all(struct boards *all,
                                       const struct state *state,
-                                      void (*changed)(struct board *board))
+                                      struct board_events events)
 {
-    *all = (struct boards){.state = state, .changed = changed};
+    *all =
+        (struct boards){.state = state, .events = events, .deletion = state_totals(state)->index};
     arena_init(&all->scratch, SIZE_MAX);
     TAILQ_INIT(&all->used);
     TAILQ_INIT(&all->idle);
-    return (struct owners_observer){on_changed, all};
+    return (struct owners_observer){on_changed, on_topic_deleted, all};
 }
 
 void board_expire(struct boards *all, int64_t ms)

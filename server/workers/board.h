@@ -3,7 +3,10 @@
  *
  * A version is the index of a batch of the log. That of a group is its last change, a fact that is
  * equal on all nodes. A group without that fact, such as one that does not exist, gets the index at
- * which its board began. So a version does not fall when a group is deleted and made again. */
+ * which its board began. So a version does not fall when a group is deleted and made again.
+ *
+ * The deletion of a topic changes no group, but its shards vanish from the list. So a group that
+ * still holds some gets the index of the last deletion. A board finds that out when it is read. */
 #ifndef SERVER_WORKERS_BOARD_H
 #define SERVER_WORKERS_BOARD_H
 
@@ -18,7 +21,8 @@ struct board {
     struct boards *all;
     struct span group;
     uint64_t version;
-    uint64_t floor; /* all changes after this version are remembered */
+    uint64_t floor;    /* all changes after this version are remembered */
+    uint64_t deletion; /* boards.deletion, when it last looked for deleted topics */
 
     /* Each change is a version and a shard's id. A place counts bytes from the first change ever.
      */
@@ -34,9 +38,16 @@ struct board {
     TAILQ_ENTRY(board) link;
 };
 
+/* These may be called while a record is applied. */
+struct board_events {
+    void (*changed)(struct board *board);
+    void (*topic_deleted)(struct boards *all); /* any board may change in board_update() */
+};
+
 struct boards {
     const struct state *state;
-    void (*changed)(struct board *board); /* called while a record is applied */
+    struct board_events events;
+    uint64_t deletion; /* the index of the last one of a topic; after a snapshot, of the snapshot */
     struct table by_group;
     TAILQ_HEAD(, board) used;
     TAILQ_HEAD(, board) idle; /* the oldest first */
@@ -48,7 +59,7 @@ struct boards {
 /* Returns the observer that [state] must get. */
 struct owners_observer board_init_all(struct boards *all,
                                       const struct state *state,
-                                      void (*changed)(struct board *board));
+                                      struct board_events events);
 /* Frees the boards that nobody has used after [ms]. */
 void board_expire(struct boards *all, int64_t ms);
 void board_close_all(struct boards *all);
@@ -57,6 +68,8 @@ void board_close_all(struct boards *all);
 struct board *board_use(struct boards *all, struct span group);
 void board_release(struct board *board, int64_t now_ms);
 
+/* Takes account of deleted topics. Call this before the version or the changes are read. */
+void board_update(struct board *board);
 /* The place behind the last change. */
 uint64_t board_end(const struct board *board);
 /* Reads the change at [*place], which must lie from first_place to before the end, and moves on.

@@ -15,6 +15,9 @@ enum {
      * A watcher that is further behind gets the whole list. */
     WORKERS_CHANGES = 10000,
     WORKERS_CHANGES_BYTES = 32 << 20,
+    /* After the deletion of a topic, a node looks through so many topics of a group. The watchers
+     * of a group that has more get the whole list, whichever topic it was. */
+    WORKERS_SEARCHED_TOPICS = 200,
     /* Groups whose changes a node goes on to remember while nobody asks for them, and how long. */
     WORKERS_IDLE_GROUPS = 1000,
     WORKERS_IDLE_MS = 300000,

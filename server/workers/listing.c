@@ -110,8 +110,9 @@ static void look_at_topic(struct listing *listing, uint64_t id, struct pace *pac
 /* Returns false if the board has forgotten changes that are needed, or memory is short. */
 static bool collect(struct listing *listing, struct pace *pace)
 {
-    const struct board *board = listing->board;
+    struct board *board = listing->board;
     const struct group *group = owner_group(board->all->state, board->group);
+    board_update(board);
     listing->topics.len = 0;
     listing->is_whole = listing->since == 0 || listing->since < board->floor;
     uint64_t place = listing->is_whole ? board_end(board) : board->first_place;
@@ -123,7 +124,8 @@ static bool collect(struct listing *listing, struct pace *pace)
             look_at_topic(listing, topics[i], pace);
         }
     }
-    while (has_room(listing) && place >= board->first_place) {
+    for (board_update(board); has_room(listing) && place >= board->first_place;
+         board_update(board)) {
         struct span shard;
         if (place == board_end(board)) {
             return true;

@@ -157,6 +157,7 @@ static void await_news(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     struct board *board = watcher->board;
+    board_update(board);
     bool has_news = watcher->known == 0 || board->version > watcher->known;
     int64_t until_ms = has_news ? watcher->earliest_ms : watcher->latest_ms;
     int64_t left_ms = until_ms - driver_now_ms(&exchange->server->driver);
@@ -296,15 +297,27 @@ void watch_end_waits(struct watch *watch)
     }
 }
 
-/* After a change of the rules each watcher is looked at. Those who still may, go on waiting. */
-static void follow_rules(struct watch *watch)
+/* Deletions share a sweep, since each sweep looks at all watchers. */
+static void on_topic_deleted(struct boards *all)
+{
+    struct watch *watch = (struct watch *)all;
+    if (!TAILQ_EMPTY(&all->used)) {
+        alarm_ask(&watch->alarm, driver_now_ms(&watch->server->driver) + WORKERS_WATCH_PAUSE_MS);
+    }
+}
+
+/* After a change of the rules or the deletion of a topic, each watcher is looked at. Those whom it
+ * does not concern go on waiting. */
+static void follow_rules_and_topics(struct watch *watch)
 {
     uint64_t rules = access_version(driver_access(&watch->server->driver));
-    for (struct board *board = TAILQ_FIRST(&watch->boards.used);
-         board != NULL && rules != watch->rules; board = TAILQ_NEXT(board, link)) {
+    bool has_changed = rules != watch->rules || watch->boards.deletion != watch->deletion;
+    for (struct board *board = TAILQ_FIRST(&watch->boards.used); board != NULL && has_changed;
+         board = TAILQ_NEXT(board, link)) {
         make_all_due(&board->waiting);
     }
     watch->rules = rules;
+    watch->deletion = watch->boards.deletion;
 }
 
 static void sweep(void *ctx)
@@ -316,7 +329,7 @@ static void sweep(void *ctx)
     if (watch->server->stop_phase != STOP_RUNNING || watch->boards.by_group.count == 0) {
         return;
     }
-    follow_rules(watch);
+    follow_rules_and_topics(watch);
     if (driver_has_caught_up(driver) &&
         raftlog_behind_ms(driver->log) > STALE_ELECTIONS * driver->election_timeout_ms) {
         watch_end_waits(watch);
@@ -328,7 +341,8 @@ void watch_init(struct watch *watch, struct port *port)
 {
     struct server *server = port->server;
     struct owners_observer observer =
-        board_init_all(&watch->boards, driver_state(&server->driver), on_changed);
+        board_init_all(&watch->boards, driver_state(&server->driver),
+                       (struct board_events){on_changed, on_topic_deleted});
     coordinator_observe_owners(server->driver.coordinator, &observer);
     listing_init_all(&watch->listings, port, on_listed);
     watch->server = server;

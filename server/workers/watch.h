@@ -17,7 +17,8 @@ struct watch {
     struct server *server;
     struct watchers pausing; /* they have news, and wait for WORKERS_WATCH_PAUSE_MS */
     struct watchers due;
-    uint64_t rules; /* access_version() at the last sweep */
+    uint64_t rules;    /* access_version() at the last sweep */
+    uint64_t deletion; /* the same for boards.deletion */
     uv_idle_t idle;
     struct alarm alarm;
 };

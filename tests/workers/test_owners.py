@@ -89,10 +89,37 @@ class Alone(door.Case):
         self.settle([one], [1])
         self.assertEqual(held.answer().status, 204)
         self.assertEqual(router.look(self.port)["owners"], {"bots/bob": None})
+        self.assertEqual(ask.delete(self.cluster, 1, "/v1/topics/jobs").status, 204)
+        self.assertEqual(Router().look(self.port)["version"], router.version, "not its topic")
+
+        held = router.hold(self.port)
+        self.wait_held(1)
+        began = time.monotonic()
         self.assertEqual(ask.delete(self.cluster, 1, "/v1/topics/bots").status, 204)
+        router.take(held.answer())
+        self.assertLess(time.monotonic() - began, 20, "its wait has run out")
+        self.assertEqual(router.owners, {})
+        self.cluster.kill(1)
+        self.cluster.start()
+        self.assertGreaterEqual(Router().look(self.port)["version"], router.version)
         one.leave()
         router.look(self.port)
         self.assertEqual(router.owners, {})
+
+    def test_a_group_of_many_topics_is_not_searched(self):
+        self.begin()
+        names = [f"t{n}" for n in range(201)]  # WORKERS_SEARCHED_TOPICS, and one more
+        for name in names:
+            door.call(self.cluster, "PUT", f"/v1/topics/{name}/shards/a")
+        for count in 200, 201:
+            self.cluster.create_topic("other", 1)
+            router, one = Router(), door.Member(self.cluster, topics=names[:count])
+            self.settle([one], [count])
+            router.look(self.port)
+            self.assertEqual(ask.delete(self.cluster, 1, "/v1/topics/other").status, 204)
+            self.assertEqual("since" in router.look(self.port), count == 200)
+            self.assertEqual(router.owners, owners_of([one]))
+            one.leave()
 
     def test_who_is_too_far_behind_gets_all(self):
         self.begin(shards=CHANGES)

@@ -166,6 +166,12 @@ uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
     return topics;
 }
 
+uint64_t consumer_owners_next_topic(const struct consumer_owners *owners, uint64_t topic)
+{
+    const struct owned *next = seek(owners, topic, INT32_MAX, &(struct consumer_owners_place){0});
+    return next == NULL ? 0 : next->run.topic;
+}
+
 /* ---- Changes ---- */
 
 static struct leaf *add_leaf(struct consumer_owners *owners, int32_t at)

@@ -58,5 +58,7 @@ void consumer_owners_clear_noted(struct consumer_owners *owners);
 uint64_t *consumer_owners_topics(const struct consumer_owners *owners,
                                  struct arena *arena,
                                  size_t *count);
+/* The first of them after [topic]; 0: there is none. */
+uint64_t consumer_owners_next_topic(const struct consumer_owners *owners, uint64_t topic);
 
 #endif

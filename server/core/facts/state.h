@@ -124,6 +124,7 @@ void state_set_events(struct state *state, const struct state_events *events, vo
  * is called while a record is applied, so it may read topics and the index, but no owners yet. */
 struct owners_observer {
     void (*changed)(void *ctx, const struct group *group, const struct run *runs, size_t count);
+    void (*topic_deleted)(void *ctx); /* No group is named: to find them would take too long. */
     void *ctx;
 };
 void state_observe_owners(struct state *state, struct owners_observer observer);
