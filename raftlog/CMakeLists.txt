@@ -65,6 +65,7 @@ add_library(raftlog STATIC
     peer/dial.c
     peer/handshake.c
     peer/hello.c
+    peer/herald.c
     peer/peer_control.c
     peer/peer_frame.c
     peer/peer_link.c

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "raftlog/bytes.h"
+#include "raftlog/peer/herald.h"
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
 
@@ -21,6 +22,7 @@ void peer_link_stop(struct peer_link *link)
 {
     if (!link->is_over) {
         link->is_over = true;
+        herald_close(link->herald);
         uv_close((uv_handle_t *)&link->socket->tcp, on_closed);
     }
 }
@@ -107,6 +109,7 @@ struct peer_link *peer_link_start(struct peer_socket *socket,
     struct peer_link *link = calloc(1, sizeof *link);
     ensure(link != NULL);
     *link = (struct peer_link){.socket = socket,
+                               .herald = herald_open(&socket->tcp, HERALD_OF_LINK),
                                .node_id = node_id,
                                .received = received,
                                .ended = ended,

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftlog/peer/herald.h"
 #include "raftlog/peer/peer_socket.h"
 #include "rpc/ensure.h"
 #include "rpc/network.h"
@@ -176,6 +177,7 @@ int peer_listener_open(struct peer_listener *listener,
         return rv;
     }
     listener->is_open = true;
+    listener->herald = herald_open(&listener->tcp, HERALD_OF_LISTENER);
     return 0;
 }
 
@@ -199,5 +201,6 @@ void peer_listener_close(struct peer_listener *listener, void (*closed)(void *ct
         return;
     }
     listener->is_open = false;
+    herald_close(listener->herald);
     uv_close((uv_handle_t *)&listener->tcp, on_closed);
 }

@@ -1,6 +1,8 @@
 """The limits of the workers' port, and what it refuses to web pages."""
 
 import json
+import os
+import pathlib
 import resource
 import signal
 import socket
@@ -86,6 +88,21 @@ class Port(door.Case):
             client.close()
         self.wait_held(0)
         self.assertEqual(ask.send(self.port, "GET", "/leaderz").status, 200)
+
+    def test_the_sockets_of_peers_end_before_those_of_a_crowd(self):
+        """Linux ends them from the highest descriptor down (raftlog/peer/herald.h)."""
+        cluster = self.begin(3)
+        process = pathlib.Path(f"/proc/{cluster.pid(1)}")
+
+        def heralds():
+            return sorted(fd for fd in map(int, os.listdir(process / "fd")) if fd > 500)
+        self.wait(lambda: len(heralds()) == 5, 10, "the listener and two links for each peer")
+        listening = f":{cluster.peer_ports[1]:04X} "
+        inodes = [f"socket:[{line.split()[9]}]" for table in process.glob("net/tcp*")
+                  for line in table.read_text().splitlines() if listening in line and " 0A " in line]
+        self.assertEqual([os.readlink(process / "fd" / str(heralds()[-1]))], inodes)
+        cluster.kill(2)
+        self.wait(lambda: len(heralds()) == 3, 10, "the links to a dead peer stay open")
 
     def test_a_held_request_outlasts_the_timeout(self):
         self.begin(settings={"workers.request.timeout.ms": 1000})

@@ -272,11 +272,10 @@ int __wrap_fstatfs(int fd, struct statfs *found)
     return posix(descriptor_get(fd) == NULL ? -EBADF : 0);
 }
 
-/* libraft switches direct I/O on. */
+/* libraft switches direct I/O on. A node gets no heralds, since its sockets end all at once. */
 int __wrap_fcntl(int fd, int command, ...)
 {
-    (void)command;
-    return posix(descriptor_get(fd) == NULL ? -EBADF : 0);
+    return posix(descriptor_get(fd) == NULL ? -EBADF : command == F_DUPFD_CLOEXEC ? -EMFILE : 0);
 }
 
 /* ---- Directories ---- */
