@@ -15,8 +15,10 @@
 
 enum {
     TURN_US = 1000, /* after this time a turn lets no further caller work */
-    EVENTS_AT_ONCE = 64,
-    ACCEPTS_AT_ONCE = 32,
+    /* A turn accepts more connections than it can serve. After a failover all workers connect at
+     * once, and one for which the kernel's queue has no room tries again only after a second. */
+    EVENTS_AT_ONCE = 256,
+    ACCEPTS_AT_ONCE = 128,
     /* A turn of the loop for each single request is costly. So while the port holds a crowd of
      * requests, it looks for new ones only at intervals. */
     CROWD_REQUESTS = 2000,
