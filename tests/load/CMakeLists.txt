@@ -19,6 +19,7 @@ add_executable(roster_load
     directory.c
     failover.c
     fill.c
+    fleet.c
     histogram.c
     link.c
     link_tls.c
@@ -28,6 +29,8 @@ add_executable(roster_load
     steady.c
     subscribers.c
     verify.c
-    watch.c)
-target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO)
+    watch.c
+    web_client.c)
+target_link_libraries(roster_load PRIVATE rpc PkgConfig::UV PkgConfig::SSL PkgConfig::CRYPTO
+    PkgConfig::JANSSON)
 add_subdirectory(assignor)

@@ -7,6 +7,7 @@
  *   subscribers members of a server-assigned group, with commands on standard input (subscribers.h)
  *   mixed       members beat and commit for --seconds
  *   failover    the same, with commands on standard input (failover.h)
+ *   fleet       workers and watchers over HTTP, with commands on standard input (fleet.h)
  *
  * Prints key=value lines. Exit status 0: all is as it must be. */
 #include <getopt.h>
@@ -20,6 +21,7 @@
 #include "tests/load/crowd.h"
 #include "tests/load/failover.h"
 #include "tests/load/fill.h"
+#include "tests/load/fleet.h"
 #include "tests/load/steady.h"
 #include "tests/load/subscribers.h"
 
@@ -94,7 +96,7 @@ static void print_help(void)
 {
     printf(
         "usage: roster_load MODE --bootstrap HOST:PORT[,…] [options]\n"
-        "modes: heartbeat commit idle offsets subscribers mixed failover\n");
+        "modes: heartbeat commit idle offsets subscribers mixed failover fleet\n");
     for (int i = 0; i < ROWS; i++) {
         printf("  --%-16s %s\n", rows[i].name, rows[i].help);
     }
@@ -244,6 +246,9 @@ int main(int argc, char **argv)
     raise_limit();
     if (options.has_tls) {
         link_use_tls();
+    }
+    if (strcmp(options.mode, "fleet") == 0) {
+        return fleet_run(options.bootstrap, options.crowd.session_ms) ? 0 : 2;
     }
     if (strcmp(options.mode, "offsets") == 0 || strcmp(options.mode, "subscribers") == 0) {
         return run_alone() ? 0 : 1;

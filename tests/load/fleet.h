@@ -1,0 +1,28 @@
+/* Thousands of clients of the workers' port: workers on the topic "bots", and watchers of the group
+ * "g0". They keep the rules of docs/WORKERS.md, and let go of a shard at once.
+ *
+ * Each command on standard input is answered by "done", after the events since the last answer.
+ * NODE is a place in the list of nodes, from 0.
+ *
+ *   create NODE FIRST END            makes the shards from bot-FIRST to before bot-END
+ *   join NODE COUNT GROUPS SHARDS    starts workers, and waits until each has so many shards
+ *   watch NODE COUNT VERSION         starts watchers
+ *   await COUNT                      waits until there are so many events
+ *
+ * An event is a line with a word, a time in microseconds since 1970, a number and a name:
+ *
+ *   made TIME MICROSECONDS -    the call of "create" was answered, after so long
+ *   joined TIME 0 -             the last worker has its shards; the way there makes no events
+ *   gained TIME BYTES SHARD     an answer of that size has given a worker the shard
+ *   lost TIME BYTES SHARD       or asked for it
+ *   back TIME ATTEMPTS WORKER   a worker's beat was accepted, after so many had failed
+ *   seen TIME 0 SHARD           a watcher has heard of the shard's owner */
+#ifndef LOAD_FLEET_H
+#define LOAD_FLEET_H
+
+#include <stdbool.h>
+
+/* Runs until the input ends. Returns false if [nodes] is no list of addresses. */
+bool fleet_run(const char *nodes, unsigned session_ms);
+
+#endif
