@@ -28,9 +28,9 @@ static int64_t us_of(struct timeval time)
 
 int64_t web_client_now_us(void)
 {
-    struct timeval now;
-    gettimeofday(&now, NULL);
-    return us_of(now);
+    uv_timeval64_t now;
+    uv_gettimeofday(&now);
+    return now.tv_sec * 1000000 + now.tv_usec;
 }
 
 /* ---- Failures ---- */

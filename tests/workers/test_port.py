@@ -99,7 +99,8 @@ class Port(door.Case):
         self.wait(lambda: len(heralds()) == 5, 10, "the listener and two links for each peer")
         listening = f":{cluster.peer_ports[1]:04X} "
         inodes = [f"socket:[{line.split()[9]}]" for table in process.glob("net/tcp*")
-                  for line in table.read_text().splitlines() if listening in line and " 0A " in line]
+                  for line in table.read_text().splitlines()
+                  if listening in line and " 0A " in line]
         self.assertEqual([os.readlink(process / "fd" / str(heralds()[-1]))], inodes)
         cluster.kill(2)
         self.wait(lambda: len(heralds()) == 3, 10, "the links to a dead peer stay open")
