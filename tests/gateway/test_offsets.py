@@ -218,15 +218,19 @@ class SilentCoordinator(Case):
 
 class OneNode(Case):
     def test_takeovers_begin_5_ms_apart(self):
-        clients = [self.client(f"{self.group}-{i}") for i in range(100)]
-        clients[0].fetched()
+        first = self.client()
+        first.fetched()
+        connections = [self.enterContext(self.cluster.connect(1)) for _ in range(100)]
+        asked = {}
+        self.kafka.hooks["FindCoordinator"] = lambda call: (
+            asked.setdefault(call.request["key"], time.monotonic()) and None)
         began = time.monotonic()
-        for client in clients:
-            apis.send(client.connection, "OffsetCommit", 8, group_id=client.group,
+        for i, connection in enumerate(connections):
+            apis.send(connection, "OffsetCommit", 8, group_id=f"{self.group}-{i}",
                       topics=[{"name": "t", "partitions": [{}]}])
-        for client in clients:
-            self.client(client.group).commit(1)
-        self.assertGreater(time.monotonic() - began, 0.48)  # A stall only adds to the time.
+        for i in range(100):
+            Client(first.connection, f"{self.group}-{i}").commit(1)
+        self.assertGreater(max(asked.values()) - began, 0.48)  # A stall only adds to the time.
 
     def test_a_group_with_members_at_kafka_fails_no_other_of_a_call(self):
         stuck, other = names = [self.group + end for end in "ab"]

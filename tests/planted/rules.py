@@ -160,13 +160,17 @@ RULES = {
                "gateway.offsets Failover"),
     2293: part("R29", "a deleted group stays at Kafka",
                "gateway.offsets OneNode.test_deletions_reach_kafka"),
+    2294: part("R29", "the mirror overwrites what a group has reached at Kafka",
+               "gateway.offsets Absence"),
     2301: part("R30", "a mark does not check its member", "scenario_move_transactions"),
     2302: part("R30", "an answer from before a mark settles it", "scenario_move_transactions"),
     2303: part("R30", "a partition is marked that the mirror owes", "scenario_move_transactions"),
-    2304: part("R30", "a transaction overtakes a write of the last leader",
-               "gateway.offsets Failover"),
+    2304: part("R30", "a transaction's outcome is read where the mirror writes",
+               "gateway.offsets OneNode.test_a_late_write_undoes_no_transaction"),
     2305: part("R30", "a client acts for another's transactional id",
                "gateway.offsets Logins"),
+    2306: part("R30", "an abort brings back an offset of an earlier series",
+               "gateway.offsets OneNode.test_an_abort_brings_back_no_earlier_series"),
 }
 
 # One of each layer.

@@ -46,12 +46,20 @@ class Producer:
             "GroupId": self.group, "RequireStable": True,
             "Topics": [{"Name": self.topic, "PartitionIndexes": [0]}]}, errors)
 
-    def transact(self, offset, commits, reset=None):
+    def write_late(self, offset):
+        """Does at Kafka itself what a write of the mirror does that has been held up."""
+        at = self.stage.ask("FindCoordinator", 3, {"Key": self.group}, self.stage.upstream)
+        reply = self.stage.ask("OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}")
+        expect(reply["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {reply}.")
+
+    def transact(self, offset, commits, reset=None, late=None):
         self.ask(1, "AddOffsetsToTxn", 3, {**self.who, "GroupId": self.group})
         self.ask(0, "TxnOffsetCommit", 3, {**self.who, **self.offsets(offset)})
         expect(self.fetch((0, 88))["ErrorCode"] == 88, "An open transaction is not pending.")
         if reset:
             self.ask(0, "OffsetCommit", 8, self.offsets(reset))
+        if late:
+            self.write_late(late)
         self.ask(1, "EndTxn", 3, {**self.who, "Committed": commits})
         return self.fetch()["CommittedOffset"]
 
@@ -63,6 +71,9 @@ def by_hand(stage):
     seen += [producer.transact(20, False), producer.transact(40, True, reset=7),
              producer.transact(50, False)]
     expect(seen == [-1, 20, 20, 5, 7, 7], f"The transactions have left the offsets {seen}.")
+    if not stage.options.direct:
+        left = producer.transact(60, True, late=7)
+        expect(left == 60, f"A late write has set a transaction's offset back to {left}.")
 
 
 def play(stage):
