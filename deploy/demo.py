@@ -16,6 +16,7 @@ import socket
 import subprocess
 import sys
 import time
+import types
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "lib"))
@@ -34,6 +35,8 @@ Row = collections.namedtuple("Row", "owner epoch position")
 
 def consume(bootstrap, name):
     """An ordinary Kafka consumer, which commits how far it is."""
+    if sys.version_info[:2] == (3, 12):  # Ubuntu 24.04's kafka-python does not find this part.
+        sys.modules["kafka.vendor.six.moves"] = types.SimpleNamespace(range=range)
     from kafka import KafkaConsumer, OffsetAndMetadata, errors
 
     consumer = KafkaConsumer("jobs", bootstrap_servers=bootstrap.split(","), group_id="crawlers",
