@@ -8,6 +8,7 @@
 
 #include "rpc/arena.h"
 #include "rpc/buf.h"
+#include "rpc/limits.h"
 #include "rpc/reader.h"
 #include "rpc/schema.h"
 
@@ -41,6 +42,33 @@ enum codec_error codec_decode_own(const struct kafka_schema *schema,
                                   struct reader *reader,
                                   struct arena *arena,
                                   void *out);
+
+/* Reads the elements of one kind of array without their table, which is several times quicker. It
+ * is for the few structs of which a start reads millions. [read] gets a copy of the reader and a
+ * zeroed element. It reads all fields that are not tagged, and gives the others their defaults. If
+ * the reader fails or tagged fields follow, the table decodes it and those behind it. */
+struct codec_shortcut {
+    const struct kafka_schema *(*element)(void);
+    void (*read)(struct reader *reader, void *out);
+};
+
+/* Does what codec_decode_own() does, in a flexible version that has all fields of the element. */
+enum codec_error codec_decode_quickly(const struct kafka_schema *schema,
+                                      int version,
+                                      struct reader *reader,
+                                      struct arena *arena,
+                                      void *out,
+                                      const struct codec_shortcut *shortcut);
+
+/* Reads a string that may not be null, for a shortcut. */
+static inline struct span codec_read_string(struct reader *reader)
+{
+    uint32_t len = reader_uvarint32(reader) - 1;
+    if (len > RPC_STRING_BYTES_MAX) {
+        reader_fail(reader);
+    }
+    return span_of(reader_take(reader, len), len);
+}
 
 /* Appends one message. The schema must have this version. Fields that the version does not have are
  * left out. If the version does not allow null, an empty value is written instead. Strings must not

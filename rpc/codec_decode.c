@@ -12,6 +12,7 @@ struct decoder {
     struct reader *reader;
     struct arena *arena;
     struct pace *pace;
+    const struct codec_shortcut *shortcut; /* NULL: none */
     int version;
     bool is_flexible;
     size_t elements_left;
@@ -194,6 +195,21 @@ PER_FIELD void decode_numbers(struct decoder *d, const struct kafka_schema *sche
     }
 }
 
+/* Returns how many of the [count] elements it has read. */
+static int32_t take_shortcut(struct decoder *d, uint8_t *item, size_t size, int32_t count)
+{
+    struct reader reader = *d->reader;
+    int32_t n = 0;
+    for (; n < count; n++, item += size) {
+        d->shortcut->read(&reader, item);
+        if (reader_left(&reader) == 0 || *reader.at++ != 0) { /* the count of tagged fields */
+            break;
+        }
+        d->reader->at = reader.at;
+    }
+    return n;
+}
+
 static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t *out)
 {
     const struct kafka_schema *element = f->element();
@@ -201,8 +217,14 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     if (item == NULL) {
         return;
     }
-    bool is_numbers = *value_count(f, out) > 1 && value_is_numbers(element, d->version);
-    for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
+    int32_t left = *value_count(f, out);
+    if (d->shortcut != NULL && d->shortcut->element == f->element) {
+        int32_t taken = take_shortcut(d, item, element->size, left);
+        item += (size_t)taken * element->size;
+        left -= taken;
+    }
+    bool is_numbers = left > 1 && value_is_numbers(element, d->version);
+    for (int32_t n = left; n > 0 && !is_failed(d); n--) {
         if (is_numbers) {
             decode_numbers(d, element, item);
         } else {
@@ -396,7 +418,25 @@ enum codec_error codec_decode_own(const struct kafka_schema *schema,
                                   struct arena *arena,
                                   void *out)
 {
-    return codec_decode_large(schema, version, reader, arena, out, NULL);
+    return codec_decode_quickly(schema, version, reader, arena, out, NULL);
+}
+
+enum codec_error codec_decode_quickly(const struct kafka_schema *schema,
+                                      int version,
+                                      struct reader *reader,
+                                      struct arena *arena,
+                                      void *out,
+                                      const struct codec_shortcut *shortcut)
+{
+    struct decoder d = {
+        .reader = reader,
+        .arena = arena,
+        .shortcut = shortcut,
+        .version = version,
+        .elements_left = INT32_MAX,
+        .structs_left = INT32_MAX,
+    };
+    return decode(&d, schema, out);
 }
 
 enum codec_error codec_decode_large(const struct kafka_schema *schema,

@@ -131,6 +131,27 @@ Test(varint, overlong_and_too_large_fail)
     cr_assert_not(is_uvarint(SPAN_LITERAL("\x80"), 64), "cut");
 }
 
+/* With eight bytes left, the reader takes a number as one word. */
+Test(varint, more_bytes_behind_it_change_nothing)
+{
+    for (unsigned bits = 1; bits <= 64; bits++) {
+        uint64_t samples[] = {UINT64_C(1) << (bits - 1), UINT64_MAX >> (64 - bits),
+                              UINT64_C(0xd6e8feb86659fd93) >> (64 - bits)};
+        for (size_t i = 0; i < 3; i++) {
+            struct buf buf = BUF_EMPTY;
+            buf_put_uvarint(&buf, samples[i]);
+            buf_put_be64(&buf, UINT64_C(0xff7f80ff01ff00ff));
+            struct reader r = reader_of(buf_span(&buf));
+            cr_assert_eq(reader_uvarint(&r), samples[i]);
+            cr_assert_eq(reader_left(&r), 8);
+            buf_close(&buf);
+        }
+    }
+    struct reader r = reader_of(SPAN_LITERAL("\xff\x80\x00 and more"));
+    reader_uvarint(&r);
+    cr_assert(reader_is_failed(&r), "overlong 127");
+}
+
 Test(reader, the_first_short_read_fails_all_that_follow)
 {
     struct reader r = reader_of(SPAN_LITERAL("\x01\x02\x03"));

@@ -30,13 +30,25 @@ void record_append(struct buf *out, enum record_type type, const void *body)
     codec_encode(schema, schema->max_version, body, out);
 }
 
+static void read_offset(struct reader *reader, void *out)
+{
+    struct record_offset *offset = out;
+    offset->partition = reader_uvarint(reader);
+    offset->offset = reader_varint(reader);
+    offset->leader_epoch = reader_varint(reader);
+    offset->commit_ms = reader_varint(reader);
+    offset->metadata = codec_read_string(reader);
+}
+
+static const struct codec_shortcut offsets = {record_offset_schema, read_offset};
+
 static const void *decode(const struct kafka_schema *schema,
                           uint8_t version,
                           struct reader *reader,
                           struct arena *arena)
 {
     void *body = arena_alloc(arena, schema->size);
-    enum codec_error error = codec_decode_own(schema, version, reader, arena, body);
+    enum codec_error error = codec_decode_quickly(schema, version, reader, arena, body, &offsets);
     return error == CODEC_OK ? body : NULL;
 }
 

@@ -257,6 +257,20 @@ static bool can_follow(const struct restoring *r, unsigned row)
     return ranks[row] >= ranks[r->last_row] && (!is_of_group(row) || is_of_group(r->last_row));
 }
 
+static void read_offset(struct reader *reader, void *out)
+{
+    struct snapshot_offset *offset = out;
+    offset->partition = reader_uvarint(reader);
+    offset->leader_epoch = reader_varint(reader);
+    offset->offset = reader_varint(reader);
+    offset->commit_ms = reader_varint(reader);
+    offset->expire_ms = reader_varint(reader);
+    offset->version = reader_uvarint(reader);
+    offset->metadata = codec_read_string(reader);
+}
+
+static const struct codec_shortcut offsets = {snapshot_offset_schema, read_offset};
+
 static bool restore_row(struct restoring *r, struct reader *reader)
 {
     static restore_fn *const restorers[SNAPSHOT_ROWS_END] = {
@@ -294,7 +308,8 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         r->last_id = 0;
     }
     void *body = arena_alloc(&r->state->arena, schema->size);
-    if (codec_decode_own(schema, (int)version, reader, &r->state->arena, body) != CODEC_OK ||
+    if (codec_decode_quickly(schema, (int)version, reader, &r->state->arena, body, &offsets) !=
+            CODEC_OK ||
         !restorers[row](r, body)) {
         return false;
     }
