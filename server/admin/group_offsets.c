@@ -61,13 +61,13 @@ static void copy_page(const struct group_topics *topics,
         page->places[page->count] = (struct place){
             .topic = at->topic,
             .partition = at->partition,
-            .leader_epoch = row == NULL ? -1 : row->leader_epoch,
+            .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
             .name = arena_copy(arena, topic->name),
             .label = label,
             .is_kafkas = topic->is_kafkas,
             .metadata = row == NULL ? SPAN_NULL : arena_copy(arena, offset_row_metadata(row)),
             .lag = lag_of(exchange->server, topic, at->partition, row, now_ms),
-            .commit_ms = row == NULL ? -1 : row->commit_ms,
+            .commit_ms = row == NULL ? -1 : offset_row_commit_ms(row),
             .then = -1,
         };
         bytes += page->places[page->count++].metadata.len;

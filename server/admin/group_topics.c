@@ -127,8 +127,8 @@ void group_topics_add_assigned(struct group_topics *topics)
         if (member->consumer != NULL) {
             add_held(topics, consumer_owned(member));
             add_held(topics, consumer_revoking(member));
-        } else if (member->assignment.len > 0) {
-            add_written(topics, member->assignment);
+        } else if (member_assignment(member).len > 0) {
+            add_written(topics, member_assignment(member));
         }
     }
 }

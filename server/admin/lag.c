@@ -65,7 +65,7 @@ struct lag lag_of(const struct server *server,
         lag.committed = row->offset;
         lag.offsets = distance(row->offset, lag.end);
         lag.time_ms = distance(marked_ms(offset_row_metadata(row)), wall_ms);
-        lag.commit_age_ms = distance(row->commit_ms, wall_ms);
+        lag.commit_age_ms = distance(offset_row_commit_ms(row), wall_ms);
     }
     return lag;
 }

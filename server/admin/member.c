@@ -86,9 +86,9 @@ const struct member_copy *member_copy(struct arena *arena,
     struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
     *copy = (struct member_copy){
         .member_id = arena_copy(arena, member->member_id),
-        .instance_id = arena_copy(arena, member->instance_id),
-        .client_id = arena_copy(arena, member->client_id),
-        .host = arena_copy(arena, member->client_host),
+        .instance_id = arena_copy(arena, member_instance_id(member)),
+        .client_id = arena_copy(arena, member_client_id(member)),
+        .host = arena_copy(arena, member_client_host(member)),
         .session_timeout_ms = member->session_timeout_ms,
         .rebalance_timeout_ms = member->rebalance_timeout_ms,
         .epoch = group->generation,
@@ -98,12 +98,13 @@ const struct member_copy *member_copy(struct arena *arena,
     if (member->consumer != NULL) {
         copy_consumer(arena, group, member, copy);
     } else if (span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
-        if (member->protocols_count > 0) {
-            copy->subscription = arena_copy(arena, member->protocols[0].metadata);
+        if (member->protocols->count > 0) {
+            copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);
         }
         if (group->has_assignment) {
-            copy->assignment =
-                member->assignment.len == 0 ? SPAN_EMPTY : arena_copy(arena, member->assignment);
+            copy->assignment = member_assignment(member).len == 0
+                                   ? SPAN_EMPTY
+                                   : arena_copy(arena, member_assignment(member));
         }
     }
     return copy;

@@ -127,6 +127,7 @@ add_library(core STATIC
     facts/lineage.c
     facts/lineage_edit.c
     facts/member.c
+    facts/member_protocols.c
     facts/node.c
     facts/offset_row.c
     facts/offsets.c
@@ -171,6 +172,7 @@ add_library(core STATIC
     live/member_id.c
     live/protocols.c
     live/refusal_log.c
+    live/rest.c
     live/seat.c
     live/seat_fence.c
     live/seat_session.c

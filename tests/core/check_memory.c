@@ -10,6 +10,7 @@
 #include "server/core/consumer/loads.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state.h"
+#include "server/core/limits.h"
 #include "tests/core/rig.h"
 
 enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 20000 };
@@ -76,6 +77,38 @@ static void add_members(struct span group, int32_t count)
     }
 }
 
+/* The members also get this assignment, and time passes until their group is at rest. */
+static void add_synced(struct span name, int32_t count, struct span assignment)
+{
+    static struct sync_group_request_assignment shares[LIMIT_SLICE_MEMBERS + 1];
+    add_members(name, count);
+    const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
+    for (int32_t i = 0; i < count; i++) {
+        shares[i].member_id = group->members[i]->member_id;
+        shares[i].assignment = assignment;
+    }
+    struct sync_group_request request = {.group_id = name,
+                                         .generation_id = group->generation,
+                                         .assignments = shares,
+                                         .assignments_count = count};
+    for (int32_t i = 0; i < count; i++) {
+        request.member_id = shares[i].member_id;
+        ask(API_SyncGroup, 3, &request);
+    }
+    rig_tick(&rig, rig.now_ms + count);
+    ensure(coordinator_parked_calls(rig.core) == 0 && group_phase(group) == GROUP_STABLE);
+}
+
+static void add_resting(struct span name, int32_t count)
+{
+    add_synced(name, count, SPAN_EMPTY);
+}
+
+static void add_assigned(struct span name, int32_t count)
+{
+    add_synced(name, count, SPAN_LITERAL("one partition of one topic"));
+}
+
 static int64_t heap_bytes(void)
 {
     struct mallinfo2 heap = mallinfo2();
@@ -110,6 +143,46 @@ static bool measure(const char *what,
     rig_close(&rig);
     arena_close(&arena);
     return bytes > 0 && bytes <= most && bytes <= weight + weight / 8;
+}
+
+static bool is_resting(const char *name)
+{
+    return state_group(coordinator_state(rig.core), span_from_cstr(name))->rest != 0;
+}
+
+static void beat_all_but_one(struct span name)
+{
+    const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
+    struct heartbeat_request request = {.group_id = name, .generation_id = group->generation};
+    for (int32_t i = 1; i < group->members_count; i++) {
+        request.member_id = group->members[i]->member_id;
+        ask(API_Heartbeat, 3, &request);
+    }
+}
+
+/* A group rests only if it can get its seats back in one turn, and a tick ends no further rest once
+ * it has made that many seats. */
+static bool rests_in_slices(void)
+{
+    rig_init(&rig, on_reply);
+    arena_init(&arena, SIZE_MAX);
+    add_resting(SPAN_LITERAL("a"), LIMIT_SLICE_MEMBERS);
+    add_resting(SPAN_LITERAL("b"), LIMIT_SLICE_MEMBERS);
+    rig_tick(&rig, rig.now_ms + LIMIT_SLICE_MEMBERS);
+    beat_all_but_one(SPAN_LITERAL("a"));
+    beat_all_but_one(SPAN_LITERAL("b"));
+    bool is_good = is_resting("a") && is_resting("b");
+    rig.now_ms += 1800000 - 2; /* one session of each has ended */
+    coordinator_tick(rig.core, rig.now_ms, rig.now_ms);
+    is_good = is_good && !is_resting("a") && is_resting("b");
+    rig_tick(&rig, rig.now_ms + 1);
+    add_resting(SPAN_LITERAL("c"), LIMIT_SLICE_MEMBERS + 1);
+    rig_tick(&rig, rig.now_ms + 2 * LIMIT_SLICE_MEMBERS);
+    is_good = is_good && !is_resting("b") && !is_resting("c");
+    printf("rests %s in slices\n", is_good ? "begin and end" : "do not begin or end");
+    rig_close(&rig);
+    arena_close(&arena);
+    return is_good;
 }
 
 /* The tables of owners and of loads, in groups that held all partitions and keep the last one. */
@@ -163,10 +236,14 @@ static bool maps_large_buffers(void)
 
 int main(void)
 {
-    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 77);
-    is_good &= measure("offsets", add_offsets, OFFSETS, 100, 56);
-    is_good &= measure("members", add_members, MEMBERS / 4, 10, 700);
-    is_good &= measure("members", add_members, MEMBERS, GROUP_MAX, 640);
+    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 68);
+    is_good &= measure("offsets", add_offsets, OFFSETS, 100, 47);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS / 4, 10, 570);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 515);
+    is_good &= measure("members at rest", add_resting, MEMBERS / 4, 10, 253);
+    is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 245);
+    is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS / 4, 10, 295);
+    is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
     is_good &= maps_large_buffers();

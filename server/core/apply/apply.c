@@ -53,9 +53,9 @@ void apply_empty(struct apply *apply, struct group *group, int32_t members_befor
     group->leader = 0;
 }
 
-struct member apply_member_facts(const struct record_member *from, uint64_t id)
+struct member_facts apply_member_facts(const struct record_member *from, uint64_t id)
 {
-    return (struct member){
+    return (struct member_facts){
         .id = id,
         .member_id = from->member_id,
         .instance_id = from->instance_id,

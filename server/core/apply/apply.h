@@ -56,7 +56,7 @@ const struct topic *apply_find_topic(struct apply *apply, uint64_t topic);
 /* ---- What several records do ---- */
 
 /* The facts of a new member; they borrow from the record. */
-struct member apply_member_facts(const struct record_member *from, uint64_t id);
+struct member_facts apply_member_facts(const struct record_member *from, uint64_t id);
 
 /* Makes a group Empty that has just lost its last member. It had [members_before]. */
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before);

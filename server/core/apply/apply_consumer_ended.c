@@ -18,13 +18,13 @@ static void end(struct apply *apply,
     struct member **made = arena_alloc(&arena, (size_t)count * sizeof(struct member *));
     group_set_text(editions, &group->protocol_name, count == 0 ? SPAN_NULL : record->protocol_name);
     for (int32_t i = 0; i < count; i++) {
-        struct member facts = *group->members[i];
+        struct member_facts facts = member_facts_of(group->members[i]);
         struct span metadata = group_member_metadata(group, group->members[i]);
         facts.assignment =
             consumer_assignment_write(state, consumer_owned(group->members[i]),
                                       consumer_protocol_version(metadata), &arena, NULL);
         facts.consumer = NULL;
-        made[i] = member_new(&facts, group->id, editions->current);
+        made[i] = member_new(editions, group, &facts);
     }
     owners_change_tell_all(state, group);
     consumer_drop(editions, group);

@@ -15,7 +15,7 @@ static bool ids_are_fine(const struct group *group,
         return false;
     }
     return old == NULL || record->is_reborn ||
-           (by_member_id == old && span_equal(old->instance_id, record->instance_id));
+           (by_member_id == old && span_equal(member_instance_id(old), record->instance_id));
 }
 
 static struct consumer_member subscription_of(struct arena *arena,
@@ -35,9 +35,9 @@ static struct consumer_member subscription_of(struct arena *arena,
     return consumer;
 }
 
-static struct member facts_of(const struct record_consumer_member *record)
+static struct member_facts facts_of(const struct record_consumer_member *record)
 {
-    return (struct member){
+    return (struct member_facts){
         .member_id = record->member_id,
         .instance_id = record->instance_id,
         .client_id = record->client_id,
@@ -57,7 +57,7 @@ static void put(struct apply *apply,
     struct state *state = apply->state;
     struct editions *editions = &state->editions;
     struct consumer_member consumer = subscription_of(&state->arena, record);
-    struct member facts = facts_of(record);
+    struct member_facts facts = facts_of(record);
     facts.consumer = &consumer;
     facts.id = old == NULL || record->is_reborn ? state->next_id++ : old->id;
     apply->verdict.id = facts.id;
@@ -75,7 +75,7 @@ static void put(struct apply *apply,
     }
     int32_t count = group->members_count;
     facts.place = count == 0 ? 0 : group->members[count - 1]->place + 1;
-    consumer_add_member(editions, group, member_new(&facts, group->id, editions->current));
+    consumer_add_member(editions, group, member_new(editions, group, &facts));
 }
 
 void apply_consumer_member(struct apply *apply, const void *body)
@@ -148,8 +148,9 @@ void apply_consumer_dismissed(struct apply *apply, const void *body)
         if (old == NULL) {
             continue;
         }
+        struct member_facts facts = member_facts_of(old);
         chronicle_cause(apply->state, group,
-                        record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause, old);
+                        record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause, &facts);
         consumer_dismiss_member(&apply->state->editions, group, old);
     }
     apply_consumer_raise(apply, group, record->epoch);

@@ -24,7 +24,8 @@ static void add_members(const struct state *state,
         if (is_dead || (old != NULL && group_member_by_id(next, old->id) != NULL)) {
             continue;
         }
-        struct member facts = from->is_kept ? *old : apply_member_facts(from, from->id);
+        struct member_facts facts =
+            from->is_kept ? member_facts_of(old) : apply_member_facts(from, from->id);
         if (span_is_empty(facts.member_id) || group_find_member(next, facts.member_id) != NULL ||
             group_member_by_instance(next, facts.instance_id) != NULL) {
             continue;
@@ -32,12 +33,13 @@ static void add_members(const struct state *state,
         facts.place = (uint32_t)next->members_count;
         facts.assignment = SPAN_NULL;
         facts.late_ms = 0;
-        group_add_member(next, member_new(&facts, group->id, state->editions.current));
+        group_add_member(next, member_new(&state->editions, next, &facts));
     }
 }
 
 /* If a member is listed twice, it gets the last of these assignments. */
-static void add_shares(const struct group *group,
+static void add_shares(const struct state *state,
+                       const struct group *group,
                        struct member_share *shares,
                        const struct record_member_assignment *list,
                        int32_t count)
@@ -47,7 +49,7 @@ static void add_shares(const struct group *group,
         if (member != NULL) {
             struct member_share *share = &shares[group_position(group, member)];
             member_share_free(*share);
-            *share = member_share_new(member, list[i].assignment);
+            *share = member_share_new(&state->editions, member, list[i].assignment);
         }
     }
 }
@@ -63,7 +65,7 @@ void apply_rehearse(const struct state *state,
         add_members(state, group, &rehearsal->next, chunk->members, chunk->members_count);
     } else {
         const struct record_assignments_staged *chunk = body;
-        add_shares(group, rehearsal->shares, chunk->assignments, chunk->assignments_count);
+        add_shares(state, group, rehearsal->shares, chunk->assignments, chunk->assignments_count);
     }
 }
 
@@ -140,11 +142,11 @@ static void assign(struct state *state, struct group *group, const struct record
 {
     struct rehearsal *rehearsal =
         apply_staged_rehearsal(state, group, record->generation, RECORD_ASSIGNMENTS_STAGED);
-    add_shares(group, rehearsal->shares, record->assignments, record->assignments_count);
+    add_shares(state, group, rehearsal->shares, record->assignments, record->assignments_count);
     for (int32_t i = 0; i < group->members_count; i++) {
         struct member_share share = rehearsal->shares[i];
-        if (span_is_null(share.assignment)) {
-            share = member_share_new(group->members[i], SPAN_EMPTY);
+        if (share.assignment == NULL) {
+            share = member_share_new(&state->editions, group->members[i], SPAN_EMPTY);
         }
         group_assign_member(group, group->members[i], share);
     }

@@ -109,10 +109,9 @@ void apply_members_late(struct apply *apply, const void *body)
     for (int32_t i = 0; i < record->members_count; i++) {
         const struct member *old = group_member_by_id(group, record->members[i]);
         if (old != NULL) {
-            struct member facts = *old;
+            struct member_facts facts = member_facts_of(old);
             facts.late_ms += (uint32_t)record->waited_ms;
-            group_replace_member(editions, group, old,
-                                 member_new(&facts, group->id, editions->current));
+            group_replace_member(editions, group, old, member_new(editions, group, &facts));
         }
     }
     group->is_changed = true;
@@ -148,11 +147,11 @@ void apply_member_replaced(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(state, slot);
-    struct member facts = apply_member_facts(&record->members[0], state->next_id++);
+    struct member_facts facts = apply_member_facts(&record->members[0], state->next_id++);
     facts.place = old->place;
-    facts.assignment = old->assignment;
+    facts.assignment = member_assignment(old);
     group_remove_pending(&state->editions, group, facts.member_id);
-    struct member *member = member_new(&facts, group->id, state->editions.current);
+    struct member *member = member_new(&state->editions, group, &facts);
     if (group->leader == old->id) {
         group->leader = member->id;
     }

@@ -82,7 +82,7 @@ static struct offset_value renewed(const struct item *item, enum offset_keeper k
     const struct offset_row *row = item->row;
     return (struct offset_value){
         .offset = row == NULL ? -1 : row->offset,
-        .leader_epoch = row == NULL ? -1 : row->leader_epoch,
+        .leader_epoch = row == NULL ? -1 : offset_row_leader_epoch(row),
         .metadata =
             row == NULL ? SPAN_EMPTY : arena_copy(&item->state->arena, offset_row_metadata(row)),
         .commit_ms = item->state->totals.stamp_ms,
@@ -284,7 +284,7 @@ static bool learn_item(const struct item *item)
     enum offset_keeper keeper = offset_row_keeper(row);
     bool is_settled = record->is_stable && offset_row_version(row) <= record->index;
     struct offset_value value = renewed(item, is_settled ? KEEPER_KAFKA : keeper);
-    value.commit_ms = row->commit_ms;
+    value.commit_ms = offset_row_commit_ms(row);
     value.version = is_settled ? value.version : offset_row_version(row);
     if (item->from->offset >= 0) {
         take_offset(&value, item->from);

@@ -91,14 +91,14 @@ static void put_row(struct state *state,
         .version = state->totals.index,
         .metadata = from->metadata,
     };
-    struct offset_row old =
+    struct offset_before old =
         state_put_offset(state, group, topic, (int32_t)from->partition, &value, more);
-    if (old.topic != 0 && state->events.offset_replaced != NULL) {
+    if (old.was_there && state->events.offset_replaced != NULL) {
         struct overwrite overwrite = {
             .group = group,
             .member = record->member,
             .topic = topic,
-            .partition = old.partition,
+            .partition = (int32_t)from->partition,
             .old_offset = old.offset,
             .new_offset = from->offset,
             .old_ms = old.commit_ms,

@@ -14,7 +14,7 @@ static bool begin(struct draft *draft,
                   struct state *state,
                   struct group *group,
                   int8_t cause,
-                  const struct member *member)
+                  const struct member_facts *member)
 {
     if (!draft_begin(draft, state, group, cause)) {
         return false;
@@ -31,7 +31,7 @@ static bool begin(struct draft *draft,
 void chronicle_cause(struct state *state,
                      struct group *group,
                      int8_t cause,
-                     const struct member *member)
+                     const struct member_facts *member)
 {
     struct draft draft;
     if (is_kept(state) && timeline_progress(group) != PROGRESS_BEGUN) {
@@ -48,13 +48,13 @@ void chronicle_generation(struct state *state,
     if (!is_kept(state) || group->members_count + next->members_count == 0) {
         return;
     }
-    struct member gone = {.member_id = record->cause_member, .session_timeout_ms = -1};
-    const struct member *member = group_find_member(next, gone.member_id);
-    member = member != NULL ? member : group_find_member(group, gone.member_id);
-    member = member != NULL || gone.member_id.len == 0 ? member : &gone;
+    struct member_facts blamed = {.member_id = record->cause_member, .session_timeout_ms = -1};
+    const struct member *member = group_find_member(next, blamed.member_id);
+    member = member != NULL ? member : group_find_member(group, blamed.member_id);
+    blamed = member == NULL ? blamed : member_facts_of(member);
     struct draft draft;
-    if (begin(&draft, state, group, record->cause, member) && state->totals.stamp_ms > 0 &&
-        record->took_ms <= (uint64_t)state->totals.stamp_ms) {
+    if (begin(&draft, state, group, record->cause, blamed.member_id.len == 0 ? NULL : &blamed) &&
+        state->totals.stamp_ms > 0 && record->took_ms <= (uint64_t)state->totals.stamp_ms) {
         draft.rebalance.began_ms -= (int64_t)record->took_ms;
     }
     draft_save(&draft);
@@ -129,7 +129,8 @@ void chronicle_removal(struct state *state,
         return;
     }
     struct draft draft;
-    begin(&draft, state, group, cause, first);
+    struct member_facts blamed = member_facts_of(first);
+    begin(&draft, state, group, cause, &blamed);
     for (int32_t i = 0; group->consumer != NULL && !draft.rebalance.has_more && i < count; i++) {
         const struct member *member = group_member_by_id(group, members[i]);
         if (member != NULL) {

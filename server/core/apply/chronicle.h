@@ -13,7 +13,7 @@
 void chronicle_cause(struct state *state,
                      struct group *group,
                      int8_t cause,
-                     const struct member *member);
+                     const struct member_facts *member);
 /* Call this before members are removed. */
 void chronicle_removal(struct state *state,
                        struct group *group,

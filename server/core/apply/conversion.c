@@ -100,7 +100,7 @@ static bool convert_member(struct state *state,
     struct consumer_protocol_subscription subscription;
     struct consumer_protocol_assignment assignment;
     if (!consumer_protocol_read_subscription(metadata, arena, &subscription) ||
-        !consumer_protocol_read_assignment(old->assignment, arena, &assignment) ||
+        !consumer_protocol_read_assignment(member_assignment(old), arena, &assignment) ||
         assignment.user_data.len > 0) {
         return false;
     }
@@ -111,11 +111,11 @@ static bool convert_member(struct state *state,
         .topics_count = subscription.topics_count,
     };
     consumer.topics = names_sort(arena, subscription.topics, &consumer.topics_count);
-    struct member facts = *old;
+    struct member_facts facts = member_facts_of(old);
     facts.late_ms = 0;
     facts.assignment = SPAN_NULL;
     facts.consumer = &consumer;
-    struct member *member = member_new(&facts, next->id, editions->current);
+    struct member *member = member_new(editions, next, &facts);
     consumer_add_member(editions, next, member);
     int32_t count;
     struct held_run *held = find_partitions(state, assignment.assigned_partitions,

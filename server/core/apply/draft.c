@@ -74,7 +74,7 @@ bool draft_begin(struct draft *draft, struct state *state, struct group *group, 
     return true;
 }
 
-void draft_blame(struct draft *draft, const struct member *member)
+void draft_blame(struct draft *draft, const struct member_facts *member)
 {
     struct rebalance *rebalance = &draft->rebalance;
     rebalance->member_id = draft_text(draft, member->member_id);
@@ -146,7 +146,8 @@ struct span draft_text(struct draft *draft, struct span text)
 
 struct span draft_name(struct draft *draft, const struct member *member)
 {
-    return draft_text(draft, member->instance_id.len > 0 ? member->instance_id : member->member_id);
+    return draft_text(
+        draft, member_instance_id(member).len > 0 ? member_instance_id(member) : member->member_id);
 }
 
 /* Null in a numbered topic. The name is copied, because the number may get another one. */

@@ -19,7 +19,7 @@ bool draft_resume(struct draft *draft, struct state *state, struct group *group)
  * inherits the partitions that are between two owners. */
 bool draft_begin(struct draft *draft, struct state *state, struct group *group, int8_t cause);
 /* Names the member as the cause. */
-void draft_blame(struct draft *draft, const struct member *member);
+void draft_blame(struct draft *draft, const struct member_facts *member);
 /* Notes that the rebalance has come so far now. */
 void draft_advance(struct draft *draft, enum rebalance_progress progress);
 /* Stores the rebalance, and ends the draft. */

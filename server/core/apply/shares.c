@@ -28,7 +28,7 @@ static struct rebalance_share *list_shares(struct draft *draft)
     size_t bytes = 0;
     for (int32_t i = 0; i < group->members_count && bytes <= TIMELINE_SHARES_BYTES; i++) {
         shares[i].member = draft_name(draft, group->members[i]);
-        shares[i].assignment = group->members[i]->assignment;
+        shares[i].assignment = member_assignment(group->members[i]);
         bytes += shares[i].member.len + shares[i].assignment.len;
     }
     return bytes <= TIMELINE_SHARES_BYTES ? shares : NULL;

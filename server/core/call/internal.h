@@ -22,8 +22,11 @@ struct live_groups {
     struct live_group *first;
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
-    int64_t looked; /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
-    int64_t named;  /* the same for names of topics: LIMIT_SLICE_NAMES */
+    int64_t looked;      /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
+    int64_t named;       /* the same for names of topics: LIMIT_SLICE_NAMES */
+    int64_t seated;      /* members whose rest it has begun or ended: LIMIT_SLICE_MEMBERS */
+    struct rest **rests; /* live/rest.h; group_slot.rest is the place in it + 1 */
+    int32_t rests_count;
 };
 
 /* Groups whose census takes much memory have it one after the other (consumer/census.h). */

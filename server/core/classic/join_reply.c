@@ -119,7 +119,7 @@ static const void *make_for_leader(struct coordinator *c, struct call *call)
         const struct member *member = group->members[i];
         struct join_group_response_member *listed = &response->members[i];
         listed->member_id = arena_copy(call->arena, member->member_id);
-        listed->group_instance_id = arena_copy(call->arena, member->instance_id);
+        listed->group_instance_id = arena_copy(call->arena, member_instance_id(member));
         listed->metadata = arena_copy(call->arena, group_member_metadata(group, member));
         if (pace_step(call->pace, member->bytes)) {
             group = find_unchanged(c, awaited->group, awaited->generation);

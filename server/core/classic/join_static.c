@@ -48,7 +48,7 @@ static struct seat *reseat(struct coordinator *c,
     if (seat == NULL) { /* else the live group was made from these facts */
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
         seat->has_synced = has_synced;
-        brake_note_join(c, seat, member->client_host);
+        brake_note_join(c, seat, member_client_host(member));
     }
     seat->member = member->id;
     seat_touch(c, seat, member->session_timeout_ms);
@@ -116,8 +116,9 @@ static void answer_replaced(struct coordinator *c,
     effects_log(&c->effects, EFFECT_INFO,
                 "member_replaced group=%s instance=%s member=%s old=%s client_id=%s",
                 effect_text(&c->effects, slot->facts->name),
-                effect_text(&c->effects, member->instance_id), effect_text(&c->effects, new_id),
-                effect_text(&c->effects, old_id), effect_text(&c->effects, member->client_id));
+                effect_text(&c->effects, member_instance_id(member)),
+                effect_text(&c->effects, new_id), effect_text(&c->effects, old_id),
+                effect_text(&c->effects, member_client_id(member)));
     c->counters.static_replacements++;
     struct seat *seat = reseat(c, slot, old_id, member, replacement->has_same_names);
     struct live_group *live = seat->live;

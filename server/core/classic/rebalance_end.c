@@ -287,7 +287,7 @@ static bool wait_for_static(struct coordinator *c, struct live_group *live, stru
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
         const struct member *member =
             seat->kind == SEAT_MEMBER ? group_member_by_id(live->slot->facts, seat->member) : NULL;
-        if (member != NULL && span_is_null(member->instance_id)) {
+        if (member != NULL && span_is_null(member_instance_id(member))) {
             c->counters.joins_expired++;
             seat_flag(c, seat, CAUSE_REJOIN);
         }

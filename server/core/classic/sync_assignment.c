@@ -19,7 +19,7 @@ void sync_assignment_tell(struct coordinator *c,
     struct sync_group_response *response = reply_new(call, sync_group_response_schema());
     response->protocol_type = group->protocol_type;
     response->protocol_name = group->protocol_name;
-    response->assignment = member->assignment;
+    response->assignment = member_assignment(member);
     reply_send(c, call, response);
 }
 

@@ -288,7 +288,7 @@ static void seat_put(struct coordinator *c,
     bool is_new = seat == NULL;
     if (is_new) {
         seat = seat_add(live, member->member_id, SEAT_MEMBER);
-        brake_note_join(c, seat, member->client_host);
+        brake_note_join(c, seat, member_client_host(member));
     }
     if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {
         seat_unflag(seat); /* its join has given up everything in time; only the record was late */

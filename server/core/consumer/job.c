@@ -166,7 +166,7 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
         const struct member *member = group->members[at];
         job->members[at] = member->id;
         members[at].member_id = arena_copy(&job->arena, member->member_id);
-        members[at].instance_id = arena_copy(&job->arena, member->instance_id);
+        members[at].instance_id = arena_copy(&job->arena, member_instance_id(member));
         members[at].capacity = job_capacity(member);
         members[at].subscription = job->subscriptions->class_of[at];
         struct runs target = consumer_target_of(group, member);

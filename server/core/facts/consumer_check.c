@@ -25,8 +25,8 @@ static void check_subscription(const struct group *group, const struct member *m
     }
     ensure(span_is_null(consumer->regex) || consumer->regex.len > 0);
     ensure(span_is_null(consumer->regex) || consumer_pattern(group, consumer->regex) != NULL);
-    ensure(consumer->is_classic || member->protocols_count == 0);
-    ensure(span_is_null(member->assignment));
+    ensure(consumer->is_classic || member->protocols->count == 0);
+    ensure(span_is_null(member_assignment(member)));
 }
 
 /* Each partition has one place in the owners. So if two members held a partition, one of them would

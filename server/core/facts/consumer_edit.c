@@ -163,7 +163,8 @@ static struct member *edit_member(struct editions *editions,
     if (!editions_holds(editions, member->made)) {
         return (struct member *)(uintptr_t)member;
     }
-    struct member *copy = member_new(member, group->id, editions->current);
+    struct member_facts facts = member_facts_of(member);
+    struct member *copy = member_new(editions, group, &facts);
     group_replace_member(editions, group, member, copy);
     return copy;
 }
@@ -217,14 +218,14 @@ static void keep_step(struct consumer_member *next, const struct consumer_member
 void consumer_replace_member(struct editions *editions,
                              struct group *group,
                              const struct member *old,
-                             const struct member *facts,
+                             const struct member_facts *facts,
                              bool is_reborn)
 {
     struct consumer_member next = *facts->consumer;
-    struct member whole = *facts;
+    struct member_facts whole = *facts;
     const struct consumer_holding *held = old->consumer->holding;
     bool is_same = span_equal(facts->member_id, old->member_id);
-    if (is_reborn || !is_same || !span_equal(facts->instance_id, old->instance_id)) {
+    if (is_reborn || !is_same || !span_equal(facts->instance_id, member_instance_id(old))) {
         owners_change_note(group, consumer_lists(old), (struct held_lists){0});
     }
     account(group, old, -1);
@@ -238,7 +239,7 @@ void consumer_replace_member(struct editions *editions,
     next.staged = old->consumer->staged;
     whole.consumer = &next;
     whole.place = old->place;
-    struct member *member = member_new(&whole, group->id, editions->current);
+    struct member *member = member_new(editions, group, &whole);
     consumer_use_pattern(editions, group, member->consumer->regex);
     consumer_leave_pattern(editions, group, old->consumer->regex);
     combinations_use(&group->consumer->combinations, member->consumer);
@@ -254,7 +255,7 @@ void consumer_dismiss_member(struct editions *editions,
                              struct group *group,
                              const struct member *old)
 {
-    struct member facts = *old;
+    struct member_facts facts = member_facts_of(old);
     facts.instance_id = SPAN_NULL;
     facts.protocols_count = 0;
     facts.consumer =

@@ -36,7 +36,7 @@ void consumer_add_member(struct editions *editions, struct group *group, struct 
 void consumer_replace_member(struct editions *editions,
                              struct group *group,
                              const struct member *old,
-                             const struct member *facts,
+                             const struct member_facts *facts,
                              bool is_reborn);
 /* Makes the member CONSUMER_DISMISSED. */
 void consumer_dismiss_member(struct editions *editions,

@@ -6,7 +6,7 @@
  *   group.protocol_type      "consumer"; protocol_name is null
  *   group.has_assignment, is_changed, leader, pending   false, false, 0, none
  *   member.consumer          not NULL, whichever protocol the member speaks
- *   member.assignment        null
+ *   member_assignment()      null
  *   member.protocols         those of a member that speaks the classic protocol; otherwise none
  *
  * A member epoch is never above the assignment epoch, and that is never above the group epoch. None

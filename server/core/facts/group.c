@@ -20,8 +20,8 @@ enum group_phase group_phase(const struct group *group)
 
 bool group_member_supports(const struct member *member, struct span protocol_name)
 {
-    for (int32_t i = 0; !span_is_null(protocol_name) && i < member->protocols_count; i++) {
-        if (span_compare(member->protocols[i].name, protocol_name) == 0) {
+    for (int32_t i = 0; !span_is_null(protocol_name) && i < member->protocols->count; i++) {
+        if (span_compare(member->protocols->at[i].name, protocol_name) == 0) {
             return true;
         }
     }
@@ -30,9 +30,9 @@ bool group_member_supports(const struct member *member, struct span protocol_nam
 
 struct span group_member_metadata(const struct group *group, const struct member *member)
 {
-    for (int32_t i = 0; i < member->protocols_count; i++) {
-        if (span_equal(member->protocols[i].name, group->protocol_name)) {
-            return member->protocols[i].metadata;
+    for (int32_t i = 0; i < member->protocols->count; i++) {
+        if (span_equal(member->protocols->at[i].name, group->protocol_name)) {
+            return member->protocols->at[i].metadata;
         }
     }
     return SPAN_EMPTY;
@@ -47,12 +47,12 @@ static void check_members(const struct group *group)
         const struct member *member = group->members[i];
         ensure(member->id != 0 && !span_is_empty(member->member_id));
         ensure(i == 0 || member->place > group->members[i - 1]->place);
-        ensure(span_is_null(member->assignment) != group->has_assignment);
+        ensure(span_is_null(member_assignment(member)) != group->has_assignment);
         ensure((member->consumer != NULL) == (group->consumer != NULL));
         ensure(group_member_by_id(group, member->id) == member);
         ensure(group_find_member(group, member->member_id) == member);
-        ensure(span_is_null(member->instance_id) ||
-               group_member_by_instance(group, member->instance_id) == member);
+        ensure(span_is_null(member_instance_id(member)) ||
+               group_member_by_instance(group, member_instance_id(member)) == member);
         ensure(group_pending(group, member->member_id) == NULL);
         ensure(member->hash == member_hash(member, group->id));
         has_leader = has_leader || member->id == group->leader;

@@ -24,36 +24,9 @@
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/group_move.h"
 #include "server/core/facts/group_shards.h"
+#include "server/core/facts/member.h"
 #include "server/core/facts/offsets.h"
 #include "server/core/records/record.h"
-
-/* A member with its texts is one allocation. Its assignment, which comes later, is another. */
-struct member {
-    uint64_t id;             /* a number that is never used again, R7 (interned ids) */
-    struct span member_id;   /* the id that the client knows */
-    struct span instance_id; /* null: a dynamic member */
-    struct span client_id;
-    struct span client_host;
-    int32_t session_timeout_ms;
-    int32_t rebalance_timeout_ms;
-    /* Its first JoinGroup (v0 to v3) had no id, R3 (unlearned member ids). */
-    bool joined_without_id;
-    /* How long a rebalance has waited for it in this generation, under all leaders together. */
-    uint32_t late_ms;
-    /* In the member's order of preference, R2 (whole generation record). */
-    struct record_member_protocol *protocols;
-    int32_t protocols_count;
-    uint32_t place; /* ascends in the order of the members, with gaps where members have left */
-    /* null: there is none yet; empty: the leader gave nothing to this member. */
-    struct span assignment;
-    struct consumer_member *consumer; /* NULL in classic groups */
-
-    /* Bookkeeping. */
-    uint64_t hash;
-    uint64_t head_hash; /* [hash] as far as it is known before the assignment */
-    uint32_t bytes;     /* of both allocations */
-    uint32_t made;      /* in which edition (copy on write) */
-};
 
 /* A member id that was handed out with MEMBER_ID_REQUIRED, and has not joined yet. */
 struct pending_member {
@@ -114,10 +87,10 @@ struct live_group;
 /* Leads to a group's newest facts. It stays at its address until the group is deleted. */
 struct group_slot {
     const struct group *facts;
-    /* What only the leader knows of the group (live/live.h); NULL: nothing. The facts never look
-     * at it. */
-    struct live_group *live;
-    uint32_t place; /* of the facts on the shelf that snapshots read */
+    /* What only the leader knows of the group. The facts never look at these two. */
+    struct live_group *live; /* live/live.h; NULL: there is none */
+    uint32_t rest;           /* live/rest.h; 0: there is none */
+    uint32_t place;          /* of the facts on the shelf that snapshots read */
 };
 
 enum group_phase { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE };

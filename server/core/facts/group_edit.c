@@ -70,10 +70,10 @@ void group_replace_member(struct editions *editions,
 
 void group_assign_member(struct group *group, struct member *member, struct member_share share)
 {
-    ensure(span_is_null(member->assignment));
+    ensure(span_is_null(member_assignment(member)));
     count_member(group, member, -1);
-    member->assignment = share.assignment;
-    member->bytes += (uint32_t)share.assignment.len;
+    member->assigned = share.assignment;
+    member->bytes += share.assignment->len;
     member->hash = share.hash;
     count_member(group, member, 1);
 }

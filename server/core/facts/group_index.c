@@ -37,8 +37,8 @@ static void put_member(struct group_index *index, struct member *member)
     table_reserve(&index->by_id, index->by_member_id.count + 1);
     put_id(index, member);
     table_put(&index->by_member_id, key_hash(member->member_id), member);
-    if (!span_is_null(member->instance_id)) {
-        table_put(&index->by_instance_id, key_hash(member->instance_id), member);
+    if (!span_is_null(member_instance_id(member))) {
+        table_put(&index->by_instance_id, key_hash(member_instance_id(member)), member);
     }
 }
 
@@ -78,8 +78,8 @@ void group_index_remove_member(struct group *group, const struct member *member)
     }
     table_remove(&index->by_id, key_hash_id(member->id), member);
     table_remove(&index->by_member_id, key_hash(member->member_id), member);
-    if (!span_is_null(member->instance_id)) {
-        table_remove(&index->by_instance_id, key_hash(member->instance_id), member);
+    if (!span_is_null(member_instance_id(member))) {
+        table_remove(&index->by_instance_id, key_hash(member_instance_id(member)), member);
     }
 }
 
@@ -142,14 +142,18 @@ static bool has_id(const void *item, const void *key)
     return ((const struct member *)item)->id == *(const uint64_t *)key;
 }
 
-static bool has_member_id(const void *item, const void *key)
+/* Member ids are never empty. Those of a group mostly begin alike, and end in a random byte. */
+static inline bool has_member_id(const void *item, const void *key)
 {
-    return span_equal(((const struct member *)item)->member_id, *(const struct span *)key);
+    struct span id = ((const struct member *)item)->member_id;
+    struct span wanted = *(const struct span *)key;
+    return id.len == wanted.len && id.data[id.len - 1] == wanted.data[id.len - 1] &&
+           span_equal(id, wanted);
 }
 
 static bool has_instance_id(const void *item, const void *key)
 {
-    return span_equal(((const struct member *)item)->instance_id, *(const struct span *)key);
+    return span_equal(member_instance_id(item), *(const struct span *)key);
 }
 
 static const struct member *search(const struct group *group,

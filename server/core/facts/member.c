@@ -1,43 +1,30 @@
 /* What a snapshot may read of a member never changes. A change makes a new member, R17 (frozen
  * snapshots). */
-#include <stdlib.h>
-
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
-static size_t size_of(const struct member *member)
+struct member_facts member_facts_of(const struct member *member)
 {
-    size_t size = sizeof *member + (size_t)member->protocols_count * sizeof *member->protocols;
-    size += member->member_id.len + member->instance_id.len + member->client_id.len;
-    size += member->client_host.len;
-    for (int32_t i = 0; i < member->protocols_count; i++) {
-        size += member->protocols[i].name.len + member->protocols[i].metadata.len;
-    }
-    const struct consumer_member *consumer = member->consumer;
-    if (consumer != NULL) {
-        size += sizeof *consumer + (size_t)consumer->topics_count * sizeof *consumer->topics;
-        size += consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len;
-        size += consumer->worker.address.len;
-        for (int32_t i = 0; i < consumer->topics_count; i++) {
-            size += consumer->topics[i].len;
-        }
-    }
-    return size;
+    return (struct member_facts){
+        .id = member->id,
+        .member_id = member->member_id,
+        .instance_id = member_instance_id(member),
+        .client_id = member_client_id(member),
+        .client_host = member_client_host(member),
+        .session_timeout_ms = member->session_timeout_ms,
+        .rebalance_timeout_ms = member->rebalance_timeout_ms,
+        .joined_without_id = member->joined_without_id,
+        .late_ms = member->late_ms,
+        .protocols = member->protocols->at,
+        .protocols_count = member->protocols->count,
+        .place = member->place,
+        .assignment = member_assignment(member),
+        .consumer = member->consumer,
+    };
 }
 
-/* Copies the span's bytes to [*at], and lets the span point there. Null stays null. */
-static void move_span(struct span *span, uint8_t **at)
-{
-    if (span_is_null(*span)) {
-        return;
-    }
-    if (span->len > 0) {
-        memcpy(*at, span->data, span->len);
-    }
-    *span = span_of(*at, span->len);
-    *at += span->len;
-}
+/* ---- Hashes ---- */
 
 /* Hashes the subscription. The member's epoch and partitions have hashes of their own
  * (consumer_edit.c). */
@@ -66,16 +53,16 @@ static uint64_t hash_head(const struct member *member, uint64_t group)
     hash = hash_word(hash, member->id);
     hash = hash_word(hash, member->place);
     hash = hash_span(hash, member->member_id);
-    hash = hash_span(hash, member->instance_id);
-    hash = hash_span(hash, member->client_id);
-    hash = hash_span(hash, member->client_host);
+    hash = hash_span(hash, member_instance_id(member));
+    hash = hash_span(hash, member_client_id(member));
+    hash = hash_span(hash, member_client_host(member));
     hash = hash_word(hash, (uint64_t)(uint32_t)member->session_timeout_ms << 32 |
                                (uint32_t)member->rebalance_timeout_ms);
     hash = hash_word(hash, (uint64_t)member->late_ms << 1 | member->joined_without_id);
-    hash = hash_word(hash, (uint64_t)member->protocols_count);
-    for (int32_t i = 0; i < member->protocols_count; i++) {
-        hash = hash_span(hash, member->protocols[i].name);
-        hash = hash_span(hash, member->protocols[i].metadata);
+    hash = hash_word(hash, (uint64_t)member->protocols->count);
+    for (int32_t i = 0; i < member->protocols->count; i++) {
+        hash = hash_span(hash, member->protocols->at[i].name);
+        hash = hash_span(hash, member->protocols->at[i].metadata);
     }
     return hash;
 }
@@ -88,101 +75,119 @@ static uint64_t hash_rest(uint64_t head, const struct member *member, struct spa
 
 uint64_t member_hash(const struct member *member, uint64_t group)
 {
-    return hash_rest(hash_head(member, group), member, member->assignment);
+    return hash_rest(hash_head(member, group), member, member_assignment(member));
 }
 
 void member_rehash(struct member *member, uint64_t group)
 {
     member->head_hash = hash_head(member, group);
-    member->hash = hash_rest(member->head_hash, member, member->assignment);
+    member->hash = hash_rest(member->head_hash, member, member_assignment(member));
 }
 
-static struct span copy_assignment(struct span from)
+/* ---- Life ---- */
+
+static size_t consumer_bytes(const struct consumer_member *consumer)
 {
-    if (from.len == 0) {
-        return span_is_null(from) ? SPAN_NULL : SPAN_EMPTY;
+    if (consumer == NULL) {
+        return 0;
     }
-    return span_of(memory_copy(from.data, from.len), from.len);
-}
-
-static void *memory_of(struct span assignment)
-{
-    return assignment.len == 0 ? NULL : (void *)(uintptr_t)assignment.data;
-}
-
-/* Copies the part for server-assigned groups, if there is one, to the place behind the member.
- * Returns the place behind that. */
-static uint8_t *take_consumer(struct member *member, const struct consumer_member *from)
-{
-    if (from == NULL) {
-        return (uint8_t *)(member + 1);
+    size_t size = sizeof *consumer + (size_t)consumer->topics_count * sizeof *consumer->topics;
+    size += consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len;
+    size += consumer->worker.address.len;
+    for (int32_t i = 0; i < consumer->topics_count; i++) {
+        size += consumer->topics[i].len;
     }
-    struct consumer_member *consumer = (struct consumer_member *)(void *)(member + 1);
+    return size;
+}
+
+/* Copies the part for server-assigned groups to [*at], which moves on. */
+static struct consumer_member *put_consumer(uint8_t **at, const struct consumer_member *from)
+{
+    struct consumer_member *consumer = (struct consumer_member *)(void *)*at;
     *consumer = *from;
     consumer->topics = (struct span *)(void *)(consumer + 1);
+    *at = (uint8_t *)(consumer->topics + from->topics_count);
+    consumer->rack_id = memory_put(at, from->rack_id);
+    consumer->regex = memory_put(at, from->regex);
+    consumer->server_assignor = memory_put(at, from->server_assignor);
+    consumer->worker.address = memory_put(at, from->worker.address);
     for (int32_t i = 0; i < from->topics_count; i++) {
-        consumer->topics[i] = from->topics[i];
+        consumer->topics[i] = memory_put(at, from->topics[i]);
     }
-    member->consumer = consumer;
-    return (uint8_t *)(consumer->topics + from->topics_count);
+    return consumer;
 }
 
-static void move_consumer(struct consumer_member *consumer, uint8_t **at)
+/* No string of a record or a snapshot is longer than RPC_STRING_BYTES_MAX. */
+static uint16_t len_of(struct span text)
 {
-    move_span(&consumer->rack_id, at);
-    move_span(&consumer->regex, at);
-    move_span(&consumer->server_assignor, at);
-    move_span(&consumer->worker.address, at);
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        move_span(&consumer->topics[i], at);
-    }
+    ensure(text.len <= UINT16_MAX);
+    return (uint16_t)text.len;
 }
 
-struct member *member_new(const struct member *from, uint64_t group, uint32_t made)
+static bool begins_with(struct span text, struct span head)
 {
-    size_t size = size_of(from);
-    ensure(size + from->assignment.len <= UINT32_MAX);
-    struct member *member = malloc(size);
-    ensure(member != NULL);
-    *member = *from;
-    member->protocols =
-        (struct record_member_protocol *)(void *)take_consumer(member, from->consumer);
-    uint8_t *at = (uint8_t *)(member->protocols + from->protocols_count);
-    for (int32_t i = 0; i < from->protocols_count; i++) {
-        member->protocols[i] = from->protocols[i];
-        move_span(&member->protocols[i].name, &at);
-        move_span(&member->protocols[i].metadata, &at);
-    }
-    move_span(&member->member_id, &at);
-    move_span(&member->instance_id, &at);
-    move_span(&member->client_id, &at);
-    move_span(&member->client_host, &at);
-    member->assignment = copy_assignment(from->assignment);
-    if (member->consumer != NULL) {
-        move_consumer(member->consumer, &at);
-    }
-    ensure((size_t)(at - (uint8_t *)member) == size);
-    member->bytes = (uint32_t)(size + from->assignment.len);
-    member->made = made;
-    member_rehash(member, group);
+    return head.len <= text.len && span_equal(span_of(text.data, head.len), head);
+}
+
+struct member *member_new(const struct editions *editions,
+                          const struct group *group,
+                          const struct member_facts *from)
+{
+    bool is_named_by_client = begins_with(from->member_id, from->client_id);
+    struct span client_id = is_named_by_client ? SPAN_EMPTY : from->client_id;
+    size_t more = consumer_bytes(from->consumer) + from->member_id.len + from->instance_id.len +
+                  from->client_host.len;
+    size_t bytes = MEMBER_BYTES + more + from->client_id.len + member_protocols_bytes(from) +
+                   from->assignment.len;
+    ensure(bytes <= UINT32_MAX);
+    int32_t count = group->members_count;
+    struct member *member = memory_resize(NULL, sizeof *member + more + client_id.len);
+    *member = (struct member){
+        .id = from->id,
+        .session_timeout_ms = from->session_timeout_ms,
+        .rebalance_timeout_ms = from->rebalance_timeout_ms,
+        .late_ms = from->late_ms,
+        .place = from->place,
+        .protocols =
+            member_protocols_hold(editions, from, count == 0 ? NULL : group->members[count - 1]),
+        .joined_without_id = from->joined_without_id,
+        .is_static = !span_is_null(from->instance_id),
+        .is_named_by_client = is_named_by_client,
+        .instance_id_len = len_of(from->instance_id),
+        .client_host_len = len_of(from->client_host),
+        .client_id_len = len_of(from->client_id),
+        .assigned = blob_new(editions, from->assignment),
+        .bytes = (uint32_t)bytes,
+        .made = editions->current,
+    };
+    uint8_t *at = (uint8_t *)(member + 1);
+    member->consumer = from->consumer == NULL ? NULL : put_consumer(&at, from->consumer);
+    member->member_id = memory_put(&at, from->member_id);
+    memory_put(&at, from->instance_id);
+    memory_put(&at, from->client_host);
+    memory_put(&at, client_id);
+    member_rehash(member, group->id);
     return member;
 }
 
 void member_drop(struct editions *editions, struct member *member)
 {
     if (member != NULL) {
-        editions_drop(editions, memory_of(member->assignment), member->made);
+        member_protocols_release(editions, member->protocols);
+        blob_drop(editions, member->assigned);
         editions_drop(editions, member, member->made);
     }
 }
 
-struct member_share member_share_new(const struct member *member, struct span assignment)
+struct member_share member_share_new(const struct editions *editions,
+                                     const struct member *member,
+                                     struct span assignment)
 {
-    return (struct member_share){copy_assignment(assignment),
+    return (struct member_share){blob_new(editions, assignment),
                                  hash_rest(member->head_hash, member, assignment)};
 }
 
 void member_share_free(struct member_share share)
 {
-    free(memory_of(share.assignment));
+    blob_drop(&(struct editions){0}, share.assignment); /* no snapshot has seen it */
 }

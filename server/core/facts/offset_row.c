@@ -1,22 +1,42 @@
-/* What offset_row.rest holds. Most rows have neither metadata, a time of expiry nor another
- * keeper than Roster. Then it is the row's version, shifted left by one, with the lowest bit set.
- * Otherwise it is the address of a struct annex, which is even. */
+/* What offset_row.stamp and offset_row.rest hold. Most rows have neither metadata, a time of expiry
+ * nor another keeper than Roster, and their numbers are of the usual size. Such a row is plain:
+ * [stamp] is the time of the commit, and [rest] has, from its highest bit down, the version, the
+ * leader epoch + 1, and a set bit. In all other rows [rest] is the address of a struct annex, which
+ * is even. */
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
+
+enum { EPOCH_BITS = 16, EPOCH_MASK = (1 << EPOCH_BITS) - 1, VERSION_SHIFT = EPOCH_BITS + 1 };
 
 /* It never changes, so versions of a group share it. */
 struct annex {
     uint64_t version;
+    int64_t commit_ms;
     int64_t expire_ms; /* Rows of transactions have none, and keep their series here. */
-    uint32_t made;     /* in which edition (copy on write) */
+    int32_t leader_epoch;
+    uint32_t made; /* in which edition (copy on write) */
     uint32_t len : 30;
     uint32_t keeper : 2;
     uint8_t metadata[];
 };
 
+_Static_assert(sizeof(struct offset_row) == 32, "partition and stamp share a word");
+
 static struct annex *annex_of(const struct offset_row *row)
 {
     return (row->rest & 1) != 0 ? NULL : (struct annex *)(uintptr_t)row->rest;
+}
+
+int32_t offset_row_leader_epoch(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL ? (int32_t)(row->rest >> 1 & EPOCH_MASK) - 1 : annex->leader_epoch;
+}
+
+int64_t offset_row_commit_ms(const struct offset_row *row)
+{
+    const struct annex *annex = annex_of(row);
+    return annex == NULL ? (int64_t)row->stamp : annex->commit_ms;
 }
 
 enum offset_keeper offset_row_keeper(const struct offset_row *row)
@@ -46,32 +66,47 @@ uint64_t offset_row_series(const struct offset_row *row)
 uint64_t offset_row_version(const struct offset_row *row)
 {
     const struct annex *annex = annex_of(row);
-    return annex == NULL ? row->rest >> 1 : annex->version;
+    return annex == NULL ? row->rest >> VERSION_SHIFT : annex->version;
+}
+
+static bool is_plain(const struct offset_value *value)
+{
+    return value->metadata.len == 0 && value->expire_ms == -1 && value->keeper == KEEPER_ROSTER &&
+           value->version >> (64 - VERSION_SHIFT) == 0 &&
+           (uint64_t)value->commit_ms >> OFFSET_STAMP_BITS == 0 &&
+           (uint32_t)value->leader_epoch + 1 <= EPOCH_MASK;
+}
+
+static struct annex *annex_new(const struct editions *editions, const struct offset_value *value)
+{
+    size_t len = value->metadata.len;
+    struct annex *annex = memory_resize(NULL, sizeof *annex + len);
+    *annex = (struct annex){
+        .version = value->version,
+        .commit_ms = value->commit_ms,
+        .expire_ms = value->keeper == KEEPER_ROSTER ? value->expire_ms : (int64_t)value->series,
+        .leader_epoch = value->leader_epoch,
+        .made = editions->current,
+        .len = (uint32_t)len & 0x3fffffff,
+        .keeper = value->keeper & 3,
+    };
+    if (len > 0) {
+        memcpy(annex->metadata, value->metadata.data, len);
+    }
+    return annex;
 }
 
 void offset_row_set(const struct editions *editions,
                     struct offset_row *row,
                     const struct offset_value *value)
 {
-    size_t len = value->metadata.len;
-    row->leader_epoch = value->leader_epoch;
     row->offset = value->offset;
-    row->commit_ms = value->commit_ms;
-    if (len == 0 && value->expire_ms == -1 && value->version <= INT64_MAX &&
-        value->keeper == KEEPER_ROSTER) {
-        row->rest = value->version << 1 | 1;
-        return;
+    if (is_plain(value)) {
+        row->stamp = (uint64_t)value->commit_ms & ((UINT64_C(1) << OFFSET_STAMP_BITS) - 1);
+        row->rest = value->version << VERSION_SHIFT | (uint64_t)(value->leader_epoch + 1) << 1 | 1;
+    } else {
+        row->rest = (uintptr_t)annex_new(editions, value);
     }
-    struct annex *annex = memory_resize(NULL, sizeof *annex + len);
-    *annex = (struct annex){value->version, value->expire_ms, editions->current,
-                            (uint32_t)len & 0x3fffffff, value->keeper & 3};
-    if (value->keeper != KEEPER_ROSTER) {
-        annex->expire_ms = (int64_t)value->series;
-    }
-    if (len > 0) {
-        memcpy(annex->metadata, value->metadata.data, len);
-    }
-    row->rest = (uintptr_t)annex;
 }
 
 void offset_row_drop(struct editions *editions, const struct offset_row *row)
@@ -84,12 +119,13 @@ void offset_row_drop(struct editions *editions, const struct offset_row *row)
 
 uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
 {
+    uint64_t partition = (uint32_t)row->partition;
     uint64_t hash = hash_begin(1);
     hash = hash_word(hash, group);
     hash = hash_word(hash, row->topic);
-    hash = hash_word(hash, (uint64_t)(uint32_t)row->partition << 32 | (uint32_t)row->leader_epoch);
+    hash = hash_word(hash, partition << 32 | (uint32_t)offset_row_leader_epoch(row));
     hash = hash_word(hash, (uint64_t)row->offset);
-    hash = hash_word(hash, (uint64_t)row->commit_ms);
+    hash = hash_word(hash, (uint64_t)offset_row_commit_ms(row));
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
     hash = hash_word(hash, offset_row_version(row));
     /* hash_span() makes the same of empty metadata. */

@@ -1,5 +1,5 @@
 /* The committed offsets of one group, by topic and partition. The rows are numbered without gaps.
- * If there are more than a few, an index finds them. A row takes 40 bytes. Metadata and a time of
+ * If there are more than a few, an index finds them. A row takes 32 bytes. Metadata and a time of
  * expiry, which most rows lack, stand in an allocation of their own. */
 #ifndef SERVER_CORE_FACTS_OFFSETS_H
 #define SERVER_CORE_FACTS_OFFSETS_H
@@ -10,13 +10,15 @@
 
 #include "rpc/span.h"
 
+enum { OFFSET_PARTITION_BITS = 20, OFFSET_STAMP_BITS = 64 - OFFSET_PARTITION_BITS };
+
 struct offset_row {
     uint64_t topic; /* topic.id; a topic that is created anew has another one, and so no offsets */
-    int32_t partition;
-    int32_t leader_epoch; /* -1: none */
     int64_t offset;
-    int64_t commit_ms; /* time of the batch, or the one that OffsetCommit v1 named */
-    uint64_t rest;     /* the functions below read it (offset_row.c) */
+    uint32_t partition : OFFSET_PARTITION_BITS; /* below LIMIT_PARTITIONS */
+    /* The functions below read these two (offset_row.c). */
+    uint64_t stamp : OFFSET_STAMP_BITS;
+    uint64_t rest;
 };
 
 /* Who knows a partition's offset: R30 (transactions). */
@@ -32,6 +34,9 @@ enum { OFFSET_SERIES_BITS = 48 };
 /* 0: the row is KEEPER_ROSTER. */
 uint64_t offset_row_series(const struct offset_row *row);
 
+int32_t offset_row_leader_epoch(const struct offset_row *row); /* -1: none */
+/* The time of the batch, or the one that OffsetCommit v1 named. */
+int64_t offset_row_commit_ms(const struct offset_row *row);
 enum offset_keeper offset_row_keeper(const struct offset_row *row);
 struct span offset_row_metadata(const struct offset_row *row);
 /* When the row expires, if OffsetCommit v2 to v4 named a time; -1: after the retention time. */

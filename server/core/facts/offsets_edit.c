@@ -4,6 +4,10 @@
 #include "rpc/ensure.h"
 #include "server/core/facts/offsets_table.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/limits.h"
+
+enum { PARTITION_MAX = (1 << OFFSET_PARTITION_BITS) - 1 };
+_Static_assert((int)LIMIT_PARTITIONS <= PARTITION_MAX, "a row has room for each partition");
 
 /* How many pages [rows] rows need. */
 static int32_t count_pages(uint32_t rows)
@@ -82,7 +86,8 @@ struct offset_row *offsets_put(struct editions *editions,
         offsets_reserve(offsets, offsets->count);
     }
     struct offset_row *row = edit_row(editions, offsets, at);
-    *row = (struct offset_row){.topic = topic, .partition = partition};
+    ensure(partition >= 0 && partition <= PARTITION_MAX);
+    *row = (struct offset_row){.topic = topic, .partition = (uint32_t)partition & PARTITION_MAX};
     if (offsets->many == NULL && offsets->count > OFFSETS_SEARCHED_MAX) {
         offsets->many = memory_new(sizeof *offsets->many);
     }

@@ -114,15 +114,20 @@ uint64_t offset_row_hash(uint64_t group, const struct offset_row *row);
 
 /* ---- state_offsets.c: the caller edits a version of its own (state_edit_group()) ---- */
 
-/* Adds an offset, or replaces it. Returns the row that it has replaced, whose [rest] must not be
- * read any more; its topic is 0 if there was none.
- * Adds the change in number and weight to [more], which the caller gives to state_count_usage(). */
-struct offset_row state_put_offset(struct state *state,
-                                   struct group *group,
-                                   uint64_t topic,
-                                   int32_t partition,
-                                   const struct offset_value *value,
-                                   struct usage *more);
+struct offset_before {
+    bool was_there;
+    int64_t offset;
+    int64_t commit_ms;
+};
+
+/* Adds an offset, or replaces it, and returns what the partition had before. Adds the change in
+ * number and weight to [more], which the caller gives to state_count_usage(). */
+struct offset_before state_put_offset(struct state *state,
+                                      struct group *group,
+                                      uint64_t topic,
+                                      int32_t partition,
+                                      const struct offset_value *value,
+                                      struct usage *more);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
 /* Removes all offsets of a group that is about to be dropped, however many, in a moment. Their
  * memory is left to state_sweep_offsets(), which frees up to [most] rows. */
@@ -133,8 +138,10 @@ struct offsets_sums state_sum_offsets(const struct group *group);
 
 /* ---- member.c ---- */
 
-/* Makes a member with the facts of [from], whose spans may point anywhere. */
-struct member *member_new(const struct member *from, uint64_t group, uint32_t made);
+/* Makes a member for [group], and does not add it. */
+struct member *member_new(const struct editions *editions,
+                          const struct group *group,
+                          const struct member_facts *from);
 void member_drop(struct editions *editions, struct member *member); /* NULL is fine */
 uint64_t member_hash(const struct member *member, uint64_t group);
 /* Computes the member's hashes anew. */
@@ -142,11 +149,23 @@ void member_rehash(struct member *member, uint64_t group);
 
 /* A copy of an assignment that a member is to get, and the hash that it will have then. */
 struct member_share {
-    struct span assignment;
+    struct blob *assignment;
     uint64_t hash;
 };
-struct member_share member_share_new(const struct member *member, struct span assignment);
+struct member_share member_share_new(const struct editions *editions,
+                                     const struct member *member,
+                                     struct span assignment);
 void member_share_free(struct member_share share); /* A zeroed one is fine. */
+
+/* ---- member_protocols.c ---- */
+
+/* Returns the protocols of [neighbour], which may be NULL, if [facts] has the same; else a copy. */
+const struct member_protocols *member_protocols_hold(const struct editions *editions,
+                                                     const struct member_facts *facts,
+                                                     const struct member *neighbour);
+void member_protocols_release(struct editions *editions, const struct member_protocols *held);
+/* What they add to member.bytes. */
+size_t member_protocols_bytes(const struct member_facts *facts);
 
 /* ---- group_index.c ---- */
 

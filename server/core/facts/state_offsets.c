@@ -39,18 +39,18 @@ static inline int64_t count_row(struct state *state,
     return weight;
 }
 
-struct offset_row state_put_offset(struct state *state,
-                                   struct group *group,
-                                   uint64_t topic,
-                                   int32_t partition,
-                                   const struct offset_value *value,
-                                   struct usage *more)
+struct offset_before state_put_offset(struct state *state,
+                                      struct group *group,
+                                      uint64_t topic,
+                                      int32_t partition,
+                                      const struct offset_value *value,
+                                      struct usage *more)
 {
     struct offsets before = group->offsets;
     struct offset_row *row = offsets_put(&state->editions, &group->offsets, topic, partition);
-    struct offset_row old = {0};
+    struct offset_before old = {0};
     if (group->offsets.count == before.count) {
-        old = *row;
+        old = (struct offset_before){true, row->offset, offset_row_commit_ms(row)};
         more->stored_weight += count_row(state, group, row, -1);
         offset_row_drop(&state->editions, row);
     } else {

@@ -74,7 +74,7 @@ static struct row *add_row(struct state *state, uint64_t group, const struct reb
 {
     struct buf bytes = BUF_EMPTY;
     codec_encode(rebalance_schema(), 0, rebalance, &bytes);
-    struct row *row = memory_new(sizeof *row + bytes.len);
+    struct row *row = memory_new(offsetof(struct row, bytes) + bytes.len);
     row->id = rebalance->id;
     row->made = state->editions.current;
     row->len = (uint32_t)bytes.len;

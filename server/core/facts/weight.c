@@ -21,7 +21,7 @@ int64_t weight_of_holding(const struct consumer_holding *holding)
 /* What a member weighs beyond member.bytes, which has its structs and texts. */
 static int64_t surplus(bool is_consumer)
 {
-    size_t structs = sizeof(struct member) + (is_consumer ? sizeof(struct consumer_member) : 0);
+    size_t structs = MEMBER_BYTES + (is_consumer ? sizeof(struct consumer_member) : 0);
     return WEIGHT_MEMBER - (int64_t)structs;
 }
 
@@ -30,7 +30,8 @@ int64_t weight_of_member(const struct member *member)
     if (member == NULL) {
         return 0;
     }
-    return surplus(member->consumer != NULL) + member->bytes - (int64_t)member->assignment.len;
+    return surplus(member->consumer != NULL) + member->bytes -
+           (int64_t)member_assignment(member).len;
 }
 
 int64_t weight_of_record(const struct record_consumer_member *record)

@@ -17,7 +17,7 @@
 enum { MEMBER_CLASSIC = 0, MEMBER_CONSUMER = 1 };
 
 /* Roughly what each takes in the reply, without its texts. */
-enum { GROUP_BYTES = 64, MEMBER_BYTES = 64, TOPIC_BYTES = 32, PARTITION_BYTES = 4 };
+enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64, TOPIC_BYTES = 32, PARTITION_BYTES = 4 };
 
 static int32_t count_topics(const struct run_set *set)
 {
@@ -79,13 +79,13 @@ static void fill_member(struct reading *reading,
         run_set_push(&gets, arena, target.at[i]);
     }
     out->member_id = reading_copy(reading, member->member_id);
-    out->instance_id = reading_copy(reading, member->instance_id);
+    out->instance_id = reading_copy(reading, member_instance_id(member));
     out->rack_id = reading_copy(reading, consumer->rack_id);
     out->member_epoch = consumer->is_away               ? -2
                         : consumer_is_dismissed(member) ? -1
                                                         : consumer->epoch;
-    out->client_id = reading_copy(reading, member->client_id);
-    out->client_host = reading_copy(reading, member->client_host);
+    out->client_id = reading_copy(reading, member_client_id(member));
+    out->client_host = reading_copy(reading, member_client_host(member));
     out->subscribed_topic_names =
         arena_alloc_raw(arena, (size_t)consumer->topics_count * sizeof *consumer->topics);
     out->subscribed_topic_names_count = consumer->topics_count;
@@ -123,7 +123,7 @@ static void fill_group(struct reading *reading,
         codec_new_paced(reading->call->arena, consumer_group_describe_response_member_schema(),
                         count, reading->pace);
     for (int32_t i = 0; i < count && reading->bytes <= LIMIT_REPLY_BYTES &&
-                        (slot = reading_step(reading, MEMBER_BYTES)) != NULL;
+                        (slot = reading_step(reading, DESCRIBED_BYTES)) != NULL;
          i++) {
         fill_member(reading, slot->facts, i, &out->members[out->members_count++]);
     }

@@ -21,7 +21,7 @@
 #include "server/core/live/protocols.h"
 
 /* Roughly what each takes in the reply, without its texts. */
-enum { GROUP_BYTES = 64, MEMBER_BYTES = 64 };
+enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64 };
 
 /* Metadata belongs to the chosen protocol, so only a Stable group shows it. */
 static void fill_member(struct reading *reading,
@@ -31,14 +31,14 @@ static void fill_member(struct reading *reading,
                         struct describe_groups_response_member *out)
 {
     out->member_id = reading_copy(reading, member->member_id);
-    out->group_instance_id = reading_copy(reading, member->instance_id);
-    out->client_id = reading_copy(reading, member->client_id);
-    out->client_host = reading_copy(reading, member->client_host);
+    out->group_instance_id = reading_copy(reading, member_instance_id(member));
+    out->client_id = reading_copy(reading, member_client_id(member));
+    out->client_host = reading_copy(reading, member_client_host(member));
     if (is_stable) {
         out->member_metadata = reading_copy(reading, group_member_metadata(group, member));
     }
     if (group->has_assignment) {
-        out->member_assignment = reading_copy(reading, member->assignment);
+        out->member_assignment = reading_copy(reading, member_assignment(member));
     }
 }
 
@@ -59,7 +59,7 @@ static void add_candidates(struct reading *reading,
         member->group_instance_id = reading_copy(reading, join->group_instance_id);
         member->client_id = reading_copy(reading, seat->join->client_id);
         member->client_host = reading_copy(reading, seat->join->client_host);
-        reading->bytes += MEMBER_BYTES;
+        reading->bytes += DESCRIBED_BYTES;
         room--;
     }
 }
@@ -80,7 +80,7 @@ static void fill_group(struct reading *reading,
     out->members = codec_new_paced(reading->call->arena, describe_groups_response_member_schema(),
                                    out->members_count + candidates, reading->pace);
     for (int32_t i = 0;
-         i < out->members_count && (slot = reading_step(reading, MEMBER_BYTES)) != NULL; i++) {
+         i < out->members_count && (slot = reading_step(reading, DESCRIBED_BYTES)) != NULL; i++) {
         fill_member(reading, slot->facts, slot->facts->members[i], is_stable, &out->members[i]);
     }
     if (candidates > 0 && (slot = reading_step(reading, 0)) != NULL && slot->live != NULL) {

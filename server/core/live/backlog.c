@@ -49,7 +49,7 @@ static size_t answer_first(struct coordinator *c)
         c->backlog->first = bundle->next;
         free(bundle);
     }
-    return member == NULL ? 0 : member->assignment.len;
+    return member == NULL ? 0 : member_assignment(member).len;
 }
 
 static void answer_some(void *ctx, struct deadline *deadline)

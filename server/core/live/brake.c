@@ -39,7 +39,8 @@ static uint32_t key_of_address(struct span host)
 /* A static member gets a new member id with each start, but keeps its instance id. */
 static uint32_t key_of_member(const struct member *member)
 {
-    struct span id = span_is_null(member->instance_id) ? member->member_id : member->instance_id;
+    struct span id =
+        span_is_null(member_instance_id(member)) ? member->member_id : member_instance_id(member);
     return (uint32_t)hash_of_span(id) << 1;
 }
 

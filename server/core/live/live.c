@@ -10,6 +10,7 @@
 #include "server/core/live/gate.h"
 #include "server/core/live/kind.h"
 #include "server/core/live/leavers.h"
+#include "server/core/live/rest.h"
 #include "server/core/live/throttle.h"
 
 static const struct live_kind *kind_of(const struct coordinator *c, const struct live_group *live)
@@ -44,6 +45,7 @@ static struct live_group *live_new(struct coordinator *c, struct group_slot *slo
     deadline_init(&live->retry, retry_due);
     deadline_init(&live->pause, NULL);
     deadline_init(&live->grace, grace_due);
+    deadline_init(&live->rest_due, NULL);
     live->next = c->live.first;
     if (live->next != NULL) {
         live->next->link = &live->next;
@@ -72,6 +74,9 @@ struct live_group *live_of(struct coordinator *c, struct group_slot *slot)
         struct live_group *live = live_new(c, slot);
         add_seats(live);
         kind_of(c, live)->arm(c, live);
+        if (rest_is_on(slot)) {
+            rest_end(c, live);
+        }
         live_mark(c, live); /* the group may need a rebalance: R1 (state implies action) */
     }
     return slot->live;
@@ -91,8 +96,7 @@ static void unmark(struct coordinator *c, struct live_group *live)
     live->is_dirty = false;
 }
 
-/* All calls must have been answered. */
-static void live_free(struct coordinator *c, struct live_group *live)
+void live_free(struct coordinator *c, struct live_group *live)
 {
     ensure(live->waiting.count == 0 && live->leavers == NULL && live->leavers_proposed == NULL);
     if (kind_of(c, live)->free != NULL) {
@@ -112,6 +116,7 @@ static void live_free(struct coordinator *c, struct live_group *live)
     deadline_clear(&c->deadlines, &live->retry);
     deadline_clear(&c->deadlines, &live->pause);
     deadline_clear(&c->deadlines, &live->grace);
+    deadline_clear(&c->deadlines, &live->rest_due);
     table_close(&live->by_id);
     table_close(&live->by_instance);
     free(live->common);
@@ -127,12 +132,15 @@ static void live_free(struct coordinator *c, struct live_group *live)
     free(live);
 }
 
+bool live_is_quiet(const struct live_group *live)
+{
+    return live->gates == 0 && live->waiting.count == 0 && live->lane == NULL &&
+           live->pending_proposed == 0 && live->generation_tried <= live->slot->facts->generation;
+}
+
 static bool is_idle(const struct coordinator *c, const struct live_group *live)
 {
-    return live->seats == NULL && live->gates == 0 && live->waiting.count == 0 &&
-           live->lane == NULL && live->pending_proposed == 0 &&
-           live->generation_tried <= live->slot->facts->generation &&
-           kind_of(c, live)->is_idle(live);
+    return live->seats == NULL && live_is_quiet(live) && kind_of(c, live)->is_idle(live);
 }
 
 static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t error)
@@ -172,6 +180,7 @@ void live_drop_all(struct coordinator *c)
     while (c->live.first != NULL) {
         live_drop(c, c->live.first->slot, KAFKA_NOT_COORDINATOR);
     }
+    rest_drop_all(c);
 }
 
 void live_forget_lineup(struct live_group *live)
@@ -207,6 +216,7 @@ void live_turn(struct coordinator *c)
     }
     c->live.looked = 0;
     c->live.named = 0;
+    c->live.seated = 0;
     while (c->live.dirty != NULL) {
         struct live_group *live = c->live.dirty;
         unmark(c, live);
@@ -216,6 +226,8 @@ void live_turn(struct coordinator *c)
         }
         if (is_idle(c, live)) {
             live_free(c, live);
+        } else {
+            rest_consider(c, live);
         }
     }
 }
@@ -254,7 +266,7 @@ void live_log_in_use(struct coordinator *c, const struct group_slot *slot, const
         "delete_refused group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
         "hint=\"stop the members, or wait until their sessions have ended\"",
         effect_text(&c->effects, group->name), group->members_count, effect_text(&c->effects, user),
-        effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->client_host),
+        effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member_client_host(member)),
         effect_text(&c->effects, call->client_id), effect_text(&c->effects, call->client_host));
 }
 
@@ -263,6 +275,9 @@ bool live_waits_for_removal(struct coordinator *c,
                             const struct member *member,
                             struct call *call)
 {
+    if (rest_is_on(slot)) {
+        return false;
+    }
     struct live_group *live = live_of(c, slot);
     const struct seat *seat = seat_find(live, member->member_id);
     ensure(seat != NULL);

@@ -2,8 +2,9 @@
  * one), whose calls are parked, which deadlines run, and which decision is in flight.
  *
  * A live group is made when a call needs it or when a new leader looks at all groups, and goes when
- * the group has no members or when the node leads no more. Nothing in it is replicated: the next
- * leader derives from the facts what has to go on (R1, state implies action).
+ * the group has no members, when it comes to rest (rest.h), or when the node leads no more. Nothing
+ * in it is replicated: the next leader derives from the facts what has to go on (R1, state implies
+ * action).
  *
  * Handlers and deadlines only change seats and mark the group. live_turn(), at the end of each
  * input, decides what follows from all changes together. So members that leave or expire at once
@@ -36,6 +37,7 @@ struct live_group {
     struct live_group **link;
     struct live_group *next_dirty; /* in the list of those that live_turn() has to look at */
     bool is_dirty;
+    struct deadline rest_due; /* then the group may come to rest (live/rest.h) */
 
     /* The gate (live/gate.h). */
     uint32_t gates;           /* proposals in flight that keep it closed */
@@ -101,9 +103,11 @@ struct live_group {
 
 /* ---- Life ---- */
 
-/* The group's live group. If there is none, makes one and starts all sessions anew, as after a
- * takeover. */
+/* The group's live group. If there is none, makes one. Its sessions go on if the group was at rest;
+ * otherwise they start anew, as after a takeover. */
 struct live_group *live_of(struct coordinator *c, struct group_slot *slot);
+/* No call may be parked in it. */
+void live_free(struct coordinator *c, struct live_group *live);
 /* The node leads no more: answers all parked calls, and frees all live groups. */
 void live_drop_all(struct coordinator *c);
 /* The group is about to be deleted: answers the calls of its members. Calls that may create it anew
@@ -129,6 +133,8 @@ void live_turn(struct coordinator *c);
 
 /* The number of the next generation. */
 int32_t live_next_generation(const struct live_group *live);
+/* Whether no decision is in flight or half written, and no call waits for one. */
+bool live_is_quiet(const struct live_group *live);
 /* The phase that a client sees. */
 enum group_phase live_phase(const struct group_slot *slot);
 /* Logs that an operator's call is refused because the group is in use, and names one of its

@@ -21,7 +21,7 @@ static void log_fenced(struct coordinator *c,
                 effect_text(&c->effects, slot->facts->name), effect_text(&c->effects, instance_id),
                 effect_text(&c->effects, member_id),
                 effect_text(&c->effects, seat == NULL ? SPAN_EMPTY : seat_id(seat)),
-                effect_text(&c->effects, holder == NULL ? SPAN_EMPTY : holder->client_host),
+                effect_text(&c->effects, holder == NULL ? SPAN_EMPTY : member_client_host(holder)),
                 (long long)beat_ms);
 }
 

@@ -4,7 +4,7 @@
 #include "server/core/store/editions.h"
 
 /* Members and requests lie all over the heap. A loop asks for them some rounds ahead. */
-enum { AHEAD = 6, MEMBER_BYTES = 320 };
+enum { AHEAD = 6, AHEAD_BYTES = 320 };
 
 struct seat_view seat_view(struct seat *seat, const struct member *member)
 {
@@ -13,7 +13,7 @@ struct seat_view seat_view(struct seat *seat, const struct member *member)
         view.request = seat->join->request;
     }
     view.member_id = member != NULL ? member->member_id : seat_id(seat);
-    view.instance_id = member != NULL         ? member->instance_id
+    view.instance_id = member != NULL         ? member_instance_id(member)
                        : view.request != NULL ? view.request->group_instance_id
                                               : SPAN_NULL;
     return view;
@@ -28,7 +28,7 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         if (i + AHEAD < group->members_count) {
-            memory_fetch(group->members[i + AHEAD], MEMBER_BYTES);
+            memory_fetch(group->members[i + AHEAD], AHEAD_BYTES);
         }
         seat = seat_find_behind(live, seat, group->members[i]->member_id);
         views[n++] = seat_view(seat, group->members[i]);
@@ -72,7 +72,7 @@ void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at)
     if (far->request != NULL) {
         memory_fetch(far->request, sizeof *far->request);
     } else {
-        memory_fetch(far->member, MEMBER_BYTES);
+        memory_fetch(far->member, AHEAD_BYTES);
     }
     if (views[at + 2 * AHEAD].request != NULL) {
         __builtin_prefetch(views[at + 2 * AHEAD].request->protocols);
@@ -87,19 +87,19 @@ int32_t seat_view_protocols(const struct seat_view *view)
     if (view->request != NULL) {
         return view->request->protocols_count;
     }
-    return view->member != NULL ? view->member->protocols_count : 0;
+    return view->member != NULL ? view->member->protocols->count : 0;
 }
 
 struct span seat_view_name(const struct seat_view *view, int32_t i)
 {
     return view->request != NULL ? view->request->protocols[i].name
-                                 : view->member->protocols[i].name;
+                                 : view->member->protocols->at[i].name;
 }
 
 struct span seat_view_metadata(const struct seat_view *view, int32_t i)
 {
     return view->request != NULL ? view->request->protocols[i].metadata
-                                 : view->member->protocols[i].metadata;
+                                 : view->member->protocols->at[i].metadata;
 }
 
 bool seat_view_supports(const struct seat_view *view, struct span name)

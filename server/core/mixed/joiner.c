@@ -231,7 +231,7 @@ struct record_consumer_member joiner_record(const struct joiner *joiner,
         .group = group->id,
         .member = joiner->old == NULL ? 0 : joiner->old->id,
         .member_id = member.member_id,
-        .instance_id = joiner->old == NULL ? member.instance_id : joiner->old->instance_id,
+        .instance_id = joiner->old == NULL ? member.instance_id : member_instance_id(joiner->old),
         .rack_id = span_is_empty(subscription->rack_id) ? SPAN_NULL : subscription->rack_id,
         .client_id = member.client_id,
         .client_host = member.client_host,
@@ -258,6 +258,6 @@ enum consumer_member_change joiner_compare(const struct joiner *joiner,
     bool is_same = change == MEMBER_SAME && old->consumer->is_classic &&
                    old->session_timeout_ms == record->session_timeout_ms &&
                    join_request_has_same_names(request, old) &&
-                   consumer_protocol_version(old->protocols[0].metadata) == joiner->version;
+                   consumer_protocol_version(old->protocols->at[0].metadata) == joiner->version;
     return change == MEMBER_SAME && !is_same ? MEMBER_OTHER : change;
 }

@@ -56,8 +56,8 @@ static void send_share(struct coordinator *c,
 {
     struct held_runs owned = consumer_owned(member);
     struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
-    *telling =
-        (struct telling){response, owned, consumer_protocol_version(member->protocols[0].metadata)};
+    *telling = (struct telling){response, owned,
+                                consumer_protocol_version(member->protocols->at[0].metadata)};
     call->response = telling;
     if (held_runs_partitions(owned.at, owned.count) <= LIMIT_CHEAP_STEPS) {
         reply_send(c, call, tell(c, call));
@@ -99,7 +99,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     mixed_seat_came(c, seat);
     struct sync_group_response *response = reply_new(call, sync_group_response_schema());
     response->protocol_type = slot->facts->protocol_type;
-    response->protocol_name =
-        span_is_null(request->protocol_name) ? member->protocols[0].name : request->protocol_name;
+    response->protocol_name = span_is_null(request->protocol_name) ? member->protocols->at[0].name
+                                                                   : request->protocol_name;
     send_share(c, call, member, response);
 }

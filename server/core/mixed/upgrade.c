@@ -66,7 +66,7 @@ static const char *what_members_forbid(const struct group *group,
         struct consumer_protocol_assignment assignment;
         if (!consumer_protocol_read_subscription(group_member_metadata(group, member), arena,
                                                  &subscription) ||
-            !consumer_protocol_read_assignment(member->assignment, arena, &assignment)) {
+            !consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
             return "The group is a classic one, and a member's subscription or assignment "
                    "cannot be read.";
         }
@@ -180,7 +180,7 @@ static int32_t end_of_chunk(const struct group *group, int32_t from)
                            bytes < LIMIT_UPGRADE_BYTES;
          to++) {
         const struct member *member = group->members[to];
-        bytes += group_member_metadata(group, member).len + member->assignment.len;
+        bytes += group_member_metadata(group, member).len + member_assignment(member).len;
     }
     return to;
 }

@@ -12,7 +12,7 @@ static int16_t check_member(struct coordinator *c,
     struct span instance_id = request->group_instance_id;
     const struct member *found = group_find_member(slot->facts, request->member_id);
     if (found != NULL &&
-        (span_is_null(instance_id) || span_equal(instance_id, found->instance_id))) {
+        (span_is_null(instance_id) || span_equal(instance_id, member_instance_id(found)))) {
         *member = found;
         return consumer_is_dismissed(found) || consumer_is_worker(found) ? KAFKA_UNKNOWN_MEMBER_ID
                                                                          : KAFKA_NONE;

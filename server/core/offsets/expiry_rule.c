@@ -69,7 +69,7 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     if (rule->scope == EXPIRES_NONE || now < 0 || now < rule->c->limits.offsets_kept_until_ms) {
         return EXPIRY_KEEP;
     }
-    int64_t base = rule->since_ms >= 0 ? rule->since_ms : row->commit_ms;
+    int64_t base = rule->since_ms >= 0 ? rule->since_ms : offset_row_commit_ms(row);
     bool is_due = offset_row_expire_ms(row) >= 0
                       ? offset_row_expire_ms(row) <= now
                       : base <= now - rule->c->limits.offsets_retention_ms;

@@ -61,7 +61,7 @@ static bool fill_partition(struct fetch *fetch,
     bool is_there = row != NULL && (row->offset >= 0 || offset_row_keeper(row) != KEEPER_KAFKA);
     partition->partition_index = key.partition;
     partition->committed_offset = is_there ? row->offset : -1;
-    partition->committed_leader_epoch = is_there ? row->leader_epoch : -1;
+    partition->committed_leader_epoch = is_there ? offset_row_leader_epoch(row) : -1;
     partition->metadata = metadata.len == 0 ? SPAN_EMPTY : arena_copy(fetch->call->arena, metadata);
     if (is_there && offset_row_keeper(row) == KEEPER_PENDING &&
         ((const struct offset_fetch_request *)fetch->call->request)->require_stable) {

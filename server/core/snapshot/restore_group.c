@@ -1,4 +1,5 @@
 #include "server/core/facts/timeline.h"
+#include "server/core/limits.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/restore.h"
 
@@ -96,7 +97,7 @@ bool restore_member(struct restoring *r, const void *body)
         span_is_null(row->assignment) == group->has_assignment) {
         return false;
     }
-    struct member member = {
+    struct member_facts member = {
         .id = row->id,
         .place = (uint32_t)row->place,
         .member_id = row->member_id,
@@ -111,7 +112,7 @@ bool restore_member(struct restoring *r, const void *body)
         .protocols_count = row->protocols_count,
         .assignment = row->assignment,
     };
-    struct member *made = member_new(&member, group->id, group->made);
+    struct member *made = member_new(&r->state->editions, group, &member);
     if (group->consumer != NULL) {
         r->member = made;
     } else {
@@ -172,8 +173,8 @@ static bool restore_offset(struct restoring *r,
             return false;
         }
     }
-    if (from->partition > INT32_MAX || from->leader_epoch < -1 || from->leader_epoch > INT32_MAX ||
-        from->expire_ms < -1 || from->keeper > KEEPER_KAFKA) {
+    if (from->partition >= LIMIT_PARTITIONS || from->leader_epoch < -1 ||
+        from->leader_epoch > INT32_MAX || from->expire_ms < -1 || from->keeper > KEEPER_KAFKA) {
         return false;
     }
     struct offset_value value = {

@@ -149,6 +149,7 @@ bool deadlines_run(struct deadlines *deadlines, void *ctx, int64_t now_ms, size_
 void deadlines_shift(struct deadlines *deadlines, int64_t by_ms)
 {
     ensure(by_ms >= 0);
+    deadlines->shifted_ms += by_ms;
     for (size_t i = 0; i < deadlines->count; i++) {
         deadlines->heap[i].ms += by_ms;
         deadlines->heap[i].deadline->at_ms += by_ms;

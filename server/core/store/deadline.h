@@ -33,6 +33,7 @@ struct deadlines {
     size_t count;
     size_t cap;
     uint64_t next_order;
+    int64_t shifted_ms; /* by all calls of deadlines_shift() together */
 };
 
 void deadlines_init(struct deadlines *deadlines);

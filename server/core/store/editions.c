@@ -51,16 +51,27 @@ void editions_drop(struct editions *editions, void *memory, uint32_t made)
     editions->held[editions->count++] = memory;
 }
 
-/* All empty blobs are this one. */
-static const struct blob empty;
+/* Blobs that nearly every group would have a copy of: its protocol type and its assignor. */
+#define COMMON(text)             \
+    {                            \
+        0, sizeof text - 1, text \
+    }
+static const struct {
+    uint32_t made;
+    uint32_t len;
+    char bytes[24];
+} common[] = {COMMON(""), COMMON("consumer"), COMMON("range"), COMMON("uniform"),
+              COMMON("cooperative-sticky")};
 
 struct blob *blob_new(const struct editions *editions, struct span bytes)
 {
     if (span_is_null(bytes)) {
         return NULL;
     }
-    if (bytes.len == 0) {
-        return (struct blob *)(uintptr_t)&empty;
+    for (size_t i = 0; i < sizeof common / sizeof *common; i++) {
+        if (span_equal(bytes, span_of(common[i].bytes, common[i].len))) {
+            return (struct blob *)(uintptr_t)&common[i];
+        }
     }
     ensure(bytes.len <= UINT32_MAX);
     struct blob *blob = malloc(sizeof *blob + bytes.len);
@@ -73,7 +84,7 @@ struct blob *blob_new(const struct editions *editions, struct span bytes)
 
 void blob_drop(struct editions *editions, struct blob *blob)
 {
-    if (blob != NULL && blob != &empty) {
+    if (blob != NULL && (uintptr_t)blob - (uintptr_t)common >= sizeof common) {
         editions_drop(editions, blob, blob->made);
     }
 }

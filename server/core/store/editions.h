@@ -69,6 +69,17 @@ void *memory_new(size_t size);
 void *memory_resize(void *memory, size_t size);
 void *memory_copy(const void *from, size_t size); /* NULL for size 0 */
 
+/* Copies [bytes] to [*at], which moves on, and returns the copy. Null stays null. */
+static inline struct span memory_put(uint8_t **at, struct span bytes)
+{
+    struct span copy = span_is_null(bytes) ? SPAN_NULL : span_of(*at, bytes.len);
+    if (bytes.len > 0) {
+        memcpy(*at, bytes.data, bytes.len);
+        *at += bytes.len;
+    }
+    return copy;
+}
+
 /* Asks the processor for bytes that will soon be read. They need not be valid memory. */
 static inline void memory_fetch(const void *memory, size_t size)
 {

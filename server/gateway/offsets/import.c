@@ -61,7 +61,7 @@ static bool is_up_to_date(const struct runner *r, const struct remote_offset *of
 {
     const struct offset_row *row = offset->row;
     return row != NULL && offset_row_keeper(row) == KEEPER_ROSTER && remote_is_same(offset) &&
-           state_totals(errands_state(r->mover))->stamp_ms - row->commit_ms < YOUNG_MS;
+           state_totals(errands_state(r->mover))->stamp_ms - offset_row_commit_ms(row) < YOUNG_MS;
 }
 
 /* Nothing is written unless all of Kafka's offsets can be. */

@@ -97,7 +97,7 @@ void portion_gather(struct portion *portion, const struct runner *r, struct port
         if (topic != NULL && topic->is_kafkas && walk->takes(walk->ctx, group, row)) {
             struct record_offset is = {.partition = (uint64_t)row->partition,
                                        .offset = row->offset,
-                                       .leader_epoch = row->leader_epoch,
+                                       .leader_epoch = offset_row_leader_epoch(row),
                                        .metadata = offset_row_metadata(row)};
             portion_add(portion, (struct portion_item){row->topic, is});
         }

@@ -193,7 +193,8 @@ bool remote_is_same(const struct remote_offset *offset)
 {
     const struct offset_row *row = offset->row;
     const struct record_offset *is = &offset->item.is;
-    return row != NULL && row->offset == is->offset && row->leader_epoch == is->leader_epoch &&
+    return row != NULL && row->offset == is->offset &&
+           offset_row_leader_epoch(row) == is->leader_epoch &&
            span_equal(offset_row_metadata(row), is->metadata);
 }
 

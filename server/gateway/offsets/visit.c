@@ -95,7 +95,8 @@ static bool are_reached(struct runner *r, struct portion *owed)
     bool is_good = remote_fetch(r, owed, false, &offsets);
     for (struct remote_offset offset; is_good && remote_next(r, &offsets, &offset);) {
         reached += offset.error == KAFKA_NONE && offset.row != NULL &&
-                   offset.row->commit_ms <= quiet_ms && offset.item.is.offset >= offset.row->offset;
+                   offset_row_commit_ms(offset.row) <= quiet_ms &&
+                   offset.item.is.offset >= offset.row->offset;
     }
     remote_close(&offsets);
     return reached == owed->count;

@@ -60,7 +60,7 @@ static void put_member(struct history *h, const struct group *group, struct buf 
     };
     if (old != NULL && (!record.is_reborn || below(h, 2) == 0)) {
         record.member_id = old->member_id;
-        record.instance_id = old->instance_id;
+        record.instance_id = member_instance_id(old);
     }
     record_append(out, RECORD_CONSUMER_MEMBER, &record);
 }

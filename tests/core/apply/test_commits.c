@@ -79,14 +79,14 @@ Test(commits, write_all_of_the_row)
     cr_assert_eq(trial_put(&t, RECORD_OFFSETS, &record).error, 0);
     const struct offset_row *one = trial_offset(&t, g, topic, 1);
     cr_assert_eq(one->offset, -1);
-    cr_assert_eq(one->leader_epoch, 7);
-    cr_assert_eq(one->commit_ms, t.stamp_ms);
+    cr_assert_eq(offset_row_leader_epoch(one), 7);
+    cr_assert_eq(offset_row_commit_ms(one), t.stamp_ms);
     cr_assert_eq(offset_row_expire_ms(one), t.stamp_ms + 60);
     cr_assert_eq(offset_row_version(one), t.index);
     cr_assert(span_equal(offset_row_metadata(one), text("x")));
     const struct offset_row *two = trial_offset(&t, g, topic, 2);
-    cr_assert_eq(two->leader_epoch, -1);
-    cr_assert_eq(two->commit_ms, 500);
+    cr_assert_eq(offset_row_leader_epoch(two), -1);
+    cr_assert_eq(offset_row_commit_ms(two), 500);
     cr_assert_eq(offset_row_expire_ms(two), 560);
     cr_assert(span_equal(offset_row_metadata(two), SPAN_EMPTY));
     cr_assert_null(trial_offset(&t, g, topic, 4), "beyond the topic's partitions");
@@ -108,14 +108,14 @@ Test(commits, keep_the_lowest_and_highest_numbers)
     struct record_topic_offsets offsets = {topic, rows, 2};
     struct record_offsets record = {g, 0, -1, 0, &offsets, 1};
     cr_assert_eq(trial_put(&t, RECORD_OFFSETS, &record).error, 0);
-    cr_assert_eq(trial_offset(&t, g, topic, 0)->leader_epoch, 0);
-    cr_assert_eq(trial_offset(&t, g, topic, 1)->leader_epoch, INT32_MAX);
+    cr_assert_eq(offset_row_leader_epoch(trial_offset(&t, g, topic, 0)), 0);
+    cr_assert_eq(offset_row_leader_epoch(trial_offset(&t, g, topic, 1)), INT32_MAX);
     cr_assert_eq(offset_row_expire_ms(trial_offset(&t, g, topic, 0)), 500);
     rows[0].leader_epoch = -2;
     rows[1].leader_epoch++;
     trial_put(&t, RECORD_OFFSETS, &record);
-    cr_assert_eq(trial_offset(&t, g, topic, 0)->leader_epoch, -1);
-    cr_assert_eq(trial_offset(&t, g, topic, 1)->leader_epoch, -1);
+    cr_assert_eq(offset_row_leader_epoch(trial_offset(&t, g, topic, 0)), -1);
+    cr_assert_eq(offset_row_leader_epoch(trial_offset(&t, g, topic, 1)), -1);
 }
 
 /* Commits [offset] to partition 1, and 0 to partition 0, after "forward only" for [guarded]. */

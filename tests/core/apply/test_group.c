@@ -64,7 +64,7 @@ Test(group, a_generation_has_its_members_in_order)
     cr_assert(span_equal(group->members[2]->member_id, text("c")));
     cr_assert_eq(group->leader, group->members[0]->id);
     cr_assert_eq(group_phase(group), GROUP_COMPLETING);
-    cr_assert(span_is_null(group->members[0]->assignment));
+    cr_assert(span_is_null(member_assignment(group->members[0])));
     cr_assert(span_equal(group_member_metadata(group, group->members[0]), text("meta")));
     cr_assert_eq(state_totals(t.state)->members, 3);
     cr_assert_eq(group->version, t.index);
@@ -108,7 +108,7 @@ Test(group, kept_members_keep_their_facts_and_lose_their_assignment)
     cr_assert_gt(verdict.id, b, "ids are never reused");
     cr_assert_eq(group_member_by_instance(group, text("i")), group->members[2]);
     cr_assert_eq(group->leader, b);
-    cr_assert(span_is_null(group->members[0]->assignment));
+    cr_assert(span_is_null(member_assignment(group->members[0])));
     cr_assert_not(group->has_assignment);
 }
 
@@ -206,11 +206,11 @@ Test(group, has_at_most_one_assignment_per_generation)
     struct record_assignment record = {g, 1, &only_a, 1};
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENT, &record).error, 0);
     cr_assert_eq(group_phase(trial_facts(&t, g)), GROUP_STABLE);
-    cr_assert(span_equal(trial_member(&t, g, "b")->assignment, SPAN_EMPTY), "not named");
+    cr_assert(span_equal(member_assignment(trial_member(&t, g, "b")), SPAN_EMPTY), "not named");
     only_a.assignment = text("second");
     uint64_t version = trial_facts(&t, g)->version;
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENT, &record).error, 0);
-    cr_assert(span_equal(trial_member(&t, g, "a")->assignment, text("first")));
+    cr_assert(span_equal(member_assignment(trial_member(&t, g, "a")), text("first")));
     cr_assert_eq(trial_facts(&t, g)->version, version);
     record.group = 12345;
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENT, &record).error, KAFKA_UNKNOWN_MEMBER_ID);
@@ -256,7 +256,8 @@ Test(group, a_new_incarnation_takes_place_assignment_and_leadership)
     cr_assert_eq(verdict.error, 0);
     cr_assert_eq(group->members[0]->id, verdict.id);
     cr_assert_eq(group->leader, verdict.id);
-    cr_assert(span_equal(group->members[0]->assignment, text("i-1")), "what the old one had");
+    cr_assert(span_equal(member_assignment(group->members[0]), text("i-1")),
+              "what the old one had");
     cr_assert_null(group_member_by_id(group, old));
     cr_assert_null(group_find_member(group, text("i-1")));
     cr_assert_eq(group_member_by_instance(group, text("i")), group->members[0]);

@@ -150,7 +150,7 @@ Test(migration, members_keep_what_they_had)
     const struct member *member = trial_member(&t, g, "a");
     cr_assert_eq(member->id, a);
     cr_assert_eq(member->session_timeout_ms, 7000);
-    cr_assert_eq(member->protocols_count, 1);
+    cr_assert_eq(member->protocols->count, 1);
     cr_assert_eq(member->consumer->epoch, 3);
     cr_assert(member->consumer->is_classic);
     cr_assert(span_equal(member->consumer->rack_id, text("r")));
@@ -363,10 +363,11 @@ Test(migration, there_and_back_a_generation_stays_what_it_was)
     struct span same = assignment("red", (const int32_t[]){0, 1, 4, -1}, "blue",
                                   (const int32_t[]){2, -1}, SPAN_NULL);
     struct consumer_protocol_assignment read;
-    cr_assert(consumer_protocol_read_assignment(member->assignment, &arena, &read));
-    cr_assert_eq(consumer_protocol_version(member->assignment), 3, "of its subscription");
-    cr_assert(span_equal(span_of(member->assignment.data + 2, member->assignment.len - 2),
-                         span_of(same.data + 2, same.len - 2)));
+    cr_assert(consumer_protocol_read_assignment(member_assignment(member), &arena, &read));
+    cr_assert_eq(consumer_protocol_version(member_assignment(member)), 3, "of its subscription");
+    cr_assert(
+        span_equal(span_of(member_assignment(member).data + 2, member_assignment(member).len - 2),
+                   span_of(same.data + 2, same.len - 2)));
     cr_assert_eq(ended(9, "range", false).error, 0, "it is classic already");
     cr_assert_eq(trial_facts(&t, g)->generation, 3);
 }
@@ -393,11 +394,11 @@ Test(migration, topics_that_are_gone_are_left_out)
     ended(3, "range", false);
     struct consumer_protocol_assignment read;
     const struct member *member = trial_member(&t, g, "a");
-    cr_assert(consumer_protocol_read_assignment(member->assignment, &arena, &read));
+    cr_assert(consumer_protocol_read_assignment(member_assignment(member), &arena, &read));
     cr_assert_eq(read.assigned_partitions_count, 1);
     cr_assert(span_equal(read.assigned_partitions[0].topic, text("blue")));
     member = trial_member(&t, g, "b");
-    cr_assert(consumer_protocol_read_assignment(member->assignment, &arena, &read));
+    cr_assert(consumer_protocol_read_assignment(member_assignment(member), &arena, &read));
     cr_assert_eq(read.assigned_partitions_count, 0);
 }
 

@@ -121,9 +121,9 @@ Test(staging, assignments_come_in_chunks_too)
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, 0);
     cr_assert_not(trial_facts(&t, g)->has_assignment);
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENT, &closing).error, 0);
-    cr_assert(span_equal(trial_member(&t, g, "a")->assignment, text("A")));
-    cr_assert(span_equal(trial_member(&t, g, "b")->assignment, text("B")));
-    cr_assert(span_equal(trial_member(&t, g, "c")->assignment, SPAN_EMPTY));
+    cr_assert(span_equal(member_assignment(trial_member(&t, g, "a")), text("A")));
+    cr_assert(span_equal(member_assignment(trial_member(&t, g, "b")), text("B")));
+    cr_assert(span_equal(member_assignment(trial_member(&t, g, "c")), SPAN_EMPTY));
     cr_assert_eq(trial_put(&t, RECORD_ASSIGNMENTS_STAGED, &chunk).error, KAFKA_ILLEGAL_GENERATION);
 }
 

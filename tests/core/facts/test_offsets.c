@@ -153,6 +153,27 @@ Test(offsets, rows_come_and_go_while_a_larger_index_is_built)
     close_offsets(&offsets);
 }
 
+/* Each number at the limit of a plain row, and one beyond. */
+Test(offsets, a_row_keeps_numbers_of_any_size)
+{
+    const int32_t epochs[] = {-1, 0, 65534, 65535, INT32_MAX};
+    const int64_t stamps[] = {-1, 0, (INT64_C(1) << 44) - 1, INT64_C(1) << 44, INT64_MAX};
+    const uint64_t versions[] = {0, 1, (UINT64_C(1) << 47) - 1, UINT64_C(1) << 47, UINT64_MAX};
+    for (int i = 0; i < 5 * 5 * 5; i++) {
+        struct offset_value value = {.leader_epoch = epochs[i % 5],
+                                     .commit_ms = stamps[i / 5 % 5],
+                                     .version = versions[i / 25],
+                                     .expire_ms = -1};
+        struct offset_row row = {.partition = 99999};
+        offset_row_set(&editions, &row, &value);
+        cr_assert(row.partition == 99999 && offset_row_version(&row) == value.version &&
+                      offset_row_leader_epoch(&row) == value.leader_epoch &&
+                      offset_row_commit_ms(&row) == value.commit_ms,
+                  "%d", i);
+        offset_row_drop(&editions, &row);
+    }
+}
+
 Test(offsets, a_deleted_group_is_freed_by_and_by)
 {
     struct state *state = state_new();

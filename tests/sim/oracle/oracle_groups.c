@@ -18,8 +18,8 @@ static void note_identity(struct life *life, const struct member *member)
     char id[TEXT];
     char identity[TEXT];
     oracle_text(id, member->member_id);
-    oracle_text(identity,
-                span_is_null(member->instance_id) ? member->member_id : member->instance_id);
+    oracle_text(identity, span_is_null(member_instance_id(member)) ? member->member_id
+                                                                   : member_instance_id(member));
     snprintf(key, sizeof key, "who/%s", id);
     book_set(life->oracle->book, key, identity);
 }
@@ -125,7 +125,7 @@ void oracle_note_assignment(struct life *life, const struct group *group)
         char own[2 * TEXT];
         oracle_text(id, member->member_id);
         oracle_identity(life, id, identity);
-        oracle_assignment_text(text, member->assignment);
+        oracle_assignment_text(text, member_assignment(member));
         snprintf(own, sizeof own, "A%d|%s|", group->generation, identity);
         if (text[0] == 'A' && strncmp(text, own, strlen(own)) != 0) {
             life_fail(life, "the assignment of %s in generation %d is \"%s\"", identity,
@@ -344,7 +344,8 @@ void oracle_check_removal(struct life *life,
         member->joined_without_id && silent_ms(life, machine, group, member) >= LIMIT_UNHEARD_MS;
     int64_t waited_ms =
         since(life, machine, group, "rebalance") + earlier_late_ms(life, machine, group, member);
-    bool is_late = span_is_null(member->instance_id) && waited_ms >= member->rebalance_timeout_ms;
+    bool is_late =
+        span_is_null(member_instance_id(member)) && waited_ms >= member->rebalance_timeout_ms;
     if (!is_rejoin || (!is_late && !is_unheard) || parked_calls(life, machine, group, member) > 0) {
         life_fail(life, "n%d drops %.*s without a reason (%lld ms into the rebalance)",
                   machine->at + 1, (int)member->member_id.len, (const char *)member->member_id.data,

@@ -154,7 +154,7 @@ static void check_expiry(struct life *life,
                          const struct offset_row *row)
 {
     int64_t now_ms = life->wall_ms_max;
-    int64_t base_ms = row->commit_ms;
+    int64_t base_ms = offset_row_commit_ms(row);
     if (group->members_count == 0 && group->consumer == NULL && group->protocol_type.len > 0 &&
         group->empty_since_ms >= 0) {
         base_ms = group->empty_since_ms;

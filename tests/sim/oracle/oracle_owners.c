@@ -124,7 +124,7 @@ static bool has_missed(const struct subscriber *subscriber,
                        const struct member *member)
 {
     return group->consumer == NULL && subscriber->epoch < group->generation &&
-           !span_is_null(member->instance_id);
+           !span_is_null(member_instance_id(member));
 }
 
 void owners_taken(struct life *life,
@@ -240,7 +240,7 @@ void owners_began(struct life *life, const struct group *group)
     for (struct claim *claim = owners_of(life)->claims; claim != NULL; claim = claim->next) {
         const struct member *member =
             facts_of(life, claim->group) == group ? group_member_by_id(group, claim->member) : NULL;
-        if (member != NULL && !span_is_null(member->instance_id) &&
+        if (member != NULL && !span_is_null(member_instance_id(member)) &&
             !said_it_has(life, group, member, claim)) {
             char key[KEY];
             forfeit_key(key, claim->holder->member_id, claim->topic, claim->partition);
