@@ -92,6 +92,17 @@ Test(consumer_current, what_is_owned_and_revoked_may_touch_but_not_overlap)
     cr_assert_eq(interleave(1, 0), 0);
 }
 
+Test(consumer_current, a_share_moves_by_one_and_the_rest_keeps_its_number)
+{
+    consumers_step(&t, g, a, 3, part(0, 3), NOTHING);
+    uint64_t first = t.index;
+    for (int i = 0; i < 2; i++) {
+        cr_assert_eq(consumers_step(&t, g, a, 3, part(1, 3), part(0, 1)).error, 0);
+        cr_assert_eq(consumers_owner(&t, g, topic, 3), a);
+        cr_assert_eq(held(0)->position, first, "however long it is revoked");
+    }
+}
+
 /* R15: neighbours share their numbers only if they came together. */
 Test(consumer_current, neighbours_keep_their_own_numbers)
 {
