@@ -135,14 +135,14 @@ Test(varint, overlong_and_too_large_fail)
 Test(varint, more_bytes_behind_it_change_nothing)
 {
     for (unsigned bits = 1; bits <= 64; bits++) {
-        uint64_t samples[] = {UINT64_C(1) << (bits - 1), UINT64_MAX >> (64 - bits),
+        uint64_t numbers[] = {UINT64_C(1) << (bits - 1), UINT64_MAX >> (64 - bits),
                               UINT64_C(0xd6e8feb86659fd93) >> (64 - bits)};
         for (size_t i = 0; i < 3; i++) {
             struct buf buf = BUF_EMPTY;
-            buf_put_uvarint(&buf, samples[i]);
+            buf_put_uvarint(&buf, numbers[i]);
             buf_put_be64(&buf, UINT64_C(0xff7f80ff01ff00ff));
             struct reader r = reader_of(buf_span(&buf));
-            cr_assert_eq(reader_uvarint(&r), samples[i]);
+            cr_assert_eq(reader_uvarint(&r), numbers[i]);
             cr_assert_eq(reader_left(&r), 8);
             buf_close(&buf);
         }
