@@ -208,11 +208,25 @@ static struct span decrypt(struct tls_session *session, struct span bytes, struc
     return session->state == TLS_OPEN ? bytes : SPAN_EMPTY;
 }
 
+/* Decrypts the record whose beginning is kept, so that the rest of a long read need not be copied.
+ * Returns that rest. */
+static struct span finish_record(struct tls_session *session, struct span cipher, struct buf *plain)
+{
+    _Static_assert(TLS_READ_BYTES >= TLS_RECORD_HEAD_BYTES + TLS_RECORD_BODY_BYTES_MAX, "it fits");
+    buf_append(&session->kept, cipher.data, TLS_READ_BYTES);
+    size_t used = TLS_READ_BYTES - decrypt(session, buf_span(&session->kept), plain).len;
+    buf_close(&session->kept);
+    return span_of(cipher.data + used, cipher.len - used);
+}
+
 void tls_session_read(struct tls_session *session, struct span cipher, struct buf *plain)
 {
     struct buf *kept = &session->kept;
     if (session->state != TLS_SHAKING && session->state != TLS_OPEN) {
         return;
+    }
+    if (session->state == TLS_OPEN && kept->len > 0 && cipher.len > TLS_READ_BYTES) {
+        cipher = finish_record(session, cipher, plain);
     }
     if (session->state == TLS_OPEN && kept->len == 0) {
         keep(session, decrypt(session, cipher, plain), SPAN_EMPTY);

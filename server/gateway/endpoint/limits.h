@@ -18,8 +18,8 @@ enum {
     /* A connection moves at most the larger amount each way, and then the next one has its turn. */
     RELAY_READ_BYTES_MIN = 8 << 10,
     RELAY_READ_BYTES_MAX = 256 << 10,
-    /* For fewer bytes, read() and write() are quicker than a pipe. */
-    RELAY_SPLICE_BYTES_MIN = 16 << 10,
+    /* For fewer bytes, one read() and one write() with the head are quicker than a pipe. */
+    RELAY_SPLICE_BYTES_MIN = 64 << 10,
     /* Of one thread. A connection keeps one only while its reader is behind. If all are taken, the
      * others copy. */
     RELAY_PIPES = 24,

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "rpc/ensure.h"
+#include "server/tls/tls_record.h"
 
 static bool must_wait(void)
 {
@@ -94,8 +95,12 @@ void side_reset(struct side *side)
 
 /* ---- In ---- */
 
+/* Here and in side_put(), room for all records spares the copies of a buffer that grows. */
 static void decrypt(struct side *side, size_t len)
 {
+    if (len > TLS_RECORD_PLAIN_BYTES) {
+        buf_reserve(&side->in, len + 2 * TLS_RECORD_PLAIN_BYTES);
+    }
     tls_session_read(side->tls, span_of(side->sides->cipher, len), &side->in);
     if (tls_session_state(side->tls) > TLS_OPEN) {
         side->has_ended = side->has_hung_up = true;
@@ -197,6 +202,9 @@ static size_t send_bytes(struct side *side, const uint8_t *bytes, size_t len)
 void side_put(struct side *side, struct span plain)
 {
     if (side->tls != NULL) {
+        if (plain.len > TLS_RECORD_PLAIN_BYTES) {
+            buf_reserve(&side->out, plain.len + TLS_RECORD_PLAIN_BYTES);
+        }
         tls_session_write(side->tls, plain, &side->out);
         return;
     }
