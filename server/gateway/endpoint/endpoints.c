@@ -5,6 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "server/gateway/endpoint/guest.h"
+#include "server/system/disposal.h"
 
 /* ---- Sites ---- */
 
@@ -112,8 +113,9 @@ static int64_t room_for_guests(const struct endpoints *endpoints)
 
 static void read_letter(void *ctx, struct letter *letter)
 {
-    (void)ctx;
+    struct server *server = ctx;
     guest_read(letter);
+    disposal_buf(&server->loop, &letter->bytes); /* a large frame of a guest that has gone */
 }
 
 struct endpoints *endpoints_new(struct server *server,
@@ -147,7 +149,7 @@ struct endpoints *endpoints_new(struct server *server,
     addresses_init(&endpoints->networks);
     TAILQ_INIT(&endpoints->strangers);
     alarm_init(&endpoints->alarm, &server->loop, listen_all, endpoints);
-    mailbox_init(&endpoints->threads.main, &server->loop, read_letter, NULL);
+    mailbox_init(&endpoints->threads.main, &server->loop, read_letter, server);
     endpoints->carriers = calloc(endpoints->threads.count, sizeof(struct carrier *));
     ensure(endpoints->carriers != NULL);
     for (size_t i = 0; i < endpoints->threads.count; i++) {

@@ -9,6 +9,7 @@ enum {
 
     /* In one turn, so many links each write and read one piece. The others wait in order. */
     LINK_TURN_PIECES = 16,
+    LINK_TURN_US = 500, /* no further piece begins after this time: new memory can be slow */
     LINK_PIECE_BYTES = 20480,
 
     /* The gateway's own connections to one broker. Each has one request under way. */

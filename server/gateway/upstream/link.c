@@ -217,10 +217,14 @@ static void take_from_due(struct link *link)
 static void serve_some(uv_idle_t *idle)
 {
     struct links *links = idle->data;
+    uint64_t end_ns = uv_hrtime() + LINK_TURN_US * UINT64_C(1000);
     for (int i = 0; i < LINK_TURN_PIECES && !TAILQ_EMPTY(&links->due); i++) {
         struct link *link = TAILQ_FIRST(&links->due);
         take_from_due(link);
         serve(link);
+        if (uv_hrtime() >= end_ns) {
+            break;
+        }
     }
     if (TAILQ_EMPTY(&links->due)) {
         uv_idle_stop(idle);
