@@ -1,10 +1,13 @@
-# The load generator, the two minimal programs with which it is compared, and a library that counts
+# The load generator, the minimal programs with which Roster is compared, and a library that counts
 # allocations.
 add_executable(floor_echo floor_echo.c)
 target_link_libraries(floor_echo PRIVATE roster_options PkgConfig::UV)
 
 add_executable(floor_commit floor_commit.c)
 target_link_libraries(floor_commit PRIVATE roster_options)
+
+add_executable(floor_relay floor_relay.c)
+target_link_libraries(floor_relay PRIVATE roster_options Threads::Threads)
 
 add_library(malloc_count MODULE malloc_count.c)
 target_link_libraries(malloc_count PRIVATE roster_options)
