@@ -159,6 +159,10 @@ class Broker:
             if answer is not None:
                 sock.sendall(wire.int32(len(answer)) + answer)
             return answer is not None
+        if (canned := self.kafka.canned.get(struct.unpack(">hh", content[:4]))) is not None:
+            sock.sendall(wire.int32(4 + len(canned)) + content[4:8])
+            sock.sendall(canned)
+            return True
         call = Call(self, sock, login, content)
         self.kafka.seen.append(call)
         if not login.allows(call.name):
@@ -188,6 +192,7 @@ class StandIn:
         self.brokers = {i: Broker(self, i, base_port + i) for i in range(1, count + 1)}
         self.listed = list(self.brokers)  # the ids that Metadata names
         self.topics, self.hooks, self.seen, self.failures = {}, {}, [], []
+        self.canned = {}  # (key, version): all behind the correlation id; the request is not read
         self.coordinators = {}  # group: broker id, in place of the one that its hash gives
         self.offsets = {}  # group: {(topic, partition): (offset, leader epoch, metadata)}
         self.members = {}  # group: its members, as in a response to DescribeGroups
