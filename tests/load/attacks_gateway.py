@@ -52,7 +52,7 @@ class KafkaEstate(Estate):
         return groups.Client("127.0.0.1", self.cluster.first_ports[1], PATIENCE_S)
 
     def send_to_both(self, key, version, bodies, is_flexible=False):
-        """Sends to the listener and to the endpoint, as far as the gateway handles the API there."""
+        """Sends to the listener and to the endpoint, where the gateway handles the API."""
         ways = next(ways for known, ways in ROUTES.values() if known == key)
         for way, connect in zip(ways, (self.connect, self.at_endpoint)):
             twin = copy.copy(self)
