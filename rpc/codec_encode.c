@@ -137,12 +137,14 @@ static bool copy_again(struct encoder *e, const struct written *array)
     return true;
 }
 
-/* Writes structs that value_is_numbers(). */
-static void encode_numbers(struct encoder *e, const struct written *array)
+/* Writes structs that value_is_numbers(). This stands apart, so that the usual way stays short. */
+__attribute__((noinline)) static void encode_numbers(struct encoder *e,
+                                                     const void *items,
+                                                     unsigned fields,
+                                                     int32_t count)
 {
-    const uint64_t *number = (const void *)array->items;
-    unsigned fields = array->element->field_count;
-    for (int32_t i = 0; i < array->count; i++) {
+    const uint64_t *number = items;
+    for (int32_t i = 0; i < count; i++) {
         uint8_t *begin = buf_reserve(e->buf, fields * BUF_VARINT_BYTES + 1);
         uint8_t *at = begin;
         for (const uint64_t *end = number + fields; number < end; number++) {
@@ -163,7 +165,7 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
         return;
     }
     if (array.count > 1 && value_is_numbers(element, e->version)) {
-        encode_numbers(e, &array);
+        encode_numbers(e, items, element->field_count, array.count);
         return;
     }
     array.at = e->buf->len;

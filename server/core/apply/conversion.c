@@ -167,7 +167,6 @@ struct rehearsal *conversion_new(struct state *state,
     struct rehearsal *rehearsal = rehearsal_new(group, RECORD_CONSUMER_UPGRADE);
     /* If this proposal has changed the topics, it may do so again under the same version. */
     rehearsal->topics_version = state->topics_version_before;
-    rehearsal->outline_changes = state->outline_changes;
     consumer_begin(&state->editions, &rehearsal->next, epoch);
     rehearsal->next.consumer->last_position = position;
     return rehearsal;
@@ -181,7 +180,6 @@ bool conversion_holds(const struct rehearsal *rehearsal,
 {
     return rehearsal_holds(rehearsal, group) && rehearsal->next.consumer != NULL &&
            rehearsal->topics_version == state->totals.topics_version &&
-           rehearsal->outline_changes == state->outline_changes &&
            rehearsal->next.generation == epoch &&
            rehearsal->next.consumer->last_position == position;
 }

@@ -20,7 +20,6 @@ struct rehearsal {
     /* Of an upgrade (apply/conversion.h), which also has its members in [next]. */
     int32_t revoked; /* so many have had their second step */
     uint64_t topics_version;
-    uint64_t outline_changes;
 };
 
 /* Begins with the members that the group has now. [type]: that of the chunks. */

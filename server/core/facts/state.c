@@ -217,7 +217,6 @@ static void *outline_of(const struct topic *topic)
 
 void state_renew_outline(struct state *state, const struct topic *topic)
 {
-    state->outline_changes++;
     roll_replace(&state->outlines, topic->id, outline_of(topic));
 }
 

@@ -40,7 +40,6 @@ struct state {
     struct shelf group_facts; /* struct group */
     struct roll topics;       /* struct topic */
     struct roll outlines;     /* state_outline() */
-    uint64_t outline_changes; /* no fact; a split adds partitions under the same topics_version */
     struct table topics_by_name;
     struct table topics_by_id;
     struct table topics_by_uuid;
