@@ -232,6 +232,10 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
                    "dropped; this node catches up before it votes again",
                    log->data.raft_dir, found.file);
     }
-    return agree_on_ballot(log, &found, message, len) && stand(log, &found, message, len) &&
-           number_disk(log, message, len) && remove_torn(log, &found, message, len);
+    if (!agree_on_ballot(log, &found, message, len) || !stand(log, &found, message, len) ||
+        !number_disk(log, message, len) || !remove_torn(log, &found, message, len)) {
+        return false;
+    }
+    raft_dir_shorten(log->data.raft_dir);
+    return true;
 }
