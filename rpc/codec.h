@@ -44,12 +44,12 @@ enum codec_error codec_decode_own(const struct kafka_schema *schema,
                                   void *out);
 
 /* Reads the elements of one kind of array without their table, which is several times quicker. It
- * is for the few structs of which a start reads millions. [read] gets a copy of the reader and a
+ * is for the few structs of which a start reads millions. [decode] gets a copy of the reader and a
  * zeroed element. It reads all fields that are not tagged, and gives the others their defaults. If
  * the reader fails or tagged fields follow, the table decodes it and those behind it. */
 struct codec_shortcut {
     const struct kafka_schema *(*element)(void);
-    void (*read)(struct reader *reader, void *out);
+    void (*decode)(struct reader *reader, void *out);
 };
 
 /* Does what codec_decode_own() does, in a flexible version that has all fields of the element. */

@@ -201,7 +201,7 @@ static int32_t take_shortcut(struct decoder *d, uint8_t *item, size_t size, int3
     struct reader reader = *d->reader;
     int32_t n = 0;
     for (; n < count; n++, item += size) {
-        d->shortcut->read(&reader, item);
+        d->shortcut->decode(&reader, item);
         if (reader_left(&reader) == 0 || *reader.at++ != 0) { /* the count of tagged fields */
             break;
         }

@@ -35,7 +35,7 @@ struct pending_member {
 };
 
 struct group {
-    uint64_t id; /* a number that is never used again (R7) */
+    uint64_t id; /* a number that is never used again, R7 (interned ids) */
     struct span name;
     uint64_t creator; /* usage.h */
     /* Index of the batch that last changed the group, R5 (conditional decisions). Offsets do not
