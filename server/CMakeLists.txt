@@ -20,11 +20,15 @@ add_library(local STATIC
     local/txn_offset_commit.c)
 target_link_libraries(local PUBLIC core rpc roster_options)
 
-# The daemon: sockets, configuration, dispatch, and what drives log and coordinator.
-add_library(shell STATIC
-    dispatch.c
-    server.c
-    stop.c
+# The node's own threads. Simulated nodes start none.
+find_package(Threads REQUIRED GLOBAL)
+add_library(threads STATIC
+    system/spool.c
+    system/threads.c)
+target_link_libraries(threads PUBLIC rpc roster_options PkgConfig::UV Threads::Threads)
+
+# The configuration, the logs, and what else a process needs of its machine.
+add_library(ground STATIC
     config/cluster_id.c
     config/config.c
     config/config_access.c
@@ -42,6 +46,40 @@ add_library(shell STATIC
     config/config_secrets.c
     config/endpoint.c
     config/roles.c
+    system/alarm.c
+    system/audit_folds.c
+    system/audit_log.c
+    system/coroutine.c
+    system/datadir.c
+    system/disposal.c
+    system/entropy.c
+    system/hint.c
+    system/ip_text.c
+    system/log.c
+    system/ocsf.c
+    system/signals.c
+    system/slicer.c)
+target_link_libraries(ground PUBLIC threads core raftlog)
+
+# TLS. Simulated nodes do not use it.
+pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
+add_library(tls STATIC
+    tls/tls_context.c
+    tls/tls_doors.c
+    tls/tls_peers.c
+    tls/tls_pipe.c
+    tls/tls_policy.c
+    tls/tls_rules.c
+    tls/tls_session.c
+    tls/tls_store.c
+    tls/tls_subject.c)
+target_link_libraries(tls PUBLIC ground PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
+
+# The daemon: sockets, dispatch, and what drives log and coordinator.
+add_library(shell STATIC
+    dispatch.c
+    server.c
+    stop.c
     driver/admission.c
     driver/audit_reply.c
     driver/compute.c
@@ -71,38 +109,8 @@ add_library(shell STATIC
     net/listener.c
     net/outbox.c
     net/request.c
-    net/turn.c
-    system/alarm.c
-    system/audit_folds.c
-    system/audit_log.c
-    system/coroutine.c
-    system/datadir.c
-    system/disposal.c
-    system/entropy.c
-    system/hint.c
-    system/ip_text.c
-    system/log.c
-    system/ocsf.c
-    system/signals.c
-    system/slicer.c)
-target_link_libraries(shell PUBLIC tls local core raftlog rpc roster_options PkgConfig::UV PkgConfig::PCRE2)
-
-# The part of the daemon that needs OpenSSL's TLS and threads. Simulated nodes use neither.
-find_package(Threads REQUIRED GLOBAL)
-pkg_check_modules(SSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0)
-add_library(tls STATIC
-    system/spool.c
-    system/threads.c
-    tls/tls_context.c
-    tls/tls_doors.c
-    tls/tls_peers.c
-    tls/tls_pipe.c
-    tls/tls_policy.c
-    tls/tls_rules.c
-    tls/tls_session.c
-    tls/tls_store.c
-    tls/tls_subject.c)
-target_link_libraries(tls PUBLIC shell roster_options PkgConfig::SSL PkgConfig::CRYPTO Threads::Threads)
+    net/turn.c)
+target_link_libraries(shell PUBLIC tls ground local PkgConfig::PCRE2)
 
 # Backups and restores. Simulated nodes have none.
 add_library(backup STATIC

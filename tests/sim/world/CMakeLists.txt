@@ -28,11 +28,12 @@ add_executable(sim
     trial_disk.c
     trial_network.c
     world.c)
-add_dependencies(sim shell tls local core raftlog rpc)
+add_dependencies(sim shell tls ground threads local core raftlog rpc)
 find_library(RAFT_ARCHIVE libraft.a REQUIRED)
 target_include_directories(sim PRIVATE ${UV_INCLUDE_DIRS})
 target_link_libraries(sim PRIVATE roster_options
-    -Wl,--start-group $<TARGET_FILE:shell> $<TARGET_FILE:tls> $<TARGET_FILE:local> $<TARGET_FILE:core>
+    -Wl,--start-group $<TARGET_FILE:shell> $<TARGET_FILE:tls> $<TARGET_FILE:ground>
+    $<TARGET_FILE:threads> $<TARGET_FILE:local> $<TARGET_FILE:core>
     $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> -Wl,--end-group ${RAFT_ARCHIVE} PkgConfig::LZ4 PkgConfig::SSL PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 # Functions that a node must not get from the real machine (heap.c, system.c, files.c, aio.c,
@@ -60,8 +61,8 @@ add_test(NAME sim.network COMMAND sim 1 20 --play network)
 string(REPLACE ";" "," SIM_WRAPPED_LIST "${SIM_WRAPPED}")
 add_test(NAME sim.escapes
     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/escapes ${SIM_WRAPPED_LIST}
-        $<TARGET_FILE:shell> $<TARGET_FILE:local> $<TARGET_FILE:core> $<TARGET_FILE:raftlog>
-        $<TARGET_FILE:rpc> ${RAFT_ARCHIVE})
+        $<TARGET_FILE:shell> $<TARGET_FILE:ground> $<TARGET_FILE:local> $<TARGET_FILE:core>
+        $<TARGET_FILE:raftlog> $<TARGET_FILE:rpc> ${RAFT_ARCHIVE})
 
 # These test the simulated machines themselves.
 set_tests_properties(sim.smoke sim.disk sim.network PROPERTIES LABELS long)
