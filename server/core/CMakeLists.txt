@@ -162,6 +162,7 @@ add_library(core STATIC
     groups/read.c
     groups/reading.c
     live/backlog.c
+    live/bearer.c
     live/brake.c
     live/cause.c
     live/gate.c

@@ -14,6 +14,7 @@
 #include "server/core/gateway/wishes.h"
 #include "server/core/leadership.h"
 #include "server/core/live/backlog.h"
+#include "server/core/live/bearer.h"
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
 #include "server/core/mixed/kinds.h"
@@ -146,6 +147,9 @@ void coordinator_request(struct coordinator *c, struct call *call, int64_t now_m
     c->counters.requests++;
     c->counters.joins += call->api_key == API_JoinGroup;
     call_begin(c, call, calls_find(call->api_key));
+    if (c->limits.access.is_on) {
+        bearer_hear(c, call);
+    }
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         reply_error(c, call, reply_error_of_role(c, call));
     } else if (!is_first_join(call) || !rates_refuse_join(c, call)) {

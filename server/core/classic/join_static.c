@@ -11,6 +11,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/classic/join.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
@@ -127,6 +128,7 @@ static void answer_replaced(struct coordinator *c,
     if (call == NULL) {
         return;
     }
+    bearer_set(c, seat, call->principal);
     if (is_protocol_kept(c, live)) {
         answer_in_stable(c, slot, member, old_id, call);
     } else {

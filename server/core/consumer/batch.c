@@ -11,6 +11,7 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/hold.h"
 #include "server/core/consumer/wait.h"
+#include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
@@ -26,7 +27,8 @@ enum { ATTEMPTS_MAX = 8 };
 /* The ids of a member that joins with this batch: no other call may join with them meanwhile. */
 struct batch_claim {
     struct batch_claim *next;
-    struct seat *replaced; /* the seat of the static member whose place it takes; NULL: none */
+    struct seat *replaced;    /* the seat of the static member whose place it takes; NULL: none */
+    struct principal *bearer; /* held; may be NULL */
     size_t member_id_len;
     size_t instance_id_len; /* 0: it has none */
     uint8_t text[];         /* both ids, one behind the other */
@@ -199,12 +201,14 @@ static bool is_claimed(const struct live_group *live,
 static void claim_ids(struct live_group *live,
                       struct span member_id,
                       struct span instance_id,
-                      struct seat *replaced)
+                      struct seat *replaced,
+                      struct principal *bearer)
 {
     struct consumer_live *own = live->consumer;
     struct batch_claim *claim = malloc(sizeof *claim + member_id.len + instance_id.len);
     ensure(claim != NULL);
     claim->replaced = replaced;
+    claim->bearer = bearer == NULL ? NULL : principal_hold(bearer);
     claim->member_id_len = member_id.len;
     claim->instance_id_len = instance_id.len;
     memcpy(claim->text, member_id.data, member_id.len);
@@ -244,7 +248,8 @@ bool batch_add_join(struct coordinator *c,
     if (raises && member != NULL) {
         brake_count_change(c, live, member);
     }
-    claim_ids(live, record->member_id, record->instance_id, has_new_id ? old : NULL);
+    claim_ids(live, record->member_id, record->instance_id, has_new_id ? old : NULL,
+              record->capacity == 0 ? call->principal : NULL);
     batch->cause = raises ? (enum rebalance_cause)record->cause : batch->cause;
     batch->joins += old == NULL;
     call->epoch = raises ? record->epoch : 0;
@@ -257,6 +262,7 @@ void batch_close(struct batch *batch)
 {
     for (struct batch_claim *claim = batch->claims, *next; claim != NULL; claim = next) {
         next = claim->next;
+        principal_release(claim->bearer);
         free(claim);
     }
     batch->claims = NULL;
@@ -293,6 +299,7 @@ static void seat_put(struct coordinator *c,
     if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {
         seat_unflag(seat); /* its join has given up everything in time; only the record was late */
     }
+    bearer_set(c, seat, claim->bearer);
     seat->member = member->id;
     seat->share->born = c->next_sequence;
     seat->share->acknowledged = 0;

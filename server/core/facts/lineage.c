@@ -76,12 +76,13 @@ static bool is_owned(const struct group *group, const struct topic *topic, int32
 
 enum lineage_hold lineage_hold_of(const struct group *group,
                                   const struct topic *topic,
-                                  int32_t partition)
+                                  int32_t partition,
+                                  bool has_owner)
 {
     if (lineage_shard(topic, partition)->state != SHARD_SEALED) {
         return LINEAGE_PAST;
     }
-    if (is_owned(group, topic, partition)) {
+    if (has_owner) {
         return LINEAGE_HELD;
     }
     if (lineage_is_consumed(group, topic, partition)) {

@@ -60,12 +60,13 @@ bool lineage_is_consumed(const struct group *group, const struct topic *topic, i
  * its parents, or a parent was empty, so that no offset could tell. */
 bool lineage_continues(const struct group *group, const struct topic *topic, int32_t partition);
 
-/* Whether a sealed shard must wait for the group: a member holds it, or the group has not read it
- * to its end, and has an offset there or subscribes to the topic now. */
+/* Whether a sealed shard must wait for the group: it [has_owner] there, or the group has not read
+ * it to its end, and has an offset there or subscribes to the topic now. */
 enum lineage_hold { LINEAGE_PAST, LINEAGE_HELD, LINEAGE_HELD_IF_SUBSCRIBED };
 enum lineage_hold lineage_hold_of(const struct group *group,
                                   const struct topic *topic,
-                                  int32_t partition);
+                                  int32_t partition,
+                                  bool has_owner);
 
 /* Whether a shard is sealed and all its parents are retired. Then it may be retired as soon as no
  * group holds it. */

@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
@@ -166,6 +167,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
         seat_forget_principal(seat);
         free(seat->share);
     }
+    principal_release(seat->bearer);
     table_remove(&live->by_id, key_hash(seat_id(seat)), seat);
     unlink_seat(seat);
     live->pending -= seat->kind == SEAT_PENDING;
@@ -191,6 +193,7 @@ void seat_become_candidate(struct coordinator *c, struct seat *seat, struct call
     }
     ensure(seat->kind == SEAT_CANDIDATE);
     brake_note_join(c, seat, join->client_host);
+    bearer_set(c, seat, join->principal);
     seat_park_join(c, seat, join);
     deadline_set(&c->deadlines, &seat->session, c->now_ms + LIMIT_NEW_MEMBER_JOIN_MS);
 }

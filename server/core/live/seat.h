@@ -78,6 +78,7 @@ struct seat {
     uint32_t joined_from; /* stands for the client's address; 0: it joined under another leader */
     uint32_t joined_s;
 
+    struct principal *bearer;   /* held, for live/bearer.h; NULL: none is known */
     struct share_report *share; /* NULL: the seat has never been in a server-assigned group */
     uint32_t member_id_len;
     uint8_t member_id[];

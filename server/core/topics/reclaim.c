@@ -5,6 +5,7 @@
 
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/shard_names.h"
+#include "server/core/live/bearer.h"
 #include "server/core/records/record.h"
 #include "server/core/store/editions.h"
 #include "server/core/topics/shard_calls.h"
@@ -88,13 +89,37 @@ static bool is_stranger(struct reclaim *r, const struct group *group, uint64_t t
     return true;
 }
 
+/* A barred owner could keep the shard for ever. It may be working on other topics, so it is removed
+ * as by an operator: consumer/dismissal.h. */
+static void dismiss_if_barred(struct coordinator *c,
+                              const struct group_slot *slot,
+                              const struct topic *topic,
+                              int32_t partition)
+{
+    const struct member *owner = consumer_owner(slot->facts, topic->id, partition);
+    int64_t steps = 0;
+    struct seat *seat =
+        consumer_is_dismissed(owner) ? NULL : bearer_find_barred(c, slot, owner, topic, &steps);
+    c->reclaim->pass.work -= steps;
+    if (seat != NULL && seat->removal == CAUSE_NONE) {
+        effects_log(
+            &c->effects, EFFECT_WARN,
+            "member_barred group=%s member=%s user=%s topic=%s effect=dismissed "
+            "reason=\"it holds a deleted shard of a topic that it may not read\"",
+            effect_text(&c->effects, slot->facts->name), effect_text(&c->effects, owner->member_id),
+            effect_text(&c->effects, seat->bearer->name), effect_text(&c->effects, topic->name));
+        seat_flag(c, seat, CAUSE_OPERATOR);
+    }
+}
+
 static int32_t ask(struct coordinator *c,
-                   const struct group *group,
+                   const struct group_slot *slot,
                    const struct topic *topic,
                    struct shard_candidate *shards,
                    int32_t count)
 {
     struct reclaim *r = c->reclaim;
+    const struct group *group = slot->facts;
     struct record_shards_cleared record = {group->id, topic->id, r->partitions, 0};
     int32_t kept = 0;
     r->pass.work -= GROUP_WORK;
@@ -104,6 +129,7 @@ static int32_t ask(struct coordinator *c,
     for (int32_t i = 0; i < count; i++) {
         int32_t partition = shards[i].partition;
         if (group->consumer != NULL && consumer_owner(group, topic->id, partition) != NULL) {
+            dismiss_if_barred(c, slot, topic, partition);
             continue;
         }
         shards[kept++] = shards[i];

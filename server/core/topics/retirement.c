@@ -13,11 +13,9 @@
 #include "rpc/ensure.h"
 #include "server/core/call/internal.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/live/bearer.h"
 #include "server/core/records/record.h"
 #include "server/core/topics/shard_pass.h"
-
-/* To read so many subscriptions costs as much as to look at a row. */
-enum { MEMBERS_PER_ROW = 8 };
 
 struct retirement {
     struct deadline due;
@@ -40,40 +38,56 @@ static bool has_sealed(const struct topic *topic)
 
 /* ---- The groups that still need a shard ---- */
 
-/* Whether the group still needs the shard. [*subscribes] remembers whether the group subscribes to
- * the topic, because it takes long to find out; -1: not known yet. */
-static bool is_held(struct retirement *r,
-                    const struct group *group,
-                    const struct topic *topic,
-                    int32_t partition,
-                    int *subscribes)
+enum search { NOBODY, SOMEBODY, UNFINISHED };
+
+/* Looks for a subscriber from the last member to the first, because members only move to the front
+ * between two turns. */
+static enum search find_subscriber(struct coordinator *c,
+                                   const struct group_slot *slot,
+                                   const struct topic *topic)
 {
-    enum lineage_hold hold = lineage_hold_of(group, topic, partition);
-    if (hold != LINEAGE_HELD_IF_SUBSCRIBED) {
-        return hold == LINEAGE_HELD;
+    struct shard_pass *pass = &c->retirement->pass;
+    const struct group *group = slot->facts;
+    if (pass->unasked == 0 || pass->unasked > group->members_count) {
+        pass->unasked = group->members_count;
     }
-    if (*subscribes < 0) {
-        *subscribes = group_subscribes(group, topic);
-        r->pass.work -= group->members_count / MEMBERS_PER_ROW;
+    for (; pass->unasked > 0; pass->unasked--) {
+        if (pass->work <= 0) {
+            return UNFINISHED;
+        }
+        int64_t steps = 0;
+        bool is_one = bearer_subscribes(c, slot, group->members[pass->unasked - 1], topic, &steps);
+        pass->work -= steps;
+        if (is_one) {
+            return SOMEBODY;
+        }
     }
-    return *subscribes != 0;
+    return NOBODY;
 }
 
 static int32_t ask(struct coordinator *c,
-                   const struct group *group,
+                   const struct group_slot *slot,
                    const struct topic *topic,
                    struct shard_candidate *shards,
                    int32_t count)
 {
-    struct retirement *r = c->retirement;
-    int subscribes = -1;
+    uint8_t holds[LIMIT_RETIRING_SHARDS];
+    int64_t steps = 0;
+    for (int32_t i = 0; i < count; i++) {
+        holds[i] = (uint8_t)bearer_hold_of(c, slot, topic, shards[i].partition, &steps);
+    }
+    bool matters = memchr(holds, LINEAGE_HELD_IF_SUBSCRIBED, (size_t)count) != NULL;
+    enum search subscriber = matters ? find_subscriber(c, slot, topic) : NOBODY;
+    c->retirement->pass.work -= steps; /* only now, so that each turn looks at some members */
+    if (subscriber == UNFINISHED) {
+        return SHARD_PASS_AGAIN;
+    }
     int32_t kept = 0;
     for (int32_t i = 0; i < count; i++) {
-        if (!is_held(r, group, topic, shards[i].partition, &subscribes)) {
+        if (holds[i] == LINEAGE_PAST || (holds[i] != LINEAGE_HELD && subscriber == NOBODY)) {
             shards[kept++] = shards[i];
         }
     }
-    r->pass.work -= count;
     return kept;
 }
 

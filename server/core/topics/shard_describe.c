@@ -5,6 +5,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/live/bearer.h"
 #include "server/core/topics/shard_calls.h"
 #include "server/core/topics/topics.h"
 
@@ -69,29 +70,28 @@ void *shard_describe_error(struct call *call, int16_t error)
  * may be long. It goes from the last to the first, because members only move to the front. */
 static const struct group *find_holder(struct coordinator *c,
                                        struct call *call,
-                                       const struct group *group,
+                                       const struct group_slot *slot,
                                        const struct topic *topic)
 {
     const struct shard_holders_request *request = call->request;
-    enum lineage_hold hold = lineage_hold_of(group, topic, request->partition);
+    int64_t steps = 0;
+    enum lineage_hold hold = bearer_hold_of(c, slot, topic, request->partition, &steps);
     if (hold != LINEAGE_HELD_IF_SUBSCRIBED) {
-        return hold == LINEAGE_HELD ? group : NULL;
+        return hold == LINEAGE_HELD ? slot->facts : NULL;
     }
-    uint64_t group_id = group->id;
+    uint64_t group_id = slot->facts->id;
     uint64_t topic_id = topic->id;
-    for (int32_t left = group->members_count; left > 0;) {
-        const struct member *member = group->members[--left];
-        if (group_member_subscribes(group, member, topic)) {
-            return group;
+    for (int32_t left = slot->facts->members_count; left > 0; steps = 0) {
+        if (bearer_subscribes(c, slot, slot->facts->members[--left], topic, &steps)) {
+            return slot->facts;
         }
-        if (pace_step(call->pace, member->bytes)) {
-            const struct group_slot *slot = state_group_by_id(c->state, group_id);
+        if (pace_steps(call->pace, steps)) {
+            slot = state_group_by_id(c->state, group_id);
             topic = state_topic_by_id(c->state, topic_id);
             if (slot == NULL || topic == NULL) {
                 return NULL;
             }
-            group = slot->facts;
-            left = left < group->members_count ? left : group->members_count;
+            left = left < slot->facts->members_count ? left : slot->facts->members_count;
         }
     }
     return NULL;
@@ -111,7 +111,7 @@ static void fill_holders(struct coordinator *c,
     for (const struct group_slot *slot; (topic = state_topic_by_id(c->state, topic_id)) != NULL &&
                                         (slot = state_next_group(c->state, &at)) != NULL;
          pace_steps(call->pace, 1)) {
-        const struct group *group = find_holder(c, call, slot->facts, topic);
+        const struct group *group = find_holder(c, call, slot, topic);
         if (group == NULL) {
             continue;
         }

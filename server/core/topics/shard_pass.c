@@ -75,21 +75,40 @@ int32_t shard_pass_same_topic(const struct shard_pass *pass, int32_t first)
 
 /* ---- The groups ---- */
 
-static void ask_group(struct coordinator *c, struct shard_pass *pass, const struct group *group)
+static void ask_group(struct coordinator *c, struct shard_pass *pass, const struct group_slot *slot)
 {
-    int32_t kept = 0;
-    for (int32_t at = 0, count; at < pass->count; at += count) {
+    int32_t at = pass->shown;
+    while (at < pass->count && pass->work > 0) {
         struct shard_candidate *shards = &pass->shards[at];
         const struct topic *topic = state_topic_by_id(c->state, shards->topic);
-        count = shard_pass_same_topic(pass, at);
-        int32_t left = topic == NULL ? 0 : pass->rules->ask(c, group, topic, shards, count);
-        if (kept < at) {
-            memmove(&pass->shards[kept], shards, (size_t)left * sizeof *shards);
+        int32_t count = shard_pass_same_topic(pass, at);
+        int32_t left = topic == NULL ? 0 : pass->rules->ask(c, slot, topic, shards, count);
+        if (left == SHARD_PASS_AGAIN) {
+            break;
         }
-        kept += left;
+        if (pass->shown < at) {
+            memmove(&pass->shards[pass->shown], shards, (size_t)left * sizeof *shards);
+        }
+        pass->shown += left;
+        pass->unasked = 0;
         pass->work--;
+        at += count;
     }
-    pass->count = kept;
+    int32_t rest = pass->count - at;
+    memmove(&pass->shards[pass->shown], &pass->shards[at], (size_t)rest * sizeof *pass->shards);
+    pass->count = pass->shown + rest;
+    pass->group = rest > 0 ? slot->facts->id : 0;
+}
+
+static const struct group_slot *next_group(struct coordinator *c, struct shard_pass *pass)
+{
+    const struct group_slot *slot =
+        pass->group == 0 ? NULL : state_group_by_id(c->state, pass->group);
+    if (slot != NULL) {
+        return slot;
+    }
+    pass->shown = pass->unasked = 0;
+    return state_next_group(c->state, &pass->at_group);
 }
 
 bool shard_pass_turn(struct coordinator *c, struct shard_pass *pass)
@@ -98,17 +117,18 @@ bool shard_pass_turn(struct coordinator *c, struct shard_pass *pass)
         pass->stage = PASS_COLLECTING;
         pass->count = 0;
         pass->at_group = 0;
+        pass->group = 0;
     }
     pass->work = WORK_PER_TURN;
     if (pass->stage == PASS_COLLECTING) {
         collect(c, pass);
     }
     while (pass->stage == PASS_ASKING && pass->work > 0) {
-        const struct group_slot *slot = state_next_group(c->state, &pass->at_group);
+        const struct group_slot *slot = next_group(c, pass);
         if (slot == NULL || pass->count == 0) {
             pass->stage = PASS_IDLE;
         } else {
-            ask_group(c, pass, slot->facts);
+            ask_group(c, pass, slot);
         }
     }
     return pass->stage == PASS_IDLE;

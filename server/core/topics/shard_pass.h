@@ -12,13 +12,16 @@ struct shard_candidate {
     int32_t partition;
 };
 
+enum { SHARD_PASS_AGAIN = -1 };
+
 struct shard_pass_rules {
     bool (*may_have)(const struct topic *topic);
     bool (*is_candidate)(const struct topic *topic, int32_t partition);
     /* Shows a group the candidates of one topic, in ascending order. It moves those that the group
-     * does not need to the front, and returns their number. It takes its work from the pass. */
+     * does not need to the front, and returns their number. It takes its work from the pass. If
+     * that is used up, it may move none and return SHARD_PASS_AGAIN. */
     int32_t (*ask)(struct coordinator *c,
-                   const struct group *group,
+                   const struct group_slot *slot,
                    const struct topic *topic,
                    struct shard_candidate *shards,
                    int32_t count);
@@ -32,6 +35,9 @@ struct shard_pass {
     uint64_t topic;    /* the topic in whose partitions the last turn stopped; 0: none */
     int32_t partition; /* where in its partitions */
     uint64_t at_group; /* for state_next_group() */
+    uint64_t group;    /* the group in which the last turn stopped; 0: none */
+    int32_t shown;     /* how many candidates it has seen, and does not need */
+    int32_t unasked;   /* for ask(): members that it has yet to look at; 0: it begins anew */
     int64_t work;      /* how many partitions, or rows of groups, this turn may still look at */
     struct shard_candidate shards[LIMIT_RETIRING_SHARDS]; /* ascending */
     int32_t count;

@@ -141,15 +141,15 @@ Test(shards, are_consumed_at_the_end)
     cr_assert_not(lineage_is_consumed(trial_facts(&t, g), facts(), 2), "active");
     trial_commit(&t, g, 0, -1, topic, 0, 9, "");
     cr_assert_not(lineage_is_consumed(trial_facts(&t, g), facts(), 0));
-    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0), LINEAGE_HELD);
+    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0, false), LINEAGE_HELD);
     trial_commit(&t, g, 0, -1, topic, 0, 10, "");
     cr_assert(lineage_is_consumed(trial_facts(&t, g), facts(), 0));
-    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0), LINEAGE_PAST);
+    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0, false), LINEAGE_PAST);
     trial_commit(&t, g, 0, -1, topic, 0, 3, "");
     retire(0, shard(0)->version);
     cr_assert_eq(shard(0)->state, SHARD_RETIRED);
     cr_assert(lineage_is_consumed(trial_facts(&t, g), facts(), 0));
-    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0), LINEAGE_PAST);
+    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts(), 0, false), LINEAGE_PAST);
 }
 
 /* R5 (conditional decisions): the version of a sealed shard changes when a group gets behind the

@@ -207,7 +207,7 @@ Test(group_shards, hold_a_shard_that_a_member_has)
     split(0, 10);
     const struct topic *facts = state_topic_by_id(t.state, topic);
     cr_assert(lineage_is_consumed(trial_facts(&t, g), facts, 0));
-    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts, 0), LINEAGE_HELD);
+    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts, 0, true), LINEAGE_HELD);
     consumers_leave(&t, g, a);
-    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts, 0), LINEAGE_PAST);
+    cr_assert_eq(lineage_hold_of(trial_facts(&t, g), facts, 0, false), LINEAGE_PAST);
 }
