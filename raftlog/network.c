@@ -210,6 +210,7 @@ static const struct peer_control_events control_events = {
 void raftlog_network_init(struct raftlog *log)
 {
     log->self = (struct handshake_self){.security = &log->options.security,
+                                        .timeout_ms = log->options.election_timeout_ms,
                                         .describe = raftlog_node_describe,
                                         .judge = raftlog_node_judge,
                                         .host_of = raftlog_node_host_of,

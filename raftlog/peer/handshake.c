@@ -409,9 +409,11 @@ static struct handshake *start(struct peer_socket *socket,
     handshake->timer.data = handshake;
     socket->tcp.data = handshake;
     socket->terms.role = role;
+    uint64_t timeout_ms =
+        self->timeout_ms > HANDSHAKE_LEAST_MS ? self->timeout_ms : HANDSHAKE_LEAST_MS;
     /* If reading cannot begin, the handshake fails at the next turn. */
-    uint64_t timeout_ms = start_reading(handshake) == 0 ? HANDSHAKE_TIMEOUT_MS : 0;
-    uv_timer_start(&handshake->timer, on_timeout, timeout_ms, 0);
+    uv_timer_start(&handshake->timer, on_timeout, start_reading(handshake) == 0 ? timeout_ms : 0,
+                   0);
     return handshake;
 }
 

@@ -6,11 +6,12 @@
 
 #include "raftlog/peer/peer_socket.h"
 
-enum { HANDSHAKE_TIMEOUT_MS = 2000 };
+enum { HANDSHAKE_LEAST_MS = 2000 };
 
 /* What all handshakes of this node have in common. */
 struct handshake_self {
     const struct raftlog_security *security;
+    uint64_t timeout_ms; /* a handshake gets this time, but HANDSHAKE_LEAST_MS at least */
     /* Fills in what this node says to [peer_id]. */
     void (*describe)(void *ctx, uint64_t peer_id, struct hello *hello);
     /* Judges what a node says that has proved to know the secret. */

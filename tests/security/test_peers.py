@@ -13,7 +13,6 @@ import struct
 import subprocess
 import sys
 import threading
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "admin"), str(HERE.parent / "raftlog")]
@@ -28,7 +27,6 @@ import tap  # noqa: E402
 OLD, NEW, THIRD = "a secret that only this test cluster knows", "n" * 16, "t" * 16
 PRE_SHARED_KEY, SUPPORTED_VERSIONS, KEY_SHARE = 41, 43, 51
 PENDING_MAX = 64
-HANDSHAKE_S = 1.95  # HANDSHAKE_TIMEOUT_MS, less what a coarse clock may lose
 TAP_PORTS = 20  # behind the ports for peers
 
 
@@ -285,8 +283,7 @@ class Attackers(PeersTest):
         self.assertRaises(ConnectionError, dial, OLD)
 
     def test_strangers_do_not_push_a_peer_out(self):
-        """The node also ends each handshake after HANDSHAKE_S. So the test waits for few answers,
-        and if a busy machine has used up that time, an ended connection proves nothing."""
+        """A handshake gets an election timeout, so only a flood can end one here."""
         def dial(source):
             connection = self.enterContext(socket.create_connection(
                 ("127.0.0.1", cluster.peer_ports[1]), 60, (source, 0)))
@@ -297,19 +294,9 @@ class Attackers(PeersTest):
             """The node accepts in order, so the answer to the last one stands for all."""
             false_peer.take([dial(source) for _ in range(PENDING_MAX + 1)][-1], tap.OPENING)
 
-        def outlast_floods():
-            peer = dial("127.0.0.1")
-            theirs = false_peer.take(peer, tap.OPENING)
-            flood("127.0.0.9")
-            peer.sendall(hmac.digest(OLD.encode(), b"roster peer knock\n" + opening + theirs,
-                                     "sha256"))
-            peer = self.enterContext(context.wrap_socket(peer, server_hostname="127.0.0.1"))
-            self.assertEqual(peer.version(), "TLSv1.3")
-            flood("127.0.0.1")
-            peer.setblocking(False)
-            self.assertRaises(ssl.SSLWantReadError, peer.recv, 1)
-
-        cluster = self.make(2)
+        cluster = self.make(2, {"raft.election.timeout.ms": 60_000, **dict.fromkeys((
+            "group.min.session.timeout.ms", "group.consumer.session.timeout.ms",
+            "group.consumer.max.session.timeout.ms"), 240_000)})
         ca = certificates.Authority(cluster.directory)
         node = ca.node()
         context = ca.context(node)
@@ -317,13 +304,16 @@ class Attackers(PeersTest):
         cluster.spawn(1)
         self.wait_probe(1, "/livez")
         opening = struct.pack(">IHBB16x", false_peer.MAGIC, 1, 1, 0) + b"RLP tls\6RLP eras"
-        began = time.monotonic()
-        try:
-            outlast_floods()
-        except (AssertionError, OSError):
-            if time.monotonic() - began < HANDSHAKE_S:
-                raise
-            self.skipTest("the machine was too slow for one handshake")
+        peer = dial("127.0.0.1")
+        theirs = false_peer.take(peer, tap.OPENING)
+        flood("127.0.0.9")
+        peer.sendall(hmac.digest(OLD.encode(), b"roster peer knock\n" + opening + theirs,
+                                 "sha256"))
+        peer = self.enterContext(context.wrap_socket(peer, server_hostname="127.0.0.1"))
+        self.assertEqual(peer.version(), "TLSv1.3")
+        flood("127.0.0.1")
+        peer.setblocking(False)
+        self.assertRaises(ssl.SSLWantReadError, peer.recv, 1)
         self.assertRegex(self.text(1), r"raftlog_peer_refused from=\S*127.0.0.9:")
 
 
