@@ -140,7 +140,7 @@ static void warn_of_acls(struct coordinator *c, const struct plan *plan, int32_t
                       user_credential(user_find(c->state, plan->record.name), mechanism) == NULL);
     }
     for (int32_t i = 0; is_deleted && i < acls->count; i++) {
-        if (--*looks_left < 0 || span_equal(acls->rows[i]->user, plan->record.name)) {
+        if (--*looks_left < 0 || span_equal(acls_row(acls, i)->user, plan->record.name)) {
             effects_log(&c->effects, EFFECT_WARN,
                         "user_leaves_acls name=%s hint=\"rosterctl acl remove NAME deletes them\"",
                         effect_text(&c->effects, plan->record.name));

@@ -52,7 +52,7 @@ static int32_t bound(const struct acls *acls,
 {
     while (part.first < part.end) {
         int32_t middle = part.first + (part.end - part.first) / 2;
-        if (compare(acls->rows[middle], key, depth) < least) {
+        if (compare(acls_row(acls, middle), key, depth) < least) {
             part.first = middle + 1;
         } else {
             part.end = middle;
@@ -68,7 +68,7 @@ static struct acls_part narrow(const struct acls *acls,
                                enum depth depth)
 {
     part.first = bound(acls, part, key, depth, 0);
-    bool is_there = part.first < part.end && compare(acls->rows[part.first], key, depth) == 0;
+    bool is_there = part.first < part.end && compare(acls_row(acls, part.first), key, depth) == 0;
     part.end = is_there ? bound(acls, part, key, depth, 1) : part.first;
     return part;
 }
@@ -93,7 +93,7 @@ static struct acls_part place_of(const struct acls *acls, const struct acl *acl)
 {
     struct acl_row key = row_of(acl);
     int32_t at = bound(acls, (struct acls_part){0, acls->count}, &key, BY_ALL, 0);
-    bool is_there = at < acls->count && compare(acls->rows[at], &key, BY_ALL) == 0;
+    bool is_there = at < acls->count && compare(acls_row(acls, at), &key, BY_ALL) == 0;
     return (struct acls_part){at, at + is_there};
 }
 
@@ -158,7 +158,7 @@ const struct acl *acls_next(const struct acls *acls, struct acls_walk *walk)
     if (walk->next == acls->count) {
         return NULL;
     }
-    walk->last = copy_to(walk->texts, &acls->rows[walk->next++]->acl);
+    walk->last = copy_to(walk->texts, &acls_row(acls, walk->next++)->acl);
     return &walk->last;
 }
 
@@ -187,7 +187,7 @@ static uint16_t operations_of(const struct acl *acl)
 static void take(struct search *search, struct acls_part part)
 {
     for (int32_t i = part.first; i < part.end; i++) {
-        const struct acl *acl = &search->acls->rows[i]->acl;
+        const struct acl *acl = &acls_row(search->acls, i)->acl;
         uint16_t set = operations_of(acl);
         if (acl->permission == ACL_ALLOW) {
             search->rights.allowed |= set;
@@ -205,7 +205,7 @@ static void search_user(struct search *search, struct acls_part part, struct spa
     search->key.user = user;
     part = narrow(acls, part, &search->key, BY_PRINCIPAL);
     while (part.first < part.end) {
-        int16_t bits = acls->rows[part.first]->range.bits;
+        int16_t bits = acls_row(acls, part.first)->range.bits;
         if (acl_host_around(search->question->address, bits, &search->key.range)) {
             take(search, narrow(acls, part, &search->key, BY_RANGE));
         }
@@ -233,7 +233,7 @@ static void search_prefixes(struct search *search, struct span name)
 {
     while (name.len > 0) {
         int32_t place = search_pattern(search, ACL_PREFIXED, name);
-        const struct acl *before = place == 0 ? NULL : &search->acls->rows[place - 1]->acl;
+        const struct acl *before = place == 0 ? NULL : &acls_row(search->acls, place - 1)->acl;
         if (before == NULL || before->resource != search->key.acl.resource ||
             before->pattern != ACL_PREFIXED) {
             return;
@@ -295,6 +295,18 @@ static void account(struct state *state, const struct acl *acl, int sign)
     state->totals.stored_weight += sign * weight_of_acl(acl);
 }
 
+_Static_assert(LIMIT_ACLS <= UINT16_MAX, "acls.order has 16 bits for a slot");
+
+static uint16_t find_free_slot(struct acls *acls)
+{
+    if (acls->count < acls->slots_count) {
+        return acls->order[acls->count];
+    }
+    acls->slots = memory_grow(acls->slots, acls->slots_count, sizeof *acls->slots);
+    acls->order = memory_grow(acls->order, acls->slots_count, sizeof *acls->order);
+    return (uint16_t)acls->slots_count++;
+}
+
 bool acls_add(struct state *state, const struct acl *acl)
 {
     struct acls *acls = &state->acls;
@@ -308,9 +320,11 @@ bool acls_add(struct state *state, const struct acl *acl)
     struct acl own = copy_to((uint8_t *)(row + 1), acl);
     *row = row_of(&own);
     row->made = state->editions.current;
-    acls->rows = memory_grow(acls->rows, acls->count, sizeof *acls->rows);
-    memmove(acls->rows + at + 1, acls->rows + at, (size_t)(acls->count - at) * sizeof *acls->rows);
-    acls->rows[at] = row;
+    uint16_t slot = find_free_slot(acls);
+    uint16_t *order = acls->order;
+    memmove(order + at + 1, order + at, (size_t)(acls->count - at) * sizeof *order);
+    order[at] = slot;
+    acls->slots[slot] = row;
     account(state, acl, 1);
     return true;
 }
@@ -329,16 +343,29 @@ void acls_remove(struct state *state, const struct acl *acl)
         return;
     }
     account(state, acl, -1);
-    drop_row(&state->editions, acls->rows[at]);
-    memmove(acls->rows + at, acls->rows + at + 1, (size_t)(acls->count - at) * sizeof *acls->rows);
+    uint16_t *order = acls->order;
+    uint16_t slot = order[at];
+    drop_row(&state->editions, acls->slots[slot]);
+    memmove(order + at, order + at + 1, (size_t)(acls->count - at) * sizeof *order);
+    order[acls->count] = slot;
+}
+
+const struct acl_row **acls_copy_rows(const struct acls *acls)
+{
+    const struct acl_row **rows = memory_copy(acls->slots, (size_t)acls->count * sizeof *rows);
+    for (int32_t i = 0; i < acls->count; i++) {
+        rows[i] = acls_row(acls, i);
+    }
+    return rows;
 }
 
 void acls_drop(struct editions *editions, struct acls *acls)
 {
     for (int32_t i = 0; i < acls->count; i++) {
-        drop_row(editions, acls->rows[i]);
+        drop_row(editions, acls_row(acls, i));
     }
-    free(acls->rows);
+    free(acls->slots);
+    free(acls->order);
 }
 
 int64_t acls_check(const struct acls *acls)
@@ -346,9 +373,9 @@ int64_t acls_check(const struct acls *acls)
     uint64_t version = 0;
     int64_t weight = 0;
     for (int32_t i = 0; i < acls->count; i++) {
-        ensure(i == 0 || compare(acls->rows[i - 1], acls->rows[i], BY_ALL) < 0);
-        version += hash_of(&acls->rows[i]->acl);
-        weight += weight_of_acl(&acls->rows[i]->acl);
+        ensure(i == 0 || compare(acls_row(acls, i - 1), acls_row(acls, i), BY_ALL) < 0);
+        version += hash_of(&acls_row(acls, i)->acl);
+        weight += weight_of_acl(&acls_row(acls, i)->acl);
     }
     ensure(version == acls->version);
     return weight;

@@ -1,6 +1,6 @@
 /* All ACLs, and what they say about a user and a resource.
  *
- * They stand in one sorted array: by resource, then by principal, then by range of addresses. So
+ * They stand in one order: by resource, then by principal, then by range of addresses. So
  * those that concern a question are found by a few binary searches, however many others there are.
  * Snapshots and listings have the same order. */
 #ifndef SERVER_CORE_FACTS_ACLS_H
@@ -21,14 +21,23 @@ struct acl_row {
 };
 
 struct acls {
-    const struct acl_row **rows;
+    const struct acl_row **slots;
+    /* The slots of the rows in their order, and behind these the free ones. A change moves the rest
+     * of this array, which is why its numbers are short. */
+    uint16_t *order;
     int32_t count;
+    int32_t slots_count;
     /* The sum of the rows' hashes. It stands for the ACLs wherever something is remembered of them,
      * because it does not depend on whether they came from the log or from a snapshot. */
     uint64_t version;
 };
 
 const struct acls *acls_of(const struct state *state);
+
+static inline const struct acl_row *acls_row(const struct acls *acls, int32_t place)
+{
+    return acls->slots[acls->order[place]];
+}
 
 /* ---- Questions ---- */
 
@@ -84,6 +93,8 @@ const struct acl *acls_next(const struct acls *acls, struct acls_walk *walk);
 /* [acl] has no fault. The first copies it if it is missing. False: there are LIMIT_ACLS others. */
 bool acls_add(struct state *state, const struct acl *acl);
 void acls_remove(struct state *state, const struct acl *acl);
+/* All rows in their order, in an array that the caller frees; NULL: there are none. */
+const struct acl_row **acls_copy_rows(const struct acls *acls);
 struct editions;
 void acls_drop(struct editions *editions, struct acls *acls);
 /* Aborts if order or version are wrong. Returns the weight. */

@@ -42,7 +42,7 @@ void *state_freeze(struct state *state)
         frozen->staged[frozen->staged_count++] = staged;
     }
     frozen->acls_count = state->acls.count;
-    frozen->acls = memory_copy(state->acls.rows, (size_t)state->acls.count * sizeof *frozen->acls);
+    frozen->acls = acls_copy_rows(&state->acls);
     frozen->quotas = new_array(state->quotas.rows.count);
     for (size_t i = 0; i < state->quotas.rows.used; i++) {
         if (state->quotas.rows.entries[i].item != NULL) {

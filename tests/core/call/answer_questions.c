@@ -45,7 +45,7 @@ int main(void)
             struct acls_part part = acls_part(acls_of(trial.state), &acl);
             int count = 0;
             for (int32_t i = part.first; i < part.end; i++) {
-                count += acl_matches(&acl, &acls_of(trial.state)->rows[i]->acl);
+                count += acl_matches(&acl, &acls_row(acls_of(trial.state), i)->acl);
             }
             printf("%d\n", count);
         } else {

@@ -45,7 +45,7 @@ static void compare_with_a_loop(const struct acls *acls, const struct acl_questi
                          SPAN_NULL};
     bool is_covered = false, says[ACL_ALLOW + 1] = {0};
     for (int32_t i = 0; i < acls->count; i++) {
-        const struct acl *acl = &acls->rows[i]->acl;
+        const struct acl *acl = &acls_row(acls, i)->acl;
         is_covered |= acl_matches(&filter, acl);
         says[acl->permission] |=
             acl_matches(&filter, acl) && is_for(acl, question) && acl->operation != ACL_WRITE;
@@ -78,7 +78,7 @@ Test(acls, searches_find_what_a_loop_finds)
                               ONE_OF(hosts)};
             const struct acls *acls = acls_of(trial.state);
             bool deletes = acls->count > 0 && below(5) == 0;
-            acl = deletes ? acls->rows[below((unsigned)acls->count)]->acl : acl;
+            acl = deletes ? acls_row(acls, below((unsigned)acls->count))->acl : acl;
             cr_assert_eq(trial_acl(&trial, acl, deletes).error, KAFKA_NONE);
             for (int i = 0; i < 5; i++) {
                 struct acl_host client;
