@@ -34,10 +34,22 @@ static rlim_t raise_descriptors(void)
     return limit.rlim_cur > INT32_MAX ? INT32_MAX : limit.rlim_cur;
 }
 
+static int64_t descriptors_beside_clients(const struct config *config)
+{
+    return (int64_t)raise_descriptors() - config->connections_max - DESCRIPTORS_RESERVED;
+}
+
+int64_t server_admin_descriptors(const struct config *config)
+{
+    int64_t most = descriptors_beside_clients(config) / 8;
+    most = most > config->admin_requests_max ? most : config->admin_requests_max;
+    most = most < config->admin_connections_max ? most : config->admin_connections_max;
+    return config->has_admin ? most : 0;
+}
+
 int64_t server_spare_descriptors(const struct config *config)
 {
-    int64_t admin = config->has_admin ? config->admin_connections_max : 0;
-    return (int64_t)raise_descriptors() - config->connections_max - admin - DESCRIPTORS_RESERVED;
+    return descriptors_beside_clients(config) - server_admin_descriptors(config);
 }
 
 int64_t server_gateway_descriptors(const struct config *config)

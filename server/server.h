@@ -113,6 +113,9 @@ bool server_open(struct server *server,
 /* Runs the node until a signal ends it, then frees everything. */
 void server_run(struct server *server);
 
+/* The connections of the admin port. It gets one for each of admin.max.requests, and more as long
+ * as they take at most an eighth of the open files that clients leave. */
+int64_t server_admin_descriptors(const struct config *config);
 /* The open files that remain when clients and operators have all their connections. */
 int64_t server_spare_descriptors(const struct config *config);
 /* The part of them that the gateway gets. The workers' port keeps at least half. */

@@ -56,6 +56,13 @@ bool admin_open(struct admin *admin,
     if (fd < 0) {
         return false;
     }
+    int64_t most = server_admin_descriptors(config);
+    if (most < config->admin_connections_max) {
+        log_event(LOG_LEVEL_INFO,
+                  "limit_lowered key=admin.max.connections limit=%lld reason=\"the limit on open "
+                  "files leaves few beside max.connections\"",
+                  (long long)most);
+    }
     const struct port_options options = {
         .name = "admin",
         .door = &config->door[CONFIG_DOOR_ADMIN],
@@ -64,8 +71,9 @@ bool admin_open(struct admin *admin,
         .at = &config->admin,
         .advertised = &config->admin_redirect,
         .of_node = of_node,
-        .connections_max = (size_t)config->admin_connections_max,
+        .connections_max = (size_t)most,
         .connections_per_ip_max = SIZE_MAX,
+        .requests_max = (size_t)config->admin_requests_max,
         .head_bytes = ADMIN_HEAD_BYTES,
         .body_bytes_max = (size_t)config->admin_body_bytes_max,
         .queued_bytes_max = SIZE_MAX,

@@ -195,9 +195,15 @@ static void serve(struct exchange *exchange)
 
 void incoming_run(struct exchange *exchange)
 {
+    struct port *port = exchange->port;
+    bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
     if (exchange->server->driver.log == NULL) {
         refusal_by_stop(exchange);
+    } else if (!is_probe && port->served_count >= port->options.requests_max) {
+        refusal_by_requests(exchange);
     } else {
+        exchange->is_served = !is_probe;
+        port->served_count += exchange->is_served;
         ration_serve(exchange, serve);
     }
 }

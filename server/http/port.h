@@ -39,6 +39,8 @@ struct server;
     X(limit_silent, "silent connections closed to let others in: the port's max.connections")  \
     X(limit_time, "connections closed: the port's request.timeout.ms")                         \
     X(limit_body_bytes, "requests refused: the port's request.max.bytes")
+/* Only the admin port has these. */
+#define PORT_ADMIN_COUNTERS(X) X(limit_requests, "requests refused: admin.max.requests")
 /* Only the workers' port has these. */
 #define PORT_WORKERS_COUNTERS(X)                                                    \
     X(listings, "lists of owners that were written; watchers share them")           \
@@ -48,6 +50,7 @@ struct server;
 struct port_counters {
 #define X(name, help) uint64_t name;
     PORT_COUNTERS(X)
+    PORT_ADMIN_COUNTERS(X)
     PORT_WORKERS_COUNTERS(X)
 #undef X
 };
@@ -69,7 +72,8 @@ struct port_options {
     struct port_address (*of_node)(const struct node *node);
     size_t connections_max;
     size_t connections_per_ip_max;
-    size_t head_bytes; /* of the request line and the headers together */
+    size_t requests_max; /* of port.served_count */
+    size_t head_bytes;   /* of the request line and the headers together */
     size_t body_bytes_max;
     size_t queued_bytes_max;
     size_t queued_bytes_per_ip_max;
@@ -105,6 +109,7 @@ struct port {
     struct table quotas;        /* by address */
     struct table crowds;        /* by network */
     size_t conns_count;
+    size_t served_count; /* requests but probes, from their route until their answer has left */
     size_t held_count;   /* requests that had to wait, until their answer has left */
     size_t queued_bytes; /* of large requests and answers */
     struct port_counters counters;

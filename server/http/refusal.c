@@ -131,6 +131,18 @@ void refusal_by_address(struct exchange *exchange)
                     "Your address has too many connections to this node");
 }
 
+void refusal_by_requests(struct exchange *exchange)
+{
+    struct port *port = exchange->port;
+    port_note_limit(port, &port->counters.limit_requests, "max.requests",
+                    port->options.requests_max);
+    exchange->retry_later = true;
+    answer_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
+                 "This node works on too many requests. Try again later, or raise "
+                 "%s.max.requests, which is %zu.",
+                 port->options.name, port->options.requests_max);
+}
+
 void refusal_by_memory(struct exchange *exchange)
 {
     struct port *port = exchange->port;

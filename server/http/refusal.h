@@ -25,6 +25,8 @@ void refusal_by_tls(struct exchange *exchange);
 
 /* Answers 503, because this node is about to stop. */
 void refusal_by_stop(struct exchange *exchange);
+/* Answers 503, and names the limit max.requests. */
+void refusal_by_requests(struct exchange *exchange);
 /* These answer 429 and name the limit: max.connections.per.ip, or queued.max.bytes. */
 void refusal_by_address(struct exchange *exchange);
 void refusal_by_memory(struct exchange *exchange);

@@ -96,6 +96,7 @@ void workers_open(struct workers *workers, struct server *server)
         .connections_max = (size_t)most,
         .connections_per_ip_max =
             (size_t)(per_ip != 0 ? per_ip : limits_percent(most, config->percent_per_ip_max)),
+        .requests_max = SIZE_MAX,
         .head_bytes = WORKERS_HEAD_BYTES,
         .body_bytes_max = (size_t)config->workers_body_bytes_max,
         .queued_bytes_max = (size_t)config->workers_queued_bytes_max,

@@ -187,7 +187,7 @@ class Connections(doors.Case):
 
     def test_many_addresses_get_half_of_the_port_for_their_handshakes(self):
         """The timeout is shorter than the time of a handshake, so it would end them all first."""
-        self.begin(settings={"admin.request.timeout.ms": 1990})
+        self.begin(settings={"admin.request.timeout.ms": 1990, "admin.max.connections": 64})
         self.cluster.kill(1, signal.SIGSTOP)
         for i in range(64):
             self.dial(f"127.0.1.{1 + i % 16}")
@@ -196,6 +196,46 @@ class Connections(doors.Case):
         self.cluster.kill(1, signal.SIGCONT)
         self.assertIn(b" 200 ", probe.recv(100))
         self.assertIn(int(base.status(self.cluster, 1)["admin_limit_silent"]), range(16, 33))
+
+    def test_strangers_at_200_addresses_keep_neither_a_probe_nor_a_first_login_out(self):
+        """Each address guesses a password, and has two connections that say nothing."""
+        self.prepare(settings={"connection.failed.authentication.delay.ms": 4000,
+                               "admin.security.protocol": "SASL_PLAINTEXT"})
+        self.node = self.cluster.start()
+        self.wait(lambda: ask.send(self.port(), "GET", "/readyz").status == 200, 20, "not ready")
+        guess = f"GET / HTTP/1.1\r\nHost: x\r\nAuthorization: {basic('x', 'x' * 2000)}\r\n\r\n"
+        for i in range(600):
+            self.dial(f"127.0.1.{1 + i // 3}").sendall(guess.encode() * (i % 3 == 0))
+        self.assertEqual([ask.send(self.port(), "GET", path, headers=headers).status
+                          for path, headers in (("/livez", {}),
+                                                ("/node", {"Authorization": basic("bob")}))],
+                         [200, 200])
+        self.assertEqual(int(base.status(self.cluster, 1)["admin_limit_connections"]), 0)
+
+    def test_requests_under_way_are_limited_and_probes_are_not(self):
+        def occupy():
+            """Asks for more than the kernel's buffers take, and reads nothing."""
+            one = self.enterContext(self.context.wrap_socket(self.dial(), server_hostname="localhost"))
+            one.sendall(f"GET /openapi.json HTTP/1.1\r\nHost: x\r\nAuthorization: {bearer('root')}"
+                        "\r\n\r\n".encode() * 100)
+            self.wait(lambda: 10 < answered() == answered(), 20, "the node does not come to rest")
+            return one
+
+        def answered():
+            return int(base.status(self.cluster, 1)["admin_requests"])
+
+        def status(path="/node"):
+            return self.send("GET", path, who=bearer("root")).status
+
+        self.begin(settings={"admin.max.requests": 2})
+        first = occupy()
+        self.assertEqual(status(), 200)
+        occupy()
+        self.wait(lambda: status() == 503, 20, "a third request is served")
+        self.assertEqual(status("/livez"), 200)
+        self.wait_log(self.cluster, 1, "limit key=admin.max.requests limit=2")
+        first.close()
+        self.wait(lambda: status() == 200, 20, "the place is not given back")
 
     def test_probes_cannot_keep_a_full_port(self):
         self.begin(settings={"admin.max.connections": 1})
