@@ -5,6 +5,7 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/audit.h"
 #include "server/core/call/rates.h"
 #include "server/core/call/reply.h"
 #include "server/core/calls.h"
@@ -261,6 +262,9 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     c->now_ms = now_ms;
     c->wall_ms = wall_ms;
     expire_unsettled(c);
+    if (c->untold != NULL && c->told_ms < now_ms) {
+        audit_tell(c, AUDIT_TURN_LINES);
+    }
     reply_spread_end(c, now_ms);
     proposals_expire(c);
     leadership_tick(c);
@@ -283,6 +287,9 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
     int64_t next_ms = earlier(proposals_next_deadline(c), leadership_next_deadline(c));
     if (c->unsettled.first != NULL) {
         next_ms = earlier(next_ms, c->unsettled.first->deadline_ms);
+    }
+    if (c->untold != NULL) {
+        next_ms = earlier(next_ms, c->told_ms + 1);
     }
     if (c->spreading.first != NULL) {
         next_ms = earlier(next_ms, c->spreading.first->deadline_ms);

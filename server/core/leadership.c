@@ -2,6 +2,7 @@
 #include "server/core/leadership.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/audit.h"
 #include "server/core/call/reply.h"
 #include "server/core/consumer/catalog.h"
 #include "server/core/coordinator.h"
@@ -175,6 +176,7 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
         reply_deposed(c, call);
     }
+    audit_tell(c, INT32_MAX);
     reply_spread_end(c, INT64_MAX);
     backlog_flush(c);
     proposals_drop(c);

@@ -124,6 +124,46 @@ static void tell(const struct audit *audit, int32_t i, enum audit_outcome outcom
     effects_audit(audit->effects, &event);
 }
 
+static void log_done(const struct audit *audit, int32_t i)
+{
+    effects_log(audit->effects, EFFECT_INFO, "%s", audit->changes[i].line);
+    tell(audit, i, AUDIT_DONE);
+}
+
+void audit_tell(struct coordinator *c, int32_t lines)
+{
+    c->told_ms = c->now_ms;
+    for (struct audit *audit; (audit = c->untold) != NULL;) {
+        for (; audit->told < audit->count; audit->told++) {
+            if (lines-- == 0) {
+                return;
+            }
+            if (audit->changes[audit->told].is_done) {
+                log_done(audit, audit->told);
+            }
+        }
+        if (audit->waiting != NULL) {
+            reply_spread(c, audit->waiting, audit->response);
+        }
+        c->untold = audit->next;
+        audit_free(audit);
+    }
+}
+
+/* To apply many changes has made this turn long enough, so their lines wait for the next ones. */
+static void spread(struct coordinator *c, struct audit *audit, struct call *call)
+{
+    struct audit **last = &c->untold;
+    while (*last != NULL) {
+        last = &(*last)->next;
+    }
+    *last = audit;
+    audit->waiting = call;
+    if (c->untold == audit) {
+        audit_tell(c, audit->count <= AUDIT_TURN_LINES ? audit->count : 0);
+    }
+}
+
 static void give_up(struct coordinator *c, struct proposal *proposal, int16_t error, bool is_void)
 {
     struct audit *audit = proposal->data;
@@ -169,8 +209,9 @@ static void items_done(struct coordinator *c,
 {
     struct audit *audit = proposal->data;
     struct call *call = proposal->call;
-    audit_log(audit, verdicts, count);
+    ensure(count == audit->count);
     for (int i = 0; i < count; i++) {
+        audit->changes[i].is_done = verdicts[i].error == KAFKA_NONE;
         if (audit->changes[i].item == AUDIT_NO_ITEM) {
             continue;
         }
@@ -180,9 +221,12 @@ static void items_done(struct coordinator *c,
             ++*audit->counter;
         }
     }
-    if (call != NULL && audit->is_spread && count > 0) {
-        reply_spread(c, call, audit->response);
-    } else if (call != NULL) {
+    if (audit->is_spread && count > 0) {
+        spread(c, audit, call);
+        return;
+    }
+    audit_log(audit, verdicts, count);
+    if (call != NULL) {
         reply_items(c, call, audit->response);
     }
     audit_free(audit);
@@ -202,8 +246,7 @@ void audit_log(const struct audit *audit, const struct verdict *verdicts, int co
     ensure(count == audit->count);
     for (int32_t i = 0; i < count; i++) {
         if (verdicts[i].error == KAFKA_NONE) {
-            effects_log(audit->effects, EFFECT_INFO, "%s", audit->changes[i].line);
-            tell(audit, i, AUDIT_DONE);
+            log_done(audit, i);
         }
     }
 }

@@ -23,8 +23,12 @@
 
 enum { AUDIT_NO_ITEM = -1 };
 
+/* A turn logs so many lines of audits that are spread. Their calls wait for the last one. */
+enum { AUDIT_TURN_LINES = 200 };
+
 struct audit_change {
     char *line;
+    bool is_done; /* it has taken effect */
     int32_t item; /* as given to audit_add() */
 };
 
@@ -46,6 +50,9 @@ struct audit {
     bool is_void;                   /* the log refused the proposal */
     audit_refuse_item *refuse_item; /* these two are for audit_propose_items() */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
+    struct audit *next;             /* these three are for audit_tell() */
+    struct call *waiting;           /* may be NULL */
+    int32_t told;
 };
 
 /* Whether the request wants more changes than one may have. If so, the call is refused. */
@@ -81,5 +88,7 @@ void audit_propose_items(struct coordinator *c,
 
 /* Logs the lines of the changes that took effect. [verdicts] has one for each change. */
 void audit_log(const struct audit *audit, const struct verdict *verdicts, int count);
+/* Logs up to [lines] of the audits that are spread, in order, and answers their calls. */
+void audit_tell(struct coordinator *c, int32_t lines);
 
 #endif

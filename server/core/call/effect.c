@@ -127,13 +127,27 @@ static bool is_printed(uint8_t byte)
     return (byte >= ' ') & (byte <= '~') & (byte != '"') & (byte != '\\');
 }
 
+/* Whether the text needs neither quotes nor escapes. The loop has a fixed length, so that the
+ * compiler lets it look at many bytes at once. */
+static bool is_plain(struct span text)
+{
+    uint8_t bytes[TEXT_BYTES_MAX];
+    uint8_t others = 0;
+    memcpy(memset(bytes, 'a', sizeof bytes), text.data, text.len);
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        others |= (uint8_t)(!is_printed(bytes[i]) | (bytes[i] == ' ') | (bytes[i] == '='));
+    }
+    return others == 0;
+}
+
 const char *effect_text(struct effects *effects, struct span text)
 {
     static const char digits[] = "0123456789abcdef";
     size_t len = text.len < TEXT_BYTES_MAX ? text.len : TEXT_BYTES_MAX;
     size_t escapes = 0;
     bool is_quoted = len == 0;
-    for (size_t i = 0; i < len; i++) {
+    bool needs_nothing = len > 0 && is_plain(span_of(text.data, len));
+    for (size_t i = 0; !needs_nothing && i < len; i++) {
         is_quoted |= (text.data[i] == ' ') | (text.data[i] == '=');
         escapes += !is_printed(text.data[i]);
     }

@@ -59,6 +59,8 @@ struct coordinator {
     uint64_t next_sequence;
     struct call_list unsettled; /* These wait until this node serves. */
     struct call_list spreading; /* Their answers are ready: reply_spread(). */
+    struct audit *untold;       /* Their lines are still to be logged: audit_tell(). */
+    int64_t told_ms;            /* when some were last */
     struct call_list orphans;   /* Their group was deleted. They are decided again after apply. */
     const struct call *unconfirmed; /* the call that is being decided, if some of its answers need a
                                      * proof first (call/confirm.h); NULL: none do */
