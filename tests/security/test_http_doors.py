@@ -14,6 +14,7 @@ from doors import ask, basic, bearer, certificates
 
 import base
 import timing
+import tokens
 
 
 class Logins(doors.Case):
@@ -54,6 +55,17 @@ class Logins(doors.Case):
         self.assertEqual(statuses(), [401, 403])
         self.as_root("DELETE", "/v1/users/bob")
         self.assertEqual(statuses(), [401, 401])
+
+    def test_a_token_of_oauth(self):
+        self.prepare()
+        key, other = (tokens.Key(self.files, name, curve=True) for name in ("key", "other"))
+        self.cluster.reconfigure(tokens.publish(self.files / "jwks.json", key))
+        self.node = self.cluster.start()
+        for door, path in ("admin", "/v1/users"), ("workers", "/v1/groups/g/owners"):
+            self.assertEqual(
+                [self.send("GET", path, who="Bearer " + token, door=door).status
+                 for token in (key.token("root"), key.token("ann"), key.token("root", exp=1),
+                               other.token("root", {"kid": "key"}))], [200, 403, 401, 401])
 
     def test_no_body_is_taken_before_the_login(self):
         self.begin()
@@ -199,7 +211,7 @@ class Connections(doors.Case):
 
     def test_strangers_at_200_addresses_keep_neither_a_probe_nor_a_first_login_out(self):
         """Each address guesses a password, and has two connections that say nothing."""
-        self.prepare(settings={"connection.failed.authentication.delay.ms": 4000,
+        self.prepare(settings={"connection.failed.authentication.delay.ms": 3000,
                                "admin.security.protocol": "SASL_PLAINTEXT"})
         self.node = self.cluster.start()
         self.wait(lambda: ask.send(self.port(), "GET", "/readyz").status == 200, 20, "not ready")
