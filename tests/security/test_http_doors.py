@@ -227,7 +227,8 @@ class Connections(doors.Case):
     def test_requests_under_way_are_limited_and_probes_are_not(self):
         def occupy():
             """Asks for more than the kernel's buffers take, and reads nothing."""
-            one = self.enterContext(self.context.wrap_socket(self.dial(), server_hostname="localhost"))
+            one = self.enterContext(
+                self.context.wrap_socket(self.dial(), server_hostname="localhost"))
             one.sendall(f"GET /openapi.json HTTP/1.1\r\nHost: x\r\nAuthorization: {bearer('root')}"
                         "\r\n\r\n".encode() * 100)
             self.wait(lambda: 10 < answered() == answered(), 20, "the node does not come to rest")
