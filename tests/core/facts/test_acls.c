@@ -78,7 +78,7 @@ Test(acls, searches_find_what_a_loop_finds)
                               ONE_OF(hosts)};
             const struct acls *acls = acls_of(trial.state);
             bool deletes = acls->count > 0 && below(5) == 0;
-            acl = deletes ? acls_row(acls, below((unsigned)acls->count))->acl : acl;
+            acl = deletes ? acls_row(acls, (int32_t)below((unsigned)acls->count))->acl : acl;
             cr_assert_eq(trial_acl(&trial, acl, deletes).error, KAFKA_NONE);
             for (int i = 0; i < 5; i++) {
                 struct acl_host client;
