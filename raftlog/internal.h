@@ -33,6 +33,7 @@
 #include "raftlog/fsm.h"
 #include "raftlog/guard/guard.h"
 #include "raftlog/handover.h"
+#include "raftlog/library.h"
 #include "raftlog/options.h"
 #include "raftlog/peer/peer_control.h"
 #include "raftlog/peer/peer_listener.h"
@@ -78,6 +79,7 @@ struct raftlog {
     struct peers guests;
     struct handshake_self self;
     struct peer_transport transport;
+    struct library_end library_end;
     struct peer_listener listener;
     struct peer_control control;
 

@@ -42,6 +42,52 @@ bool raftlog_library_open(struct raftlog *log, char *message, size_t len)
     return true;
 }
 
+static struct raftlog *log_of(struct raft_io *io)
+{
+    return (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
+}
+
+static void on_last_turn(uv_handle_t *timer)
+{
+    struct raftlog *log = timer->data;
+    log->library_end.io_closed(&log->io);
+    raft_uv_close(&log->io);
+    log->library_end.closed(log);
+}
+
+static void on_next_turn(uv_timer_t *timer)
+{
+    uv_close((uv_handle_t *)timer, on_last_turn);
+}
+
+/* L10 (early end): the library reports that its files are closed without waiting for the handles
+ * of the last segment. If the pool's thread completes that segment first, the report comes too
+ * early, and again when the handles have closed. They have by the end of the next turn. */
+static void on_io_closed(struct raft_io *io)
+{
+    struct raftlog *log = log_of(io);
+    uv_timer_t *timer = &log->library_end.next_turn;
+    if (timer->data == NULL) {
+        ensure(uv_timer_init(log->loop, timer) == 0);
+        timer->data = log;
+        uv_timer_start(timer, on_next_turn, 0, 0);
+    }
+}
+
+static void close_io(struct raft_io *io, raft_io_close_cb done)
+{
+    struct library_end *end = &log_of(io)->library_end;
+    end->io_closed = done;
+    end->close_io(io, on_io_closed);
+}
+
+void raftlog_library_close(struct raftlog *log, void (*closed)(void *log))
+{
+    log->library_end = (struct library_end){.close_io = log->io.close, .closed = closed};
+    log->io.close = close_io;
+    raft_close(&log->raft, NULL);
+}
+
 /* While a snapshot is installed the library says that it has stored nothing. The snapshot's last
  * index counts then, since it is on its way to the disk. */
 uint64_t raftlog_library_last_index(const struct raftlog *log)

@@ -6,11 +6,24 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <uv.h>
 
 struct raftlog;
 
+/* What raftlog_library_close() needs until the library has ended. */
+struct library_end {
+    void (*close_io)(struct raft_io *io, raft_io_close_cb done); /* the library's own */
+    raft_io_close_cb io_closed; /* the library's, which frees what it has */
+    uv_timer_t next_turn;       /* has data from the first report on */
+    void (*closed)(void *log);
+};
+
 /* Sets up the library, which does not run yet. False: [message] says why not. */
 bool raftlog_library_open(struct raftlog *log, char *message, size_t len);
+
+/* Closes the library that raftlog_library_open() has set up. [closed] is called once with [log],
+ * in a later turn of the loop, when the library will not touch [log] again. */
+void raftlog_library_close(struct raftlog *log, void (*closed)(void *log));
 
 /* The index of the last entry on this disk. */
 uint64_t raftlog_library_last_index(const struct raftlog *log);

@@ -112,14 +112,6 @@ static void on_handle_closed(uv_handle_t *handle)
     came_back(handle->data);
 }
 
-static void on_library_closed(struct raft *raft)
-{
-    struct guard *guard = raft->data;
-    struct raftlog *log = guard->ctx;
-    raft_uv_close(&log->io);
-    came_back(log);
-}
-
 static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
 {
     log->is_closing = true;
@@ -135,16 +127,11 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
     }
     raftlog_network_close(log, came_back);
     if (log->has_library) {
-        raft_close(&log->raft, on_library_closed);
+        raftlog_library_close(log, came_back);
     }
     came_back(log);
 }
 
-/* Only on_check() may call this: there the loop has polled for events, and next it tells of closed
- * handles. When the library is closed it closes its handles, and a thread of the pool completes the
- * last segment. If the loop polled in between, the thread could be done before the handles are; on
- * tmpfs it is that fast. The library would then report its end twice, the second time from memory
- * that was freed at the first. */
 static void close_if_asked(struct raftlog *log)
 {
     if (log->is_close_asked && !log->is_closing && !guard_is_rewriting(&log->guard)) {

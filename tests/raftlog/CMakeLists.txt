@@ -14,6 +14,7 @@ add_executable(test_raftlog
     test_haste.c
     test_hello.c
     test_leading.c
+    test_library.c
     test_memory.c
     test_messages.c
     test_order.c
