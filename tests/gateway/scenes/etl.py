@@ -6,12 +6,15 @@ while members come and go. The test fails if a record is read twice, out of orde
 It also fails at any error that the library passes on. franz-go passes on a refused connection if it
 wants to fetch offsets, or is refused twice while it looks for the coordinator. So the dead node
 refuses nobody here, which needs root: its listener is silent, and its endpoints hang up. The scene
-`clients` does without this help.
+`clients` and --refusing do without this help.
+
+With --direct the way to a broker breaks instead, so that the clients meet the same fault.
 """
 
 import contextlib
 import re
 import subprocess
+import time
 
 import clients
 import guard
@@ -20,6 +23,7 @@ from stage import CACHE, WAIT_S, expect
 IS_SHORT = True
 PROGRAM = CACHE / "kgo.test"
 PAUSE_S = 22  # between two kills; the test lets a request be tried for 20 s
+CUT_S = 2  # about as long as a killed node is away
 
 
 def install(_):
@@ -28,12 +32,28 @@ def install(_):
                     "github.com/twmb/franz-go/pkg/kgo"], cwd=clients.FRANZ_GO.folder(), check=True)
 
 
+def unless_refusing(stage, rule):
+    return contextlib.nullcontext() if stage.options.refusing else rule
+
+
+def cut_off_broker(stage, turn):
+    addresses = stage.upstream.split(",")
+    host, port = addresses[turn % len(addresses)].split(":")
+    packets = f"ip daddr {host} tcp dport {port}"
+    if not stage.options.refusing:
+        packets += " tcp flags & syn == 0"
+    with unless_refusing(stage, guard.hanging_up(stage.mark, [port])), \
+            guard.Rule(stage.mark, f"{packets} reject with tcp reset"):
+        time.sleep(CUT_S)
+
+
 def kill_leader(stage):
     roster = stage.roster
     leader = roster.wait_leader()
     first = roster.first_ports[leader]
-    with guard.hanging_up(stage.mark, range(first, first + roster.SLOTS)):
-        with guard.Rule(stage.mark, f"tcp dport {roster.ports[leader]} tcp flags syn drop"):
+    silence = guard.Rule(stage.mark, f"tcp dport {roster.ports[leader]} tcp flags syn drop")
+    with unless_refusing(stage, guard.hanging_up(stage.mark, range(first, first + roster.SLOTS))):
+        with unless_refusing(stage, silence):
             roster.kill(leader)
             roster.wait_leader()
             roster.spawn(leader)
@@ -42,15 +62,18 @@ def kill_leader(stage):
 
 
 def play(stage, name="TestGroupETL"):
-    records = 5_000 if stage.is_short else 200_000
+    records = stage.options.records or (5_000 if stage.is_short else 200_000)
     test = stage.spawn("test", [PROGRAM, f"-test.run=^{name}$", "-test.v"], {
         "KGO_SEEDS": stage.bootstrap, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": str(records),
         **({"KGO_TEST_MAX_TOPIC_PARTS": "7"} if stage.is_short else {})})
     log = stage.directory / "test.log"
     stage.until(lambda: "synced" in log.read_text() or test.poll() is not None, "a group works")
     kills = 0
-    while stage.roster and test.poll() is None:
-        kill_leader(stage)
+    while test.poll() is None:
+        if stage.roster:
+            kill_leader(stage)
+        else:
+            cut_off_broker(stage, kills)
         kills += 1
         if stage.is_short:
             break
@@ -62,5 +85,6 @@ def play(stage, name="TestGroupETL"):
     complaints = [line for line in lines if re.search(r"^--- FAIL|_test.go:", line)
                   and not re.search("deleting|completed in", line, re.IGNORECASE)]
     expect(test.returncode == 0 and len(passed) == 6, "\n".join(complaints[:20] or lines[-20:]))
-    expect(kills or not stage.roster, "The test has ended before the first kill.")
-    stage.say(f"6 variants with {records:,} records each; leaders killed: {kills}")
+    expect(kills, "The test has ended before the first kill.")
+    faults = "leaders killed" if stage.roster else "brokers cut off"
+    stage.say(f"6 variants with {records:,} records each; {faults}: {kills}")
