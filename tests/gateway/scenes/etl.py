@@ -23,6 +23,10 @@ from stage import CACHE, WAIT_S, expect
 IS_SHORT = True
 PROGRAM = CACHE / "kgo.test"
 PAUSE_S = 22  # between two kills; the test lets a request be tried for 20 s
+# The test asks for sessions of 20 s, but under the new protocol the server decides. Each new leader
+# starts them anew, so with longer ones a static member that has gone would stay for ever.
+SETTINGS = {"group.consumer.min.session.timeout.ms": 20_000,
+            "group.consumer.session.timeout.ms": 20_000}
 CUT_S = 2  # about as long as a killed node is away
 
 

@@ -13,7 +13,7 @@ from stage import expect
 
 ETL = runpy.run_path(str(pathlib.Path(__file__).with_name("etl.py")))
 IS_SHORT = True
-install = ETL["install"]
+SETTINGS, install = ETL["SETTINGS"], ETL["install"]
 
 
 class Producer:
