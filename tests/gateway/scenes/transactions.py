@@ -49,7 +49,8 @@ class Producer:
     def write_late(self, offset):
         """Does at Kafka itself what a write of the mirror does that has been held up."""
         at = self.stage.ask("FindCoordinator", 3, {"Key": self.group}, self.stage.upstream)
-        reply = self.stage.ask("OffsetCommit", 8, self.offsets(offset), f"{at['Host']}:{at['Port']}")
+        reply = self.stage.ask("OffsetCommit", 8, self.offsets(offset),
+                               f"{at['Host']}:{at['Port']}")
         expect(reply["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, f"Kafka answers {reply}.")
 
     def transact(self, offset, commits, reset=None, late=None):
