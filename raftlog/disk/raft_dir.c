@@ -101,18 +101,6 @@ int raft_dir_inspect(const char *path, struct raft_dir *found)
     return rv;
 }
 
-/* A crash may have left a snapshot without its .meta, and the library would not load that one. */
-static bool has_whole_snapshot(const char *path, const struct raft_files *files)
-{
-    char name[RAFT_FILES_NAME_LEN + sizeof ".meta"];
-    struct buf meta = BUF_EMPTY;
-    snprintf(name, sizeof name, "%s.meta", files->snapshot);
-    bool is_whole =
-        files->snapshot_index > 0 && raft_files_read(path, name, &meta) == 0 && meta.len > 0;
-    buf_close(&meta);
-    return is_whole;
-}
-
 static bool has_only_zeros(const char *path, const char *name)
 {
     struct buf bytes = BUF_EMPTY;
@@ -122,31 +110,13 @@ static bool has_only_zeros(const char *path, const char *name)
     return has;
 }
 
-static void remove_unused(const char *path, const struct raft_files *files)
-{
-    size_t count = files->open_count;
-    while (count > 0 && has_only_zeros(path, files->open[count - 1]) &&
-           raft_files_remove(path, files->open[count - 1]) == 0) {
-        count--;
-    }
-}
-
-static void remove_replaced(const char *path, const struct raft_files *files)
-{
-    bool may = has_whole_snapshot(path, files);
-    for (size_t i = 1; may && i < files->closed_count; i++) {
-        char name[RAFT_FILES_NAME_LEN];
-        raft_files_name_closed(&files->closed[i - 1], name);
-        may = files->closed[i].first <= files->snapshot_index && raft_files_remove(path, name) == 0;
-    }
-}
-
-void raft_dir_shorten(const char *path)
+void raft_dir_remove_unused(const char *path)
 {
     struct raft_files files;
-    if (raft_files_list(path, &files) == 0) {
-        remove_unused(path, &files);
-        remove_replaced(path, &files);
+    size_t count = raft_files_list(path, &files) == 0 ? files.open_count : 0;
+    while (count > 0 && has_only_zeros(path, files.open[count - 1]) &&
+           raft_files_remove(path, files.open[count - 1]) == 0) {
+        count--;
     }
     raft_files_close(&files);
 }

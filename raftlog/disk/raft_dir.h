@@ -39,12 +39,10 @@ struct raft_dir {
 /* 0, or a negative errno, with the file that could not be read. */
 int raft_dir_inspect(const char *path, struct raft_dir *found);
 
-/* Removes files that a start does not need, since the library would check them byte by byte:
- * - the last open segments, if they have only zeros; the library would remove them, too
- * - closed segments that lie wholly before the newest snapshot's last entry. They were kept for
- *   nodes that lagged behind. The last closed one always stays: L9 (unclosed file).
- * If the disk fails, the files stay. The library must not be open. */
-void raft_dir_shorten(const char *path);
+/* Removes the last open segments if they have only zeros. The library would remove them, too, but
+ * only after it has checked them byte by byte. If the disk fails, the files stay. The library must
+ * not be open. */
+void raft_dir_remove_unused(const char *path);
 
 /* Durably writes the library's metadata as its next version. The library must not be open. 0, or a
  * negative errno. */

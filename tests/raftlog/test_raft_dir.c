@@ -211,34 +211,6 @@ Test(raft_dir, two_files_with_the_same_entry_are_not_loaded)
     directory_remove();
 }
 
-static size_t count_closed_after_shortening(void)
-{
-    struct raft_files files;
-    raft_dir_shorten(directory);
-    cr_assert_eq(raft_files_list(directory, &files), 0);
-    size_t count = files.closed_count;
-    cr_assert_eq(files.closed[count - 1].last, 29);
-    raft_files_close(&files);
-    return count;
-}
-
-Test(raft_dir, segments_before_a_whole_snapshot_are_removed)
-{
-    directory_new();
-    directory_write("0000000000000001-0000000000000009", "x", 1);
-    directory_write("0000000000000010-0000000000000019", "x", 1);
-    directory_write("0000000000000020-0000000000000029", "x", 1);
-    cr_assert_eq(count_closed_after_shortening(), 3, "no snapshot");
-    directory_write("snapshot-1-19-5", "x", 1);
-    cr_assert_eq(count_closed_after_shortening(), 3, "no .meta");
-    directory_write("snapshot-1-19-5.meta", "x", 1);
-    cr_assert_eq(count_closed_after_shortening(), 2, "entry 19 stays");
-    directory_write("snapshot-1-40-6", "x", 1);
-    directory_write("snapshot-1-40-6.meta", "x", 1);
-    cr_assert_eq(count_closed_after_shortening(), 1, "the last one stays");
-    directory_remove();
-}
-
 Test(raft_dir, only_segments_of_zeros_are_removed_as_unused)
 {
     static const uint8_t zeros[ZEROS], torn[ZEROS] = {[ZEROS - 1] = 1};
@@ -247,7 +219,7 @@ Test(raft_dir, only_segments_of_zeros_are_removed_as_unused)
     directory_write("open-1", torn, ZEROS);
     directory_write("open-2", zeros, ZEROS);
     directory_write("open-3", zeros, ZEROS);
-    raft_dir_shorten(directory);
+    raft_dir_remove_unused(directory);
     cr_assert_eq(raft_files_list(directory, &files), 0);
     cr_assert_eq(files.open_count, 1);
     cr_assert_str_eq(files.open[0], "open-1");

@@ -6,6 +6,7 @@
 
 #include "directory.h"
 #include "raftlog/disk/era_file.h"
+#include "raftlog/disk/raft_files.h"
 #include "raftlog/internal.h"
 #include "raftlog/recover.h"
 #include "segment_bytes.h"
@@ -120,4 +121,19 @@ Test(recover, the_loss_is_noted_before_the_file_is_removed)
     cr_assert_not(recover());
     cr_assert(has_torn_file());
     cr_assert_eq(rmdir(path), 0);
+}
+
+/* A lagging node needs them, and so does a repair by hand if the snapshot proves to be damaged. */
+Test(recover, the_entries_before_a_snapshot_stay)
+{
+    struct raft_files files;
+    cr_assert_eq(raft_files_remove(directory, "open-1"), 0);
+    directory_write("0000000000000001-0000000000000009", "x", 1);
+    directory_write("0000000000000010-0000000000000019", "x", 1);
+    directory_write("snapshot-1-19-5", "x", 1);
+    directory_write("snapshot-1-19-5.meta", "x", 1);
+    cr_assert(recover(), "%s", message);
+    cr_assert_eq(raft_files_list(directory, &files), 0);
+    cr_assert_eq(files.closed_count, 2);
+    raft_files_close(&files);
 }

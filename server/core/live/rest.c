@@ -20,7 +20,7 @@ struct rest {
     int64_t base_ms;      /* the last look, without the time that the node has stood still */
     uint64_t changer;     /* these two are the live group's */
     bool is_second_round;
-    uint32_t members_changes;     /* the group's, for rest_check() */
+    uint32_t members_changes;     /* the group's, which must stay as it is */
     struct rest_member members[]; /* by member.place */
 };
 
@@ -90,8 +90,9 @@ static void look_due(void *ctx, struct deadline *deadline)
 
 /* ---- The beginning ---- */
 
-/* A larger group would take too long to get its seats back. While the rules of access are on, seats
- * tell who is behind each member. */
+/* Whether the group is of the kind that rests. One above LIMIT_SLICE_MEMBERS would take too long to
+ * get its seats back. While the rules of access are on, the seats are needed: live/bearer.h. The
+ * members' places must have no gaps, since they index rest.members. */
 static bool is_stable(const struct coordinator *c, const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
@@ -158,8 +159,8 @@ static void rest_due(void *ctx, struct deadline *deadline)
     }
 }
 
-/* The group waits a millisecond for each member. So a client that ends its rests again and again
- * causes less than a thousandth of the node's work. */
+/* To begin and to end a rest takes time for each member. So the group first waits a millisecond for
+ * each, and a client that wakes it again and again costs the node little. */
 void rest_consider(struct coordinator *c, struct live_group *live)
 {
     if (!deadline_is_set(&live->rest_due) && is_stable(c, live)) {
