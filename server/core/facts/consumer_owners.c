@@ -22,14 +22,23 @@ struct leaf {
     int32_t cap;
 };
 
+/* The unused part of [leaves] is a gap where a leaf last came or went. A member's runs come in
+ * order, so all of them together move each leaf about once, however many leaves they add. */
 struct consumer_owners {
     struct leaf *leaves;
     int32_t leaves_count;
+    int32_t gap; /* so many leaves stand before it */
+    int32_t gap_count;
     int32_t runs_count;
     struct consumer_owners_place moved; /* of the last move */
     int64_t held;                       /* partitions */
     struct buf noted;                   /* struct run */
 };
+
+static inline struct leaf *leaf_at(const struct consumer_owners *owners, int32_t number)
+{
+    return &owners->leaves[number < owners->gap ? number : number + owners->gap_count];
+}
 
 struct consumer_owners *consumer_owners_new(void)
 {
@@ -42,7 +51,7 @@ void consumer_owners_free(struct consumer_owners *owners)
         return;
     }
     for (int32_t i = 0; i < owners->leaves_count; i++) {
-        free(owners->leaves[i].runs);
+        free(leaf_at(owners, i)->runs);
     }
     free(owners->leaves);
     buf_close(&owners->noted);
@@ -70,8 +79,8 @@ static inline bool is_in_leaf(const struct consumer_owners *owners,
 {
     int32_t last = owners->leaves_count - 1;
     return leaf <= last &&
-           (leaf == last || !leaf_ends_before(&owners->leaves[leaf], topic, partition)) &&
-           (leaf == 0 || leaf_ends_before(&owners->leaves[leaf - 1], topic, partition));
+           (leaf == last || !leaf_ends_before(leaf_at(owners, leaf), topic, partition)) &&
+           (leaf == 0 || leaf_ends_before(leaf_at(owners, leaf - 1), topic, partition));
 }
 
 /* The first leaf that does not end before the partition, or else the last one. */
@@ -81,7 +90,7 @@ static int32_t seek_leaf(const struct consumer_owners *owners, uint64_t topic, i
     int32_t high = owners->leaves_count - 1;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        if (leaf_ends_before(&owners->leaves[middle], topic, partition)) {
+        if (leaf_ends_before(leaf_at(owners, middle), topic, partition)) {
             low = middle + 1;
         } else {
             high = middle;
@@ -104,7 +113,7 @@ static inline struct owned *seek(const struct consumer_owners *owners,
     if (!is_in_leaf(owners, topic, partition, place->leaf)) {
         place->leaf = seek_leaf(owners, topic, partition);
     }
-    const struct leaf *leaf = &owners->leaves[place->leaf];
+    const struct leaf *leaf = leaf_at(owners, place->leaf);
     int32_t at = place->at;
     if (at > leaf->count || (at > 0 && !ends_before(&leaf->runs[at - 1], topic, partition))) {
         at = 0;
@@ -174,21 +183,39 @@ uint64_t consumer_owners_next_topic(const struct consumer_owners *owners, uint64
 
 /* ---- Changes ---- */
 
+static void move_gap(struct consumer_owners *owners, int32_t to)
+{
+    int32_t from = owners->gap;
+    struct leaf *low = owners->leaves + (to < from ? to : from);
+    struct leaf *high = low + owners->gap_count;
+    memmove(to < from ? high : low, to < from ? low : high, (size_t)abs(to - from) * sizeof *low);
+    owners->gap = to;
+}
+
+/* This and remove_leaf() move other leaves, so pointers to these become wrong. */
 static struct leaf *add_leaf(struct consumer_owners *owners, int32_t at)
 {
-    owners->leaves = memory_grow(owners->leaves, owners->leaves_count, sizeof *owners->leaves);
-    struct leaf *leaf = &owners->leaves[at];
-    memmove(leaf + 1, leaf, (size_t)(owners->leaves_count++ - at) * sizeof *leaf);
+    if (owners->gap_count == 0) {
+        owners->gap = owners->leaves_count;
+        owners->gap_count = owners->leaves_count + 1;
+        size_t cap = (size_t)(owners->leaves_count + owners->gap_count);
+        owners->leaves = memory_resize(owners->leaves, cap * sizeof *owners->leaves);
+    }
+    move_gap(owners, at);
+    struct leaf *leaf = &owners->leaves[owners->gap++];
+    owners->gap_count--;
+    owners->leaves_count++;
     *leaf = (struct leaf){.cap = at == 0 ? 2 : LEAF_RUNS};
     leaf->runs = memory_resize(NULL, (size_t)leaf->cap * sizeof *leaf->runs);
     return leaf;
 }
 
-static void remove_leaf(struct consumer_owners *owners, struct leaf *leaf)
+static void remove_leaf(struct consumer_owners *owners, int32_t at)
 {
-    free(leaf->runs);
+    free(leaf_at(owners, at)->runs);
+    move_gap(owners, at);
+    owners->gap_count++;
     owners->leaves_count--;
-    memmove(leaf, leaf + 1, (size_t)(owners->leaves + owners->leaves_count - leaf) * sizeof *leaf);
 }
 
 /* Appends the runs of [from] that begin with [at] to another leaf. */
@@ -204,13 +231,14 @@ static void hand_over(struct leaf *from, int32_t at, struct leaf *to)
 static struct leaf *make_room(struct consumer_owners *owners, struct consumer_owners_place *place)
 {
     struct leaf *leaf =
-        owners->leaves_count == 0 ? add_leaf(owners, 0) : &owners->leaves[place->leaf];
+        owners->leaves_count == 0 ? add_leaf(owners, 0) : leaf_at(owners, place->leaf);
     if (leaf->count == LEAF_RUNS) {
         int32_t kept = place->at == LEAF_RUNS ? LEAF_RUNS : LEAF_RUNS / 2;
         leaf = add_leaf(owners, place->leaf + 1);
-        hand_over(leaf - 1, kept, leaf);
+        struct leaf *full = leaf_at(owners, place->leaf);
+        hand_over(full, kept, leaf);
         if (place->at < kept) {
-            return leaf - 1;
+            return full;
         }
         place->leaf++;
         place->at -= kept;
@@ -233,26 +261,33 @@ static void insert(struct consumer_owners *owners, struct owned owned)
     owners->runs_count++;
 }
 
-static bool are_thin(const struct leaf *first)
+/* Makes one leaf of this one and the next, if both are thin. */
+static bool merge(struct consumer_owners *owners, int32_t first)
 {
-    return first[0].count + first[1].count <= LEAF_RUNS / 2;
+    if (first < 0 || first + 1 == owners->leaves_count) {
+        return false;
+    }
+    struct leaf *leaf = leaf_at(owners, first);
+    struct leaf *next = leaf_at(owners, first + 1);
+    if (leaf->count + next->count > LEAF_RUNS / 2) {
+        return false;
+    }
+    hand_over(next, 0, leaf);
+    remove_leaf(owners, first + 1);
+    return true;
 }
 
 static void erase(struct consumer_owners *owners, struct owned *owned)
 {
     int32_t number = owners->moved.leaf;
-    struct leaf *leaf = &owners->leaves[number];
+    struct leaf *leaf = leaf_at(owners, number);
     leaf->count--;
     owners->runs_count--;
     memmove(owned, owned + 1, (size_t)(leaf->runs + leaf->count - owned) * sizeof *owned);
     if (leaf->count == 0) {
-        remove_leaf(owners, leaf);
-    } else if (number + 1 < owners->leaves_count && are_thin(leaf)) {
-        hand_over(leaf + 1, 0, leaf);
-        remove_leaf(owners, leaf + 1);
-    } else if (number > 0 && are_thin(leaf - 1)) {
-        hand_over(leaf, 0, leaf - 1);
-        remove_leaf(owners, leaf);
+        remove_leaf(owners, number);
+    } else if (!merge(owners, number)) {
+        merge(owners, number - 1);
     }
 }
 
