@@ -121,6 +121,7 @@ void balance_tried(struct coordinator *c, struct live_group *live, struct job *j
 {
     struct balance *balance = &live->consumer->balance;
     if (job->is_plan) {
+        job_drop_subscriptions(job); /* its call may have timed out, and then it stays for long */
         job_free(balance->plan);
         balance->plan = job;
         balance->wish.is_open = false;

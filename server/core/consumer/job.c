@@ -47,6 +47,15 @@ void job_free(struct job *job)
     free(job);
 }
 
+void job_drop_subscriptions(struct job *job)
+{
+    struct span topics = span_of(job->topics, (size_t)job->input.topic_count * sizeof *job->topics);
+    job->topics = (uint64_t *)(uintptr_t)arena_copy(&job->arena, topics).data;
+    job->input.subscriptions = NULL;
+    job_subscriptions_free(job->subscriptions);
+    job->subscriptions = NULL;
+}
+
 /* ---- The assignor: named by most members, else the first of the configuration ---- */
 
 static int32_t assignor_of(const struct member *member,

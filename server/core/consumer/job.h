@@ -132,6 +132,9 @@ bool job_add_loads(struct job *job,
                    const struct state *state,
                    const struct balance *balance,
                    int64_t now_ms);
+/* Frees the subscriptions of a job that has run. Other groups may be waiting for that (census.h).
+ */
+void job_drop_subscriptions(struct job *job);
 /* A member that is no worker has capacity 1. */
 int32_t job_capacity(const struct member *member);
 /* Makes a JOB_PATTERNS, which takes over the catalog. job_add_pattern() adds the regular

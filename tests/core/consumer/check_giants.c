@@ -6,6 +6,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/consumer/group_plan.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/consumer_protocol.h"
@@ -130,7 +131,7 @@ static void step(void)
     }
 }
 
-static const void *ask(int16_t api_key, int16_t version, const void *request)
+static void send_call(int16_t api_key, int16_t version, const void *request)
 {
     struct call *call = arena_alloc(&arena, sizeof *call);
     *call = (struct call){.api_key = api_key,
@@ -145,6 +146,11 @@ static const void *ask(int16_t api_key, int16_t version, const void *request)
     memset(committed, 0, sizeof committed);
     coordinator_request(core, call, now_ms);
     drain();
+}
+
+static const void *ask(int16_t api_key, int16_t version, const void *request)
+{
+    send_call(api_key, version, request);
     while (reply == NULL) {
         step();
     }
@@ -444,7 +450,7 @@ static void check_leave(int members, int portions)
 /* ---- The memory of a census ---- */
 
 /* Three groups have two members each, with one expression and different names. */
-static void check_census(int matches, int at_once)
+static void add_matching(int matches)
 {
     static const char *const groups[] = {"a", "b", "c"};
     static uint64_t ids[TOPICS];
@@ -470,6 +476,11 @@ static void check_census(int matches, int at_once)
         apply(RECORD_CONSUMER_PATTERNS, &found);
     }
     lead();
+}
+
+static void check_census(int matches, int at_once)
+{
+    add_matching(matches);
     for (int done = 0; done < 3; done += at_once) {
         for (int i = 0; i < 1000; i++) {
             tick();
@@ -479,6 +490,28 @@ static void check_census(int matches, int at_once)
             step();
         }
     }
+    end();
+}
+
+/* A group keeps the result of a dry run whose call has timed out. No group waits for that. */
+static void check_abandoned_plan(void)
+{
+    add_matching(2 * LIMIT_COMBINED_MATCHES + 1);
+    for (int i = 0; i < 1000; i++) {
+        step();
+    }
+    send_call(CALL_GROUP_PLAN, 0, &(struct group_plan_request){.group_id = SPAN_LITERAL("a")});
+    while (jobs_count == 0) {
+        step();
+    }
+    while (reply == NULL) {
+        tick();
+    }
+    ensure(((const struct group_plan_response *)reply)->refusal.error != KAFKA_NONE);
+    run_job();
+    const struct group_plan_response *plan =
+        ask(CALL_GROUP_PLAN, 0, &(struct group_plan_request){SPAN_LITERAL("b"), names[0]});
+    ensure(plan->refusal.error == KAFKA_NONE && plan->moves_count > 0);
     end();
 }
 
@@ -504,6 +537,7 @@ int main(void)
     check_leave(LIMIT_LEAVING_MEMBERS + 1, 2);
     check_census(2 * LIMIT_COMBINED_MATCHES, 3);
     check_census(2 * LIMIT_COMBINED_MATCHES + 1, 1);
+    check_abandoned_plan();
     arena_close(&arena);
     puts("pass");
     return 0;
