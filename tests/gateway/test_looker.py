@@ -114,6 +114,17 @@ class Looker(unittest.TestCase):
         before = inquiries()
         self.until(lambda: inquiries() > before + 2 * len(self.kafka.brokers))
 
+    def test_failed_looks_need_no_timer(self):
+        """More of them fail than one first sight causes."""
+        self.kafka = self.enterContext(StandIn(1, KAFKA_PORT))
+        self.kafka.create_topic("jobs", 3)
+        self.kafka.hooks["Metadata"] = lambda _: {"error_code": -1}
+        self.cluster = self.enterContext(InFront(
+            self.kafka, 1, os.environ["ROSTERD"], NODE_PORT, {"gateway.look.interval.ms": NEVER}))
+        self.until(lambda: Figures(self.cluster, 1)("roster_kafka_looks_failed_total") >= 5)
+        self.kafka.hooks.clear()
+        self.until(lambda: "jobs" in self.topics())
+
     def test_first_sights_need_no_timer(self):
         self.begin({"gateway.look.interval.ms": NEVER})
         self.kafka.create_topic("committed", 1)

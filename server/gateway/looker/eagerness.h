@@ -1,6 +1,6 @@
 /* When the leader looks next. It looks once in gateway.look.interval.ms, and at once after a first
- * sight. Clients can cause sights at will, so looks that find nothing grow rare. This file sees no
- * clock. A zeroed eagerness looks at once. */
+ * sight. A look without an answer counts as one. Clients can cause sights at will, so looks that
+ * find nothing grow rare. This file sees no clock. A zeroed eagerness looks at once. */
 #ifndef SERVER_GATEWAY_LOOKER_EAGERNESS_H
 #define SERVER_GATEWAY_LOOKER_EAGERNESS_H
 

@@ -51,7 +51,8 @@ static void end_look(struct lookout *l, enum looker_problem problem)
         doubts_renew(&l->doubts);
     }
     l->failures = problem == LOOKER_NO_ANSWER ? l->failures + 1 : 0;
-    if (l->failures == 1 || l->findings.has_successor || seating_is_unsure(&l->seating)) {
+    bool may_pass = problem == LOOKER_NO_ANSWER || problem == LOOKER_NOT_WRITTEN;
+    if (may_pass || l->findings.has_successor || seating_is_unsure(&l->seating)) {
         eagerness_sight(&l->eagerness);
     }
     eagerness_end_look(&l->eagerness, l->has_found, l->means.server->config->gateway_look_ms,
