@@ -1,11 +1,11 @@
 """Offsets move in and out, and through transactions: R28 (takeover), R29 (mirror), R30
 (transactions)."""
 
-import concurrent.futures
 import contextlib
 import functools
 import os
 import pathlib
+import selectors
 import sys
 import time
 import unittest
@@ -20,7 +20,7 @@ from stand_in import GROUP_ID_NOT_FOUND, HANG_UP, SILENCE, UNKNOWN_TOPIC, InFron
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
-INVALID_TOPIC, INVALID_GROUP, NON_EMPTY = 17, 24, 68
+LONG_METADATA, INVALID_TOPIC, INVALID_GROUP, NO_GROUP_RIGHT, NON_EMPTY = 12, 17, 24, 30, 68
 LEDGER = "__roster-ledger-azpasza."
 RETRIABLE = (3, LOADING, 15, 16)
 STRANGER = [{"member_id": "m", "client_id": "old-billing", "client_host": "/192.0.2.7"}]
@@ -98,12 +98,19 @@ class Client:
     def call(self, name, version, **request):
         return apis.call(self.connection, name, version, **request)
 
-    def fetch(self, partition=0, stable=True):
+    def begin_fetch(self, partition=0, stable=True):
+        apis.send(self.connection, "OffsetFetch", 7, group_id=self.group, require_stable=stable,
+                  topics=[{"name": "t", "partition_indexes": [partition]}])
+
+    def end_fetch(self):
         """The offset, or minus the error."""
-        reply = self.call("OffsetFetch", 7, group_id=self.group, require_stable=stable,
-                          topics=[{"name": "t", "partition_indexes": [partition]}])
+        reply = apis.receive(self.connection, "OffsetFetch", 7)
         part = reply["topics"][0]["partitions"][0] if reply["topics"] else reply
         return -part["error_code"] or part["committed_offset"]
+
+    def fetch(self, partition=0, stable=True):
+        self.begin_fetch(partition, stable)
+        return self.end_fetch()
 
     def fetched(self, partition=0):
         return wait(lambda: [got] if -(got := self.fetch(partition)) not in (LOADING, 15, 16)
@@ -286,17 +293,6 @@ class OneNode(Case):
         client.joined()
         self.assertEqual([client.fetched(0), client.fetched(1)], [3, -1])
 
-    def test_members_and_transactions_at_kafka_hold_it_up(self):
-        for kind in "members", "consumers", "pending":
-            client = self.client(group := self.group + kind)
-            self.kafka.offsets[group] = {("t", 0): (5, -1, "")}
-            getattr(self.kafka, kind)[group] = {("t", 0): None} if kind == "pending" else STRANGER
-            self.assertEqual(client.fetch(), -LOADING)
-            self.cluster.wait_logged(1, "takeover_waits", group, *(
-                ["open-transaction"] if kind == "pending" else ["old-billing", "192.0.2.7"]))
-            del getattr(self.kafka, kind)[group]
-            self.assertEqual(client.fetched(), 5)
-
     def test_a_group_with_members_at_kafka_fails_no_other_of_a_fetch(self):
         names = [self.group + end for end in "abc"]
         self.kafka.offsets.update({name: {("t", 0): (5, -1, "")} for name in names})
@@ -330,14 +326,19 @@ class OneNode(Case):
         self.kafka.hooks["DescribeGroups"] = lambda _: time.sleep(0.06)
         clients = [self.client(f"{self.group}-{i}") for i in range(300)]
         served = dict.fromkeys(clients, 0)
-
-        def ask(client):
+        # One thread asks for all. With a thread each, some are served before others have begun.
+        with selectors.DefaultSelector() as selector:
+            for client in clients:
+                selector.register(client.connection.socket, selectors.EVENT_READ, client)
+                client.begin_fetch()
             while min(served.values()) == 0 and max(served.values()) < 3:
-                served[client] += client.fetch() == -1
-            self.kafka.hooks.clear()
-
-        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-            list(pool.map(ask, clients))
+                ready = wait(lambda: selector.select(1), self.cluster.tails)
+                for client in (key.data for key, _ in ready):
+                    served[client] += client.end_fetch() == -1
+                    client.begin_fetch()
+        self.kafka.hooks.clear()
+        for client in clients:  # The next test gets an empty queue.
+            client.end_fetch()
         self.assertEqual(list(served.values()).count(0), 0)
 
     def test_deletions_reach_kafka(self):
@@ -370,17 +371,6 @@ class OneNode(Case):
             self.assertEqual((delete(group), self.kafka.offset(group, 0)), (status, 1))
             self.assertEqual((delete(group, "?force=true"), self.kafka.offset(group, 0)),
                              (204, None))
-
-    def test_going_round_is_named_and_home_and_back(self):
-        client = self.client()
-        member = client.joined()["member_id"]
-        self.kafka.members[self.group] = STRANGER
-        self.cluster.wait_logged(1, "group_goes_round", self.group, "old-billing", "192.0.2.7")
-        client.call("LeaveGroup", 0, group_id=self.group, member_id=member)
-        self.cluster.wait_logged(1, "group_gone_home", self.group)
-        self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
-        del self.kafka.members[self.group]
-        self.assertEqual(client.fetched(), 9)
 
     def test_a_copy_with_members_at_kafka_fails_no_description(self):
         self.kafka.offsets[self.group] = {("t", 0): (5, -1, "")}
@@ -464,6 +454,22 @@ class OneNode(Case):
         client.call("DeleteGroups", 2, groups_names=[client.group])
         self.assertEqual((client.fetched(), self.kafka.offset(client.group)), (-1, 1))
 
+    def test_a_ledger_outlasts_the_deletion_of_a_group_with_its_name(self):
+        """That group reads no topic of Kafka, and is made while the deletion is in the queue."""
+        self.assertEqual(self.client().transact({0: 1}), 0)
+        self.kafka.end(self.group, commits=True)
+        eraser, joiner = self.client(), self.client()
+        for ahead in [self.client(f"{self.group}-{i}") for i in range(30)]:
+            ahead.begin_fetch()
+        joiner.call("ListGroups", 0)  # By now the node has read what was sent before.
+        apis.send(eraser.connection, "DeleteGroups", 2, groups_names=[LEDGER + self.group])
+        joiner.call("ListGroups", 0)
+        joiner.call("JoinGroup", 3, group_id=LEDGER + self.group, protocol_type="consumer",
+                    session_timeout_ms=600000, rebalance_timeout_ms=600000,
+                    protocols=[{"name": "p", "metadata": bytes(10)}])
+        apis.receive(eraser.connection, "DeleteGroups", 2)
+        self.assertEqual(self.kafka.offset(LEDGER + self.group), 1)
+
     def test_a_stay_at_home_with_transactions(self):
         client = self.client()
         self.assertEqual(client.transact({0: 1}), 0)
@@ -519,6 +525,43 @@ class OneNode(Case):
             self.assertEqual(client.transact(dict.fromkeys(range(count), 1), topic="wide"), error)
         self.assertEqual(client.transact({0: 1}, topic="x" * 250), INVALID_TOPIC)
         self.kafka.end(self.group, commits=False)
+
+    def test_limit_of_a_transactions_metadata(self):
+        """With the ledger's seal it must still be a string of the protocol."""
+        client = self.client()
+        self.assertEqual(client.transact({0: 1}), 0)
+        for length, error in (32755, 0), (32756, LONG_METADATA):
+            reply = client.call("TxnOffsetCommit", 4, group_id=self.group, transactional_id="ann",
+                                topics=[{"name": "t",
+                                         "partitions": [{"committed_metadata": "x" * length}]}])
+            self.assertEqual(reply["topics"][0]["partitions"][0]["error_code"], error)
+        self.kafka.end(self.group, commits=False)
+
+
+class Warnings(Case):
+    """A node logs five warnings in ten seconds. These tests need four, so they have their own."""
+
+    def test_members_and_transactions_at_kafka_hold_it_up(self):
+        for kind in "members", "consumers", "pending":
+            client = self.client(group := self.group + kind)
+            self.kafka.offsets[group] = {("t", 0): (5, -1, "")}
+            getattr(self.kafka, kind)[group] = {("t", 0): None} if kind == "pending" else STRANGER
+            self.assertEqual(client.fetch(), -LOADING)
+            self.cluster.wait_logged(1, "takeover_waits", group, *(
+                ["open-transaction"] if kind == "pending" else ["old-billing", "192.0.2.7"]))
+            del getattr(self.kafka, kind)[group]
+            self.assertEqual(client.fetched(), 5)
+
+    def test_going_round_is_named_and_home_and_back(self):
+        client = self.client()
+        member = client.joined()["member_id"]
+        self.kafka.members[self.group] = STRANGER
+        self.cluster.wait_logged(1, "group_goes_round", self.group, "old-billing", "192.0.2.7")
+        client.call("LeaveGroup", 0, group_id=self.group, member_id=member)
+        self.cluster.wait_logged(1, "group_gone_home", self.group)
+        self.kafka.offsets[self.group] = {("t", 0): (9, -1, "")}
+        del self.kafka.members[self.group]
+        self.assertEqual(client.fetched(), 9)
 
 
 class Haste(Case):
@@ -610,6 +653,17 @@ class Logins(Case):
         self.assertEqual(client.transact({0: 1}, transactional_id="bob"), NO_TRANSACTION)
         self.assertEqual(self.kafka.pending, {})
         self.assertEqual(client.transact({0: 1}, transactional_id="ann"), 0)
+
+    def test_a_missing_right_on_the_ledger_is_named(self):
+        wait(lambda: self.kafka.calls("Metadata"), self.cluster.tails)
+        client = self.client()
+        logins.login(client.connection, "ann", "a", logins.PLAIN, 1)
+        self.kafka.hooks["TxnOffsetCommit"] = lambda call: (
+            {"topics": [{"partitions": [{"error_code": NO_GROUP_RIGHT}]}]}
+            if call.request["group_id"].startswith(LEDGER) else None)
+        self.assertEqual(client.transact({0: 1}), NO_GROUP_RIGHT)
+        self.assertNotIn(self.group, self.kafka.pending)
+        self.cluster.wait_logged(1, "transaction_refused", self.group, "ledger")
 
 
 if __name__ == "__main__":

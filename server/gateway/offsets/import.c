@@ -221,7 +221,8 @@ bool import_to_erase(struct runner *r)
     if (!was_taken && !import_group(r, false)) {
         return false;
     }
-    if (errands_group(r) == NULL) {
+    /* A group that reads only Roster's topics can have a ledger's name. The ledger is not its. */
+    if (errands_group(r) == NULL || ledger_is_name(r->ward->name)) {
         return true;
     }
     if (!r->mover->server->config->gateway.mirrors) {

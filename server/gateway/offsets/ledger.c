@@ -3,14 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/core/facts/offsets.h"
-
 /* Java's String.hashCode() of this prefix is 0, so a ledger has the hash of its group. Kafka then
  * keeps both in the same partition of __consumer_offsets, which the client has added to its
  * transaction. */
 #define PREFIX SPAN_LITERAL("__roster-ledger-azpasza.")
-
-enum { SEAL_BYTES = OFFSET_SERIES_BITS / 4 };
 
 static struct span join(struct arena *arena, struct span head, struct span rest)
 {
@@ -27,11 +23,11 @@ static bool begins_with(struct span text, struct span head)
     return text.len >= head.len && memcmp(text.data, head.data, head.len) == 0;
 }
 
-static struct span seal_of(char text[static SEAL_BYTES + 1], uint64_t series)
+static struct span seal_of(char text[static LEDGER_SEAL_BYTES + 1], uint64_t series)
 {
-    snprintf(text, SEAL_BYTES + 1, "%0*" PRIx64, SEAL_BYTES,
+    snprintf(text, LEDGER_SEAL_BYTES + 1, "%0*" PRIx64, LEDGER_SEAL_BYTES,
              series & ((UINT64_C(1) << OFFSET_SERIES_BITS) - 1));
-    return span_of(text, SEAL_BYTES);
+    return span_of(text, LEDGER_SEAL_BYTES);
 }
 
 struct span ledger_name(struct arena *arena, struct span group)
@@ -46,16 +42,16 @@ bool ledger_is_name(struct span name)
 
 struct span ledger_seal(struct arena *arena, uint64_t series, struct span metadata)
 {
-    char text[SEAL_BYTES + 1];
+    char text[LEDGER_SEAL_BYTES + 1];
     return join(arena, seal_of(text, series), metadata);
 }
 
 void ledger_unseal(struct record_offset *offset, uint64_t series)
 {
-    char text[SEAL_BYTES + 1];
+    char text[LEDGER_SEAL_BYTES + 1];
     struct span sealed = offset->metadata;
     if (begins_with(sealed, seal_of(text, series))) {
-        offset->metadata = span_of(sealed.data + SEAL_BYTES, sealed.len - SEAL_BYTES);
+        offset->metadata = span_of(sealed.data + LEDGER_SEAL_BYTES, sealed.len - LEDGER_SEAL_BYTES);
     } else {
         offset->offset = offset->leader_epoch = -1;
         offset->metadata = SPAN_EMPTY;

@@ -9,7 +9,15 @@
 #define SERVER_GATEWAY_OFFSETS_LEDGER_H
 
 #include "rpc/arena.h"
+#include "rpc/limits.h"
+#include "server/core/facts/offsets.h"
 #include "server/core/records/record.h"
+
+enum {
+    LEDGER_SEAL_BYTES = OFFSET_SERIES_BITS / 4,
+    /* With its seal, a client's metadata must still be a string: OFFSET_METADATA_TOO_LARGE. */
+    LEDGER_METADATA_BYTES = RPC_STRING_BYTES_MAX - LEDGER_SEAL_BYTES
+};
 
 struct span ledger_name(struct arena *arena, struct span group);
 /* No group with such a name may move in, since the mirror would write to a ledger. */

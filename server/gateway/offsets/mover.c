@@ -6,6 +6,7 @@
 #include "server/core/coordinator.h"
 #include "server/core/store/editions.h"
 #include "server/gateway/offsets/errands.h"
+#include "server/gateway/offsets/ledger.h"
 
 enum { TICK_MS = 50 };
 
@@ -221,6 +222,11 @@ int16_t mover_check_commit(const struct call *call)
         }
         if (request->topics[i].name.len > LIMIT_TOPIC_NAME_BYTES) {
             return KAFKA_INVALID_TOPIC_EXCEPTION;
+        }
+        for (int32_t k = 0; k < request->topics[i].partitions_count; k++) {
+            if (request->topics[i].partitions[k].committed_metadata.len > LEDGER_METADATA_BYTES) {
+                return KAFKA_OFFSET_METADATA_TOO_LARGE;
+            }
         }
     }
     return KAFKA_NONE;

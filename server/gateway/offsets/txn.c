@@ -130,6 +130,10 @@ static int16_t relay_and_mark(struct runner *r,
 {
     r->ward->relays++;
     int16_t error = relay(r, call, plain);
+    if (error == KAFKA_GROUP_AUTHORIZATION_FAILED) { /* The client will blame its own rights. */
+        ward_warn(r, "transaction_refused", kafka_error_name(error),
+                  "give the gateway's user Read at Kafka on the group's ledger");
+    }
     if (error == KAFKA_NONE) {
         error = relay(r, call, NULL);
     }
