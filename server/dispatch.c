@@ -407,9 +407,8 @@ static void begin(struct errand *errand)
     static const struct chore_kind taking_in = {take_in_slices, charge, taken_in};
     struct dispatch *dispatch = errand->dispatch;
     struct request *request = errand->request;
-    struct quotas_share share =
-        quotas_of_client(driver_state(dispatch->driver), QUOTA_REQUEST_PERCENTAGE,
-                         errand->call->principal->name, errand->call->client_id);
+    struct quotas_share share = meter_share(&dispatch->meter, driver_state(dispatch->driver),
+                                            errand->call->principal, errand->call->client_id);
     int64_t began_us = 0;
     if (share.value > 0) {
         began_us = clock_monotonic_us() - METER_REQUEST_US;

@@ -286,6 +286,7 @@ static struct conns_limits limits_of(const struct config *config)
         .strangers_max = (size_t)config->strangers_max,
         .stranger_ms = config->stranger_ms,
         .connections_per_user_max = (size_t)config->connections_per_user_max,
+        .connection_rate_per_user_max = (size_t)config->connection_rate_per_user_max,
         .connection_rate_max = (size_t)config->connection_rate_max,
         .pipeline_max = (size_t)config->pipeline_max,
         .unsent_bytes_max = (size_t)config->unsent_bytes_max,
@@ -300,6 +301,7 @@ void server_take_limits(struct server *server)
     struct coordinator_limits limits = config_limits(server->config);
     coordinator_set_limits(server->driver.coordinator, &limits);
     server->conns.limits = limits_of(server->config);
+    server->dispatch.meter.percent_per_ip = (int32_t)server->config->request_percent_per_ip_max;
 }
 
 bool server_open(struct server *server,
@@ -331,6 +333,7 @@ bool server_open(struct server *server,
                   (uint64_t)config->node_id);
     conns_init(&server->conns, &server->loop, &conns_limits, &events, &server->dispatch);
     server->conns.tls = &server->tls;
+    server->dispatch.meter.percent_per_ip = (int32_t)config->request_percent_per_ip_max;
     server->dispatch.turn = &server->conns.turn;
     stop_init(server);
     watch_loop(server);

@@ -111,13 +111,13 @@ static void on_log_closed(void *ctx)
     }
     dispatch_close(&server->dispatch);
     conns_end_turn(&server->conns);
-    conns_close(&server->conns);
     if (server->admin.close != NULL) {
         server->admin.close(server->admin.ctx);
     }
     if (server->workers.close != NULL) {
         server->workers.close(server->workers.ctx);
     }
+    conns_close(&server->conns); /* until here it counts the users of all ports */
     if (server->login.close != NULL) {
         server->login.close(server->login.ctx);
     }

@@ -297,6 +297,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .percent_per_user_max = (int32_t)c->percent_per_user_max,
         .groups_per_user_max = (int32_t)c->groups_per_user_max,
         .offsets_per_user_max = c->offsets_per_user_max,
+        .offsets_per_ip_max = c->offsets_per_ip_max,
         .first_joins_per_user_max = (int32_t)c->first_joins_per_user_max,
         .state_bytes_max = c->state_bytes_max,
         .member_metadata_bytes_max = (int32_t)c->member_metadata_bytes_max,

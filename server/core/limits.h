@@ -210,6 +210,7 @@ struct coordinator_limits {
     int32_t percent_per_user_max; /* coordinator.max.percent.per.user: the same */
     int32_t groups_per_user_max;  /* coordinator.max.groups.per.user: the same */
     int64_t offsets_per_user_max; /* coordinator.max.offsets.per.user: the same */
+    int64_t offsets_per_ip_max;   /* coordinator.max.offsets.per.ip: the same */
     int32_t first_joins_per_user_max;  /* coordinator.max.first.joins.per.user: call/rates.h */
     int32_t offset_metadata_bytes_max; /* offset.metadata.max.bytes: OFFSET_METADATA_TOO_LARGE */
     int64_t offsets_retention_ms;      /* offsets.retention.minutes */

@@ -20,12 +20,16 @@ int32_t meter_throttle_ms(struct meter *meter,
     }
     struct log_text user, client;
     char host[IP_TEXT_BYTES];
+    bool is_of_address = !principal_is_user(who) && share.value >= meter->percent_per_ip &&
+                         meter->percent_per_ip > 0;
     meter->counters.limit_request_percentage++;
     log_limited(&meter->request_lines, LOG_LEVEL_WARN,
-                "limit key=request_percentage effect=throttled quota=%g user=\"%s\" "
-                "client_id=\"%s\" host=%s remedy=\"slow the client down, or rosterctl quota set\"",
-                share.value, log_text(&user, who->name), log_text(&client, client_id),
-                ip_text(host, who->address));
+                "limit key=%s effect=throttled quota=%g user=\"%s\" "
+                "client_id=\"%s\" host=%s remedy=\"slow the client down, or %s\"",
+                is_of_address ? "max.request.percentage.per.ip" : "request_percentage", share.value,
+                log_text(&user, who->name), log_text(&client, client_id),
+                ip_text(host, who->address),
+                is_of_address ? "raise the key" : "rosterctl quota set");
     return over_ms < METER_WINDOW_MS ? (int32_t)over_ms : METER_WINDOW_MS;
 }
 

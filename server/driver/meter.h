@@ -7,6 +7,7 @@
 #include "server/core/call/principal.h"
 #include "server/core/facts/quotas.h"
 #include "server/core/store/buckets.h"
+#include "server/core/store/key.h"
 #include "server/system/log.h"
 
 enum {
@@ -30,6 +31,7 @@ struct meter_counters {
 
 /* Zeroed, it is ready. */
 struct meter {
+    int32_t percent_per_ip; /* max.request.percentage.per.ip; the owner sets it */
     struct buckets buckets;
     struct meter_counters counters;
     struct log_rate request_lines;
@@ -37,6 +39,23 @@ struct meter {
 };
 
 void meter_close(struct meter *meter);
+
+/* The request_percentage of a client. Without a login it is that of its address, if that is lower.
+ */
+static inline struct quotas_share meter_share(const struct meter *meter,
+                                              const struct state *state,
+                                              const struct principal *who,
+                                              struct span client_id)
+{
+    struct quotas_share share =
+        quotas_of_client(state, QUOTA_REQUEST_PERCENTAGE, who->name, client_id);
+    if (meter->percent_per_ip == 0 || principal_is_user(who) ||
+        (share.value > 0 && share.value < meter->percent_per_ip)) {
+        return share;
+    }
+    return (struct quotas_share){meter->percent_per_ip,
+                                 key_hash(span_of(who->address, sizeof who->address))};
+}
 
 /* The time for which a client with this share of request_percentage has to rest; 0: it need not.
  * A throttle is counted and logged. */

@@ -6,6 +6,7 @@
 #include "rpc/ensure.h"
 #include "server/http/exchange.h"
 #include "server/http/quota.h"
+#include "server/http/ration.h"
 #include "server/server.h"
 
 static void start_time(struct caller *caller, bool is_served)
@@ -106,6 +107,7 @@ void caller_free(struct caller *caller)
     channel_close(caller);
     leave_line(caller);
     TAILQ_REMOVE(&port->timed, caller, link);
+    ration_forget(caller);
     principal_release(caller->nobody);
     principal_release(caller->user);
     quota_remove(port, caller->quota, caller->is_excess);

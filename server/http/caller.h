@@ -16,9 +16,10 @@ struct caller {
     struct port *port;
     struct channel channel;
     struct dialog dialog;
-    struct principal *nobody; /* for requests without a login */
-    struct principal *user;   /* who has logged in last, or NULL */
-    struct quota *quota;      /* of its address */
+    struct principal *nobody;  /* for requests without a login */
+    struct principal *user;    /* who has logged in last, or NULL */
+    struct principal *counted; /* for whom it counts (ration.h), or NULL */
+    struct quota *quota;       /* of its address */
     int64_t since_ms;
     bool is_held;     /* its exchange waits. Otherwise it is in port.timed */
     bool is_busy;     /* it is in port.busy */

@@ -118,6 +118,9 @@ void incoming_admit(struct exchange *exchange)
 {
     size_t skip = path_len(exchange);
     skip += skip < exchange->target.len;
+    if (exchange->caller->user != exchange->caller->counted && !exchange->is_answered) {
+        ration_count(exchange);
+    }
     if (!exchange->is_answered) {
         read_query(exchange, span_of(exchange->target.data + skip, exchange->target.len - skip));
     }

@@ -4,6 +4,7 @@
 #include "server/http/answer.h"
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
+#include "server/net/conn_user.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -32,14 +33,40 @@ static void refuse(struct exchange *exchange, const char *what, enum quota_key k
                  quota_entity_keys[key]);
 }
 
+void ration_forget(struct caller *caller)
+{
+    conn_user_remove(&caller->port->server->conns, caller->counted);
+    principal_release(caller->counted);
+    caller->counted = NULL;
+}
+
+/* A proxy may send the requests of many users over one connection. Only the first has opened it. */
+void ration_count(struct exchange *exchange)
+{
+    struct caller *caller = exchange->caller;
+    bool is_new = caller->counted == NULL && !keeps_session(exchange->route);
+    ration_forget(caller);
+    const char *limit = conn_user_add(&exchange->server->conns, caller->user, is_new);
+    if (limit == NULL) {
+        caller->counted = principal_hold(caller->user);
+        return;
+    }
+    exchange->is_last = true;
+    if (is_rationed(exchange->route)) {
+        exchange->retry_later = true;
+        answer_error(exchange, HTTP_STATUS_TOO_MANY_REQUESTS, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                     "Your user opens more connections than %s allows. Use fewer, and keep them.",
+                     limit);
+    }
+}
+
 void ration_serve(struct exchange *exchange, void (*serve)(struct exchange *exchange))
 {
     struct meter *meter = &exchange->server->dispatch.meter;
     int64_t now_ms = driver_now_ms(&exchange->server->driver);
     struct span agent = span_from_cstr(exchange->agent);
     if (is_rationed(exchange->route)) {
-        exchange->share = quotas_of_client(exchange_state(exchange), QUOTA_REQUEST_PERCENTAGE,
-                                           exchange->principal->name, agent);
+        exchange->share = meter_share(meter, exchange_state(exchange), exchange->principal, agent);
     }
     struct quotas_share share = exchange->share;
     exchange->caller->is_too_soon &= !keeps_session(exchange->route);

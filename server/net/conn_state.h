@@ -49,7 +49,8 @@ struct conns_limits {
     size_t connections_per_ip_max;
     size_t strangers_max;
     int64_t stranger_ms;
-    size_t connections_per_user_max; /* 0: no limit, here and in the next */
+    size_t connections_per_user_max; /* 0: no limit, here and in the next two */
+    size_t connection_rate_per_user_max;
     size_t connection_rate_max;
     size_t pipeline_max;
     size_t unsent_bytes_max;
@@ -67,6 +68,7 @@ struct conns_limits {
     X(limit_connections, "max.connections: connections refused")                            \
     X(limit_per_ip, "max.connections.per.ip: connections refused")                          \
     X(limit_per_user, "max.connections.per.user: connections closed")                       \
+    X(limit_user_rate, "max.connection.creation.rate.per.user: connections closed")         \
     X(limit_accept_rate, "max.connection.creation.rate: times a listener waited")           \
     X(limit_strangers, "max.connections.unauthenticated: connections closed for newcomers") \
     X(limit_stranger_ms, "connections.max.unauthenticated.ms: connections closed")          \
@@ -147,6 +149,7 @@ struct conns {
     struct addresses addresses;
     struct conns_strangers strangers;
     struct addresses users;
+    struct buckets logins;  /* by user, for max.connection.creation.rate.per.user */
     struct buckets accepts; /* one, for max.connection.creation.rate */
     struct budget budget;
     struct conn_queue ready;   /* conn_resume() is called for these at the end of the turn */

@@ -1,41 +1,70 @@
 #include "server/net/conn_user.h"
 
 #include "server/core/store/key.h"
+#include "server/system/ip_text.h"
+
+enum { BURST_MS = 1000 }; /* a user may open the connections of this time at once */
 
 /* The user's hash takes the place of an address. */
-static struct address key_of(const struct conn *conn)
+static struct address key_of(const struct principal *who)
 {
     struct address key = {0};
-    uint64_t hash = key_hash(conn->principal->name);
+    uint64_t hash = key_hash(who->name);
     memcpy(key.bytes, &hash, sizeof hash);
     return key;
 }
 
+static const char *refuse(struct log_rate *lines, const char *limit, const struct principal *who)
+{
+    struct log_text user;
+    char host[IP_TEXT_BYTES];
+    log_limited(lines, LOG_LEVEL_WARN, "limit key=%s effect=closed user=\"%s\" client=/%s", limit,
+                log_text(&user, who->name), ip_text(host, who->address));
+    return limit;
+}
+
+const char *conn_user_add(struct conns *conns, const struct principal *who, bool is_new)
+{
+    if (!principal_is_user(who)) {
+        return NULL;
+    }
+    struct address key = key_of(who);
+    size_t most = conns->limits.connections_per_user_max;
+    size_t rate = conns->limits.connection_rate_per_user_max;
+    if (most > 0 && addresses_count(&conns->users, &key) >= most) {
+        conns->counters.limit_per_user++;
+        return refuse(&conns->rates.limit_per_user, "max.connections.per.user", who);
+    }
+    if (is_new && rate > 0 &&
+        buckets_take(&conns->logins, key_hash(who->name), (int64_t)uv_now(conns->loop),
+                     (double)rate, BURST_MS) > 0) {
+        conns->counters.limit_user_rate++;
+        return refuse(&conns->rates.limit_user_rate, "max.connection.creation.rate.per.user", who);
+    }
+    addresses_add(&conns->users, &key);
+    return NULL;
+}
+
+void conn_user_remove(struct conns *conns, const struct principal *who)
+{
+    if (principal_is_user(who)) {
+        struct address key = key_of(who);
+        addresses_remove(&conns->users, &key);
+    }
+}
+
 bool conn_user_admits(struct conn *conn)
 {
-    struct conns *conns = conn->conns;
     if (conn->is_counted || !principal_is_user(conn->principal)) {
         return true;
     }
-    struct address key = key_of(conn);
-    size_t most = conns->limits.connections_per_user_max;
-    if (most > 0 && addresses_count(&conns->users, &key) >= most) {
-        struct log_text user;
-        conns->counters.limit_per_user++;
-        log_limited(&conns->rates.limit_per_user, LOG_LEVEL_WARN,
-                    "limit key=max.connections.per.user effect=closed user=\"%s\" client=%s",
-                    log_text(&user, conn->principal->name), conn->client_host);
-        return false;
-    }
-    addresses_add(&conns->users, &key);
-    conn->is_counted = true;
-    return true;
+    conn->is_counted = conn_user_add(conn->conns, conn->principal, true) == NULL;
+    return conn->is_counted;
 }
 
 void conn_user_forget(struct conn *conn)
 {
     if (conn->is_counted) {
-        struct address key = key_of(conn);
-        addresses_remove(&conn->conns->users, &key);
+        conn_user_remove(conn->conns, conn->principal);
     }
 }

@@ -1,13 +1,20 @@
-/* Counts the connections of each user (max.connections.per.user).
+/* Counts the connections of each user, on all ports of the node together: those that the user has
+ * (max.connections.per.user), and new ones (max.connection.creation.rate.per.user).
  *
- * A connection counts from its first request after the login. So a client over the limit sees a
- * closed connection and tries again; a failed login would end some clients for good. */
+ * A connection counts only after its login. So a client over a limit sees a closed connection and
+ * tries again; a failed login would end some clients for good. */
 #ifndef SERVER_CONN_USER_H
 #define SERVER_CONN_USER_H
 
 #include "server/net/conn_state.h"
 
-/* Call this before each request. Returns false if the user has too many connections. */
+/* Counts a connection of [who], also for the rate if it [is_new], and returns NULL. Or it logs the
+ * limit that forbids this, and returns its key. ANONYMOUS has no limits. */
+const char *conn_user_add(struct conns *conns, const struct principal *who, bool is_new);
+/* A connection closes that conn_user_add() has let in. */
+void conn_user_remove(struct conns *conns, const struct principal *who);
+
+/* On Kafka's port, call this before each request. Returns false if the connection must close. */
 bool conn_user_admits(struct conn *conn);
 /* The connection closes. */
 void conn_user_forget(struct conn *conn);

@@ -115,6 +115,7 @@ void conns_close(struct conns *conns)
     deadlines_close(&conns->holds);
     addresses_close(&conns->addresses);
     addresses_close(&conns->users);
+    buckets_close(&conns->logins);
     buckets_close(&conns->accepts);
 }
 

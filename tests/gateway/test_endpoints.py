@@ -16,6 +16,7 @@ import sys
 import tempfile
 import threading
 import unittest
+import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
@@ -580,6 +581,56 @@ class Secured(Case):
         self.logged_in()
         self.ca.context().wrap_socket(other.socket, server_hostname="localhost").close()
         self.assert_carries(member, [10])
+
+
+class Capped(Case):
+    KAFKA_PORT, NODE_PORT = 31200, 31270
+
+    @classmethod
+    def setUpClass(cls):
+        cls.open({"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "gateway",
+                  "gateway.sasl.password": "g", "max.connections.per.user": 2},
+                 "SASL_PLAINTEXT", users={"gateway": "g", "ann": "a", "bob": "b"})
+
+    def is_served(self, client, user):
+        with contextlib.suppress(wire.WireError, ConnectionError):
+            logins.login(client, user, user[0])
+            return apis.call(client, "Heartbeat", 4)["error_code"] == NOT_COORDINATOR
+        return False
+
+    def test_a_user_has_so_many_connections_on_the_listener_and_all_endpoints(self):
+        self.kafka.lifetime_ms = 3_600_000
+        first = self.connect(1)
+        self.assertTrue(self.is_served(first, "ann"))
+        self.assertTrue(self.is_served(first, "ann"))  # a renewal
+        listener = self.enterContext(self.node.connect(1))
+        logins.login(listener, "ann", "a")
+        apis.call(listener, "Heartbeat", 4)
+        self.assertFalse(self.is_served(self.connect(2), "ann"))
+        self.node.wait_logged(1, 'limit key=max.connections.per.user effect=closed user="ann"')
+        self.assertTrue(self.is_served(self.connect(2), "bob"))
+        first.socket.close()
+        wait(lambda: self.is_served(self.connect(2), "ann"), "a closed connection still counts")
+
+
+class Rationed(Case):
+    KAFKA_PORT, NODE_PORT = 31200, 31270
+
+    @classmethod
+    def setUpClass(cls):
+        cls.open({})
+
+    is_served_from = Limited.is_served_from
+
+    def test_the_connection_rate_of_an_address_holds(self):
+        quota = json.dumps({"ip": "127.0.0.5", "connection_creation_rate": 1}).encode()
+        urllib.request.urlopen(urllib.request.Request(
+            f"http://127.0.0.1:{self.node.admin_ports[1]}/v1/quotas", quota,
+            {"Content-Type": "application/json"})).close()
+        self.assertTrue(self.is_served_from("127.0.0.5"))
+        wait(lambda: not self.is_served_from("127.0.0.5"), "the quota does not hold")
+        self.assertTrue(self.is_served_from("127.0.0.6"))
+        self.node.wait_logged(1, "client=/127.0.0.5", 'limit="connection_creation_rate"')
 
 
 class Hurried(Case):

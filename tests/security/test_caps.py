@@ -1,8 +1,11 @@
-"""What one user may have. All users come from one address, and are known by their certificates."""
+"""What one user or address may have. All users come from one address, and are known by their
+certificates."""
 
+import socket
 import time
 
-from tls_node import TlsTest
+from tls_node import TlsTest, timing
+from wire import FIND_COORDINATOR
 
 COORDINATOR_NOT_AVAILABLE, POLICY_VIOLATION, MEMBER_ID_REQUIRED = 15, 44, 79
 
@@ -17,6 +20,13 @@ class Caps(TlsTest):
         self.start(**{"ssl.client.auth": "required", "ssl.truststore.location": self.ca.cert,
                       **settings})
         return self.client(self.users["alice"]), self.client(self.users["bob"])
+
+    def plain_from(self, address):
+        client = self.plain()
+        client.socket.close()
+        client.socket = self.enterContext(
+            socket.create_connection(("127.0.0.1", self.port + 2), timing.REPLY_S, (address, 0)))
+        return client
 
     def hits(self, limit):
         return self.figure("roster_limit_hits_total", limit=limit)
@@ -63,6 +73,36 @@ class Caps(TlsTest):
                            "of=coordinator.max.offsets name=h")
         alice.delete_groups(["g"])
         self.assertEqual(commit(alice, "h", 1, 2, 3), [0, 0, POLICY_VIOLATION])
+
+    def test_offsets_of_an_address(self):
+        alice, _ = self.begin({"coordinator.max.offsets.per.ip": 3,
+                               "coordinator.max.percent.per.ip": 100})
+        self.assertEqual(alice.create_topic("t", 9), 0)
+
+        def commit(client, group, *partitions):
+            errors = client.commit(group, {("t", one): (1, -1, "") for one in partitions})
+            return [errors["t", one] for one in partitions]
+        self.assertEqual(commit(self.plain(), "g", 0, 1), [0, 0])
+        self.assertEqual(commit(self.plain(), "h", 0, 1), [0, POLICY_VIOLATION])
+        self.assertEqual(commit(self.plain(), "g", 2, 0), [POLICY_VIOLATION, 0])
+        self.assertEqual(commit(self.plain_from("127.0.0.5"), "i", 0, 1, 2), [0, 0, 0])
+        self.assertEqual(commit(alice, "j", 0, 1, 2, 3), [0, 0, 0, 0])
+        self.assertEqual(self.figure("roster_quota_used_ratio", limit="coordinator.max.offsets"), 1)
+        self.node.wait_for("quota_used_up limit=coordinator.max.offsets.per.ip "
+                           "of=coordinator.max.offsets name=h")
+
+    def test_requests_of_an_address(self):
+        alice, _ = self.begin({"max.request.percentage.per.ip": 1})
+
+        def is_throttled(client):
+            """Asks for many topics, and then for a coordinator, whose reply has a throttle time."""
+            client.metadata([f"t{i}" for i in range(500)])
+            return client.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32() > 0
+        greedy, neighbour = self.plain(), self.plain_from("127.0.0.5")
+        rounds = next(i for i in range(1, 2000) if is_throttled(greedy))
+        self.assertEqual(neighbour.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32(), 0)
+        self.assertFalse(any(is_throttled(alice) for _ in range(2 * rounds)))
+        self.node.wait_for("limit key=max.request.percentage.per.ip effect=throttled quota=1 ")
 
     def test_connections(self):
         alice, bob = self.begin({"max.connections.per.user": 2})

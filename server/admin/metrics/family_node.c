@@ -98,6 +98,7 @@ void family_node_limits(struct exposition *out,
     const struct state_totals *totals = state_totals(driver_state(&server->driver));
     struct raftlog_stats log;
     raftlog_stats(server->driver.log, &log);
+    bool has_offset_caps = config->offsets_per_user_max > 0 || config->offsets_per_ip_max > 0;
     const struct {
         const char *key;
         int64_t max;
@@ -111,7 +112,7 @@ void family_node_limits(struct exposition *out,
         {"coordinator.max.state.bytes", config->state_bytes_max, weight_of_state(totals),
          survey->most_bytes},
         {"coordinator.max.offsets", config->offsets_max, totals->offsets,
-         config->offsets_per_user_max > 0 ? survey->most_offsets : -1},
+         has_offset_caps ? survey->most_offsets : -1},
         {"max.connections", config->connections_max, server->conns.count, -1},
         {"max.connections.unauthenticated", config->strangers_max, server->conns.strangers.count,
          -1},
@@ -128,7 +129,7 @@ void family_node_limits(struct exposition *out,
          -1},
     };
     bool has_quotas = config->percent_per_ip_max < 100 || config->percent_per_user_max < 100 ||
-                      config->groups_per_user_max > 0 || config->offsets_per_user_max > 0;
+                      config->groups_per_user_max > 0 || has_offset_caps;
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         const char *labels = exposition_print(out->arena, "limit=\"%s\"", limits[i].key);
         if (column != FAMILY_QUOTA) {

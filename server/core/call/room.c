@@ -63,7 +63,8 @@ uint64_t room_creator(const struct coordinator *c, const struct call *call)
     if (call != NULL && principal_is_user(call->principal)) {
         return hash_of_span(call->principal->name) << 2 | 2;
     }
-    bool is_counted = call != NULL && c->limits.percent_per_ip_max < 100;
+    bool is_counted =
+        call != NULL && (c->limits.percent_per_ip_max < 100 || c->limits.offsets_per_ip_max > 0);
     return is_counted ? hash_of_span(call->client_host) | 1 : 0;
 }
 
@@ -85,8 +86,9 @@ struct usage room_quota(const struct coordinator_limits *limits, uint64_t creato
     if (is_user(creator) && limits->groups_per_user_max > 0) {
         quota.groups = limits->groups_per_user_max;
     }
-    if (is_user(creator)) {
-        quota.offsets = limits->offsets_per_user_max;
+    if (creator != 0) {
+        quota.offsets =
+            is_user(creator) ? limits->offsets_per_user_max : limits->offsets_per_ip_max;
     }
     return quota;
 }
@@ -133,6 +135,7 @@ static struct refusal check_quota(struct coordinator *c,
         const char *key;
         const char *text;
     } of_address = EXCESS("address", "coordinator.max.percent.per.ip"),
+      of_address_offsets = EXCESS("address", "coordinator.max.offsets.per.ip"),
       of_user = EXCESS("user", "coordinator.max.percent.per.user"),
       of_groups = EXCESS("user", "coordinator.max.groups.per.user"),
       of_offsets = EXCESS("user", "coordinator.max.offsets.per.user");
@@ -143,10 +146,11 @@ static struct refusal check_quota(struct coordinator *c,
     bool is_groups =
         c->limits.groups_per_user_max > 0 && strcmp(limit, "coordinator.max.groups") == 0;
     bool is_offsets = strcmp(limit, "coordinator.max.offsets") == 0;
-    const struct excess *excess = !is_user(claim->creator) ? &of_address
-                                  : is_groups              ? &of_groups
-                                  : is_offsets             ? &of_offsets
-                                                           : &of_user;
+    const struct excess *excess = !is_user(claim->creator)
+                                      ? (is_offsets ? &of_address_offsets : &of_address)
+                                  : is_groups  ? &of_groups
+                                  : is_offsets ? &of_offsets
+                                               : &of_user;
     ++*(is_user(claim->creator) ? &c->counters.limit_per_user : &c->counters.limit_per_ip);
     bool has_user = call != NULL && principal_is_user(call->principal);
     effects_log(

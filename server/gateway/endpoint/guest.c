@@ -9,6 +9,7 @@
 #include "server/core/limits.h"
 #include "server/gateway/endpoint/talk.h"
 #include "server/net/conn_strangers.h"
+#include "server/net/conn_user.h"
 #include "server/system/audit_log.h"
 
 static const char FILES[] = "the limit on open files";
@@ -68,6 +69,26 @@ void guest_welcome(struct guest *guest, struct span name)
                                      guest->address.bytes);
     guest->principal->door = span_from_cstr(guest->door->name);
     set_stranger(guest, false);
+}
+
+static void uncount(struct guest *guest)
+{
+    conn_user_remove(&endpoints_of(guest)->server->conns, guest->counted);
+    principal_release(guest->counted);
+    guest->counted = NULL;
+}
+
+/* Only the broker decides whether a renewal may bring another user. */
+void guest_count(struct guest *guest)
+{
+    bool is_new = guest->counted == NULL;
+    uncount(guest);
+    if (conn_user_add(&endpoints_of(guest)->server->conns, guest->principal, is_new) == NULL) {
+        guest->counted = principal_hold(guest->principal);
+    } else {
+        guest->site->counters.refused++;
+        guest_dismiss(guest, LETTER_CLOSE);
+    }
 }
 
 void guest_audit(const struct guest *guest, const char *mechanism, const char *why)
@@ -138,6 +159,7 @@ static void destroy(struct guest *guest)
                      (struct letter){.kind = LETTER_FORGET, .about = guest->pair});
     }
     talk_close(guest);
+    uncount(guest);
     principal_release(guest->principal);
     set_stranger(guest, false);
     addresses_remove(&endpoints->clients, &guest->address);
@@ -207,6 +229,7 @@ void guest_read(struct letter *letter)
         }
         if (principal_is_user(guest->principal)) {
             guest_audit(guest, "TLS", NULL);
+            guest_count(guest);
         }
     } else if (!guest->is_closing) {
         talk_read(guest, letter);
@@ -282,7 +305,12 @@ static const char *limit_for(const struct endpoints *endpoints, int fd, const st
     if (addresses_count(&endpoints->clients, from) >= per_ip) {
         return "gateway.max.connections.per.ip";
     }
-    int last = endpoints->server->conns.limits.descriptors_max - RELAY_DESCRIPTORS_LEFT;
+    struct server *server = endpoints->server;
+    if (!meter_admits(&server->dispatch.meter, driver_state(&server->driver), from->bytes,
+                      driver_now_ms(&server->driver))) {
+        return "connection_creation_rate";
+    }
+    int last = server->conns.limits.descriptors_max - RELAY_DESCRIPTORS_LEFT;
     return fd >= last ? FILES : NULL;
 }
 

@@ -26,6 +26,7 @@ struct guest {
 
     /* talk.c */
     struct principal *principal; /* NULL: the client has still to log in */
+    struct principal *counted;   /* for whom it counts (net/conn_user.h), or NULL */
     struct witness witness;
     struct buf request;
     struct consultation *consultation;
@@ -42,6 +43,8 @@ void guest_dismiss(struct guest *guest, enum letter_kind kind);
 void guest_expel(struct guest *guest, const char *reason);
 /* The client has authenticated as [name]; an empty one stands for ANONYMOUS. */
 void guest_welcome(struct guest *guest, struct span name);
+/* Counts a guest for its user after each welcome. Closes it if the user may not have it. */
+void guest_count(struct guest *guest);
 /* Writes a login to the audit log. [why] it has failed; NULL: the guest has just been welcomed. */
 void guest_audit(const struct guest *guest, const char *mechanism, const char *why);
 

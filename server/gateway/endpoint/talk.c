@@ -108,13 +108,17 @@ static void take_reply(struct guest *guest, struct buf *reply)
         guest_dismiss(guest, LETTER_CLOSE);
         return;
     }
-    if (guest->witness.state == WITNESS_ACCEPTED) {
+    bool is_accepted = guest->witness.state == WITNESS_ACCEPTED;
+    if (is_accepted) {
         guest_welcome(guest, buf_span(&guest->witness.name));
         audit(guest, NULL);
     } else if (guest->witness.state == WITNESS_REFUSED) {
         fail_login(guest, "broker");
     }
     send_frame(guest, LETTER_ANSWER, reply);
+    if (is_accepted) {
+        guest_count(guest);
+    }
 }
 
 void talk_read(struct guest *guest, struct letter *letter)

@@ -162,8 +162,8 @@ static void bill(const struct consultation *c)
     struct principal *principal = c->client.principal;
     struct span client_id = c->amendment.header.client_id;
     int64_t now_ms = driver_now_ms(dispatch->driver);
-    struct quotas_share share = quotas_of_client(
-        driver_state(dispatch->driver), QUOTA_REQUEST_PERCENTAGE, principal->name, client_id);
+    struct quotas_share share =
+        meter_share(&dispatch->meter, driver_state(dispatch->driver), principal, client_id);
     if (share.value <= 0) {
         return;
     }
