@@ -139,6 +139,41 @@ class Rosterctl(Case):
         with contextlib.suppress(ConnectionRefusedError):
             return self.send("GET", "/livez").status == 200
 
+    def test_a_recovery_takes_the_token_of_a_super_user(self):
+        self.begin(3, tokens=["ann"])
+        self.grant(("ann", "alter", "cluster", "kafka-cluster"), ("bob", "create", "topic", "t"))
+        saved = self.as_root("GET", "/v1/acls").json
+        survivor, path = self.node, self.files / "saved"
+        for i in self.cluster.ids:
+            self.cluster.kill(i)
+        self.cluster.spawn(survivor)
+        self.wait(self.listens, 20, "the node does not listen")
+        trust = "--ca-file", self.ca.ca
+        ann = "--token-file", self.file("ann", token("ann"))
+        for who, why in ((), "needs a login"), (ann, "super.users"):
+            self.assertIn(why, self.ctl("recover", path, *trust, *who, status=UNREACHABLE))
+            self.assertFalse(path.exists())
+        nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
+        recover = self.enterContext(subprocess.Popen(
+            [ROSTERCTL, "-b", nodes, "recover", path, *trust, "--token-file",
+             self.file("root", token("root"))], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            text=True))
+        self.addCleanup(recover.kill)
+        named = next(line for line in recover.stdout if "cluster.id=" in line)
+        self.cluster.kill(survivor)
+        self.cluster.reconfigure({"cluster.id": named.split("=")[1].strip()})
+        for i in self.cluster.ids:
+            self.cluster.wipe(i)
+            self.cluster.spawn(i)
+        output = recover.communicate(timeout=120)[0]
+        self.assertEqual(recover.returncode, 0, output)
+        self.node = self.cluster.wait_agreed()
+        self.wait(lambda: self.send("GET", "/v1/acls", who=doors.basic("root")).json == saved,
+                  20, "the rules or the users are not back")
+        for topic, status in ("t", 201), ("u", 403):
+            answer = self.send("POST", "/v1/topics", {"topic": topic}, doors.basic("bob"))
+            self.assertEqual(answer.status, status, answer)
+
     def test_a_restore_into_empty_nodes(self):
         """They know no user, so it takes a token. Afterwards all is as in the backup."""
         self.begin(tokens=["ann"])
