@@ -273,6 +273,18 @@ class OneNode(Case):
         self.assertEqual([result["error_code"] for result in reply["results"]][:2], [0, NON_EMPTY])
         self.assertEqual([joined.fetched(), left.fetched()], [-1, 5])
 
+    def test_the_deletion_of_a_group_fails_no_fetch_of_another(self):
+        client, other = self.client(), self.client(self.group + "-other")
+        other.commit(1)
+        wait(lambda: self.kafka.offset(other.group), self.cluster.tails)
+
+        def meanwhile(call):
+            if call.request["groups"] == [self.group]:
+                other.call("DeleteGroups", 2, groups_names=[other.group])
+
+        self.kafka.hooks["DescribeGroups"] = meanwhile
+        self.assertEqual((client.fetch(), self.kafka.offset(other.group)), (-1, None))
+
     def test_takeover_has_all_and_happens_once(self):
         stored = {("wide", p): (p + 1, 7, f"at {p}") for p in range(1200)}
         self.kafka.offsets[self.group] = {**stored, ("t", 0): (5, 1, "")}

@@ -9,6 +9,7 @@
 #include "server/core/call/counters.h"
 #include "server/core/call/effect.h"
 #include "server/core/call/proposal.h"
+#include "server/core/call/releases.h"
 #include "server/core/facts/state.h"
 #include "server/core/limits.h"
 #include "server/core/store/buckets.h"
@@ -78,7 +79,8 @@ struct coordinator {
     const struct live_kinds *kinds; /* live/kind.h */
     uint64_t released;              /* the group that was last given back to Kafka, ... */
     uint64_t released_by;           /* ... by the proposal with this number; 0: none in this term */
-    uint64_t next_job;              /* the number of the last job (consumer/job.h) */
+    struct releases releases;
+    uint64_t next_job; /* the number of the last job (consumer/job.h) */
 
     /* Leadership. */
     bool is_elected;       /* the first entry of the term is committed */

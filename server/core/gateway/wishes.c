@@ -286,6 +286,7 @@ void wishes_drop(struct coordinator *c)
         }
     }
     c->released_by = 0;
+    c->releases = (struct releases){0};
 }
 
 void wishes_init(struct coordinator *c)

@@ -269,6 +269,21 @@ static void fill_groups(struct fetch *fetch,
     }
 }
 
+/* Whether a group that was here when the call came may be at Kafka now. A consumer asks for one
+ * group, and may wait long for Kafka, so the releases of other groups must not fail it. */
+static bool may_have_left(const struct coordinator *c, const struct call *call)
+{
+    const struct offset_fetch_request *request = call->request;
+    if (c->released_by < call->fresh) {
+        return false;
+    }
+    if (call->api_version >= 8 && request->groups_count != 1) {
+        return true;
+    }
+    struct span group = call->api_version >= 8 ? request->groups->group_id : request->group_id;
+    return c->releases.by[releases_place(group)] >= call->fresh;
+}
+
 static const void *answer(struct coordinator *c, struct call *call)
 {
     const struct offset_fetch_request *request = call->request;
@@ -287,7 +302,7 @@ static const void *answer(struct coordinator *c, struct call *call)
     if (c->restores != restores) { /* the rows have another order now, so some may be missing */
         return offset_fetch_error(call, KAFKA_NOT_COORDINATOR);
     }
-    if (c->released_by >= call->fresh) { /* a group that was here may be at Kafka now */
+    if (may_have_left(c, call)) {
         return offset_fetch_error(call, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     }
     if (is_too_large(&fetch)) {
