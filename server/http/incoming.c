@@ -18,6 +18,7 @@
 #include "server/http/refusal.h"
 #include "server/http/route.h"
 #include "server/http/sender.h"
+#include "server/http/silence.h"
 #include "server/server.h"
 #include "server/system/backup_file.h"
 
@@ -202,7 +203,8 @@ void incoming_run(struct exchange *exchange)
     bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
     if (exchange->server->driver.log == NULL) {
         refusal_by_stop(exchange);
-    } else if (!is_probe && port->served_count >= port->options.requests_max) {
+    } else if (!is_probe && port->served_count >= port->options.requests_max &&
+               !silence_end_unread(port)) {
         refusal_by_requests(exchange);
     } else {
         exchange->is_served = !is_probe;

@@ -23,6 +23,8 @@ enum {
      * requests, it looks for new ones only at intervals. */
     CROWD_REQUESTS = 2000,
     GATHER_MS = 4,
+    /* After a full port has closed silent connections, others need so long to take their places. */
+    REFILL_MS = GATHER_MS + 1,
 };
 
 static int64_t now_of(const struct port *port)
@@ -99,9 +101,14 @@ static void set_alarm(struct port *port)
 
 static void on_alarm(void *ctx)
 {
-    silence_end_late(ctx);
-    start_accepting(ctx);
-    set_alarm(ctx);
+    struct port *port = ctx;
+    bool was_full = port_is_full(port);
+    int64_t wait_ms = silence_end_late(port);
+    if (was_full) {
+        alarm_ask(&port->alarm, now_of(port) + (wait_ms > REFILL_MS ? wait_ms : REFILL_MS));
+    }
+    start_accepting(port);
+    set_alarm(port);
 }
 
 static void run_callers(uv_idle_t *idle)

@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 
 #include "server/http/caller.h"
+#include "server/http/exchange.h"
 #include "server/http/limits.h"
 #include "server/http/quota.h"
 #include "server/server.h"
@@ -40,18 +41,29 @@ static size_t few_of(const struct port *port, size_t waiting)
     return each < HTTP_FEW_CONNECTIONS ? each : HTTP_FEW_CONNECTIONS;
 }
 
+static int64_t age_of(const struct caller *caller)
+{
+    return (int64_t)uv_now(&caller->port->server->loop) - caller->since_ms;
+}
+
 /* A stranger counts as silent even if an answer waits for it, since it may never read that. */
+static bool is_silent(const struct caller *caller)
+{
+    bool is_stranger = caller->user == NULL && caller->port->options.door->has_sasl;
+    return !caller->is_new && (!caller->is_served || is_stranger);
+}
+
 static bool must_give_way(const struct caller *caller, int64_t age_ms, size_t few)
 {
     const struct config_door *door = caller->port->options.door;
-    if (caller->is_new || (caller->is_served && (caller->user != NULL || !door->has_sasl))) {
+    if (!is_silent(caller)) {
         return false;
     }
     return caller->quota->crowd->conns_count > few ||
            age_ms >= (door->has_tls ? HTTP_SHAKING_MS : HTTP_SILENT_MS);
 }
 
-void silence_end_late(struct port *port)
+int64_t silence_end_late(struct port *port)
 {
     bool is_full = port_is_full(port);
     size_t waiting = is_full ? count_waiting(port) : 0;
@@ -64,12 +76,15 @@ void silence_end_late(struct port *port)
                     port->options.name, (int)least_ms);
     }
     struct caller *next = TAILQ_FIRST(&port->timed);
-    for (int closed = 0; next != NULL && closed < CLOSES_AT_ONCE;) {
+    for (int closed = 0; next != NULL;) {
         struct caller *caller = next;
-        int64_t age_ms = (int64_t)uv_now(&port->server->loop) - caller->since_ms;
+        int64_t age_ms = age_of(caller);
         bool is_late = age_ms >= port->options.timeout_ms;
         if (!is_late && (!is_full || age_ms < least_ms)) {
-            return;
+            return is_full ? least_ms - age_ms : port->options.timeout_ms;
+        }
+        if (closed == CLOSES_AT_ONCE) {
+            return 0;
         }
         next = TAILQ_NEXT(caller, link);
         if (is_late || must_give_way(caller, age_ms, few)) {
@@ -78,4 +93,20 @@ void silence_end_late(struct port *port)
             closed++;
         }
     }
+    return port->options.timeout_ms;
+}
+
+bool silence_end_unread(struct port *port)
+{
+    for (struct caller *caller = TAILQ_FIRST(&port->timed);
+         caller != NULL && age_of(caller) >= HTTP_SILENT_MS; caller = TAILQ_NEXT(caller, link)) {
+        const struct exchange *exchange = caller->dialog.exchange;
+        if (caller->channel.unsent.len > 0 && exchange != NULL && exchange->is_served &&
+            is_silent(caller)) {
+            port->counters.limit_silent++;
+            caller_free(caller);
+            return true;
+        }
+    }
+    return false;
 }

@@ -5,13 +5,18 @@
 #ifndef SERVER_HTTP_SILENCE_H
 #define SERVER_HTTP_SILENCE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct port;
 
 /* How long any connection may be silent while the port is full. */
 int64_t silence_least_ms(const struct port *port);
-/* Closes some, so that the turn stays short. */
-void silence_end_late(struct port *port);
+/* Closes only some, so that the turn stays short. Returns the milliseconds after which further ones
+ * may be due. */
+int64_t silence_end_late(struct port *port);
+/* Frees a place of port.served_count, by closing a silent connection that does not read its answer.
+ * Returns false if there is none. */
+bool silence_end_unread(struct port *port);
 
 #endif

@@ -224,31 +224,45 @@ class Connections(doors.Case):
                          [200, 200])
         self.assertEqual(int(base.status(self.cluster, 1)["admin_limit_connections"]), 0)
 
-    def test_requests_under_way_are_limited_and_probes_are_not(self):
-        def occupy():
-            """Asks for more than the kernel's buffers take, and reads nothing."""
-            one = self.enterContext(
-                self.context.wrap_socket(self.dial(), server_hostname="localhost"))
-            one.sendall(f"GET /openapi.json HTTP/1.1\r\nHost: x\r\nAuthorization: {bearer('root')}"
-                        "\r\n\r\n".encode() * 100)
-            self.wait(lambda: 10 < answered() == answered(), 20, "the node does not come to rest")
-            return one
-
+    def occupy(self, path, headers):
+        """Asks for more than the kernel's buffers take, and reads nothing."""
         def answered():
             return int(base.status(self.cluster, 1)["admin_requests"])
 
+        before, one = answered(), self.enterContext(socket.socket())
+        one.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 500)  # keeps these buffers small
+        one.connect(("127.0.0.1", self.port()))
+        one = self.enterContext(self.context.wrap_socket(one, server_hostname="localhost"))
+        one.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n{headers}\r\n".encode() * 100)
+        self.wait(lambda: before < answered() == answered(), 20, "the node does not come to rest")
+        return one
+
+    def test_requests_under_way_are_limited_and_probes_are_not(self):
         def status(path="/node"):
             return self.send("GET", path, who=bearer("root")).status
 
+        login = f"Authorization: {bearer('root')}\r\n"
         self.begin(settings={"admin.max.requests": 2})
-        first = occupy()
+        first = self.occupy("/metrics", login)
         self.assertEqual(status(), 200)
-        occupy()
+        self.occupy("/metrics", login)
         self.wait(lambda: status() == 503, 20, "a third request is served")
         self.assertEqual(status("/livez"), 200)
         self.wait_log(self.cluster, 1, "limit key=admin.max.requests limit=2")
         first.close()
         self.wait(lambda: status() == 200, 20, "the place is not given back")
+
+    def test_who_does_not_read_public_answers_keeps_no_place(self):
+        def has_given_way(count):
+            return (self.send("GET", "/node", who=bearer("root")).status == 200 and
+                    int(base.status(self.cluster, 1)["admin_limit_silent"]) == count)
+
+        self.begin(settings={"admin.max.requests": 1, "metrics.public": "true",
+                             "admin.request.timeout.ms": 600_000})
+        self.occupy("/metrics", "")
+        self.wait(lambda: has_given_way(1), 20, "a stranger keeps the place")
+        self.occupy("/openapi.json", f"Authorization: {bearer('root')}\r\n")
+        self.wait(lambda: has_given_way(2), 20, "a mere login keeps the place")
 
     def test_probes_cannot_keep_a_full_port(self):
         self.begin(settings={"admin.max.connections": 1})
