@@ -53,7 +53,8 @@ struct share_report {
 
 struct seat {
     enum seat_kind kind;
-    uint64_t member; /* MEMBER: member->id of its facts */
+    enum rebalance_cause removal; /* why it is to be removed; CAUSE_NONE: it stays */
+    uint64_t member;              /* MEMBER: member->id of its facts */
     struct live_group *live;
     struct seat *next; /* in the order of joins */
     struct seat **link;
@@ -70,8 +71,7 @@ struct seat {
     bool is_inherited; /* PENDING: an earlier leader has handed out the id */
     bool is_replaced;  /* another client is taking over this static member's place */
 
-    enum rebalance_cause removal; /* why it is to be removed; CAUSE_NONE: it stays */
-    struct seat *next_removal;    /* of those that are to be removed */
+    struct seat *next_removal; /* of those that are to be removed */
     struct seat **removal_link;
 
     /* For the brake (live/brake.h). */
