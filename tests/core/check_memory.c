@@ -13,7 +13,9 @@
 #include "server/core/limits.h"
 #include "tests/core/rig.h"
 
-enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 20000 };
+/* What the heap keeps from an earlier measurement moves the next one by up to 100 kB, so each needs
+ * many things. */
+enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 50000 };
 
 static struct rig rig;
 static struct arena arena;
@@ -238,11 +240,11 @@ int main(void)
 {
     bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 68);
     is_good &= measure("offsets", add_offsets, OFFSETS, 100, 47);
-    is_good &= measure("members in a rebalance", add_members, MEMBERS / 4, 10, 570);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 570);
     is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 515);
-    is_good &= measure("members at rest", add_resting, MEMBERS / 4, 10, 253);
+    is_good &= measure("members at rest", add_resting, MEMBERS, 10, 245);
     is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 245);
-    is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS / 4, 10, 295);
+    is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 295);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
