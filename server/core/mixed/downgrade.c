@@ -1,3 +1,6 @@
+#include "rpc/api.h"
+#include "rpc/errors.h"
+#include "server/core/call/confirm.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/live/cause.h"
@@ -92,6 +95,11 @@ void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct call
     bool is_gathering = live->consumer->batch.records.len > 0;
     if (live->gates > 0 || is_gathering) {
         gate_wait(c, live, call);
+        return;
+    }
+    const struct join_group_request *request = call->request;
+    if (request->member_id.len > 0 && group_pending(group, request->member_id) == NULL) {
+        refuse(c, call, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
     struct buf records = BUF_EMPTY;

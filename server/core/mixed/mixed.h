@@ -24,7 +24,8 @@ void upgrade_for(struct coordinator *c, struct group_slot *slot, struct call *ca
 /* ---- downgrade.c ---- */
 
 /* A JoinGroup has come to a server-assigned group without members: the group becomes classic and
- * keeps its offsets, then the call is decided anew. */
+ * keeps its offsets, then the call is decided anew. A call with an unknown member id is refused,
+ * and changes nothing. */
 void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct call *call);
 /* The group has nothing to do: makes it classic if all members speak the classic protocol and have
  * what they should have. */
