@@ -86,6 +86,26 @@ static bool writes_own(struct gate *g)
     }
 }
 
+/* Whether a commit has a partition that exists, with metadata that is not too long. */
+static bool has_offset(const struct gate *g, const struct offset_commit_request *request)
+{
+    const struct state *state = g->c->state;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct offset_commit_request_topic *named = &request->topics[i];
+        const struct topic *topic = g->call->api_version >= 10
+                                        ? state_topic_by_uuid(state, &named->topic_id)
+                                        : state_topic(state, named->name);
+        for (int32_t k = 0; topic != NULL && k < named->partitions_count; k++) {
+            const struct offset_commit_request_partition *part = &named->partitions[k];
+            if (part->partition_index >= 0 && part->partition_index < topic->partitions_count &&
+                part->committed_metadata.len <= (size_t)g->c->limits.offset_metadata_bytes_max) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* ---- What a call needs ---- */
 
 static void look_at(struct gate *g, struct span name)
@@ -249,6 +269,16 @@ static bool holds_heartbeat(struct gate *g, const struct consumer_group_heartbea
     return waits(g, need);
 }
 
+/* Nor does a commit of which the handler refuses each partition. But until Kafka has been seen,
+ * its topics are unknown, and the takeover waits for them. */
+static bool holds_commit(struct gate *g, const struct offset_commit_request *request)
+{
+    look_at(g, request->group_id);
+    enum wish_kind need = need_of_write(g, false, request->generation_id_or_member_epoch < 0);
+    return need != WISH_NONE && (kafka_cluster_of(g->c->state) == NULL || has_offset(g, request)) &&
+           waits(g, need);
+}
+
 static bool holds(struct coordinator *c, struct call *call)
 {
     struct gate g = {.c = c, .call = call, .looks = LIMIT_GATE_LOOKS};
@@ -267,6 +297,7 @@ static bool holds(struct coordinator *c, struct call *call)
         case WORKER_CALL_WorkerBeat:
             return beat->version == 0 && holds_write(&g, beat->group_id, true, true);
         case API_OffsetCommit:
+            return holds_commit(&g, commit);
         case CALL_MOVE_TXN_CHECK:
             return holds_write(&g, commit->group_id, false,
                                commit->generation_id_or_member_epoch < 0);
