@@ -53,6 +53,7 @@ add_library(core STATIC
     call/promise.c
     call/proposal.c
     call/rates.c
+    call/releases.c
     call/reply.c
     call/room.c
     classic/classic_live.c

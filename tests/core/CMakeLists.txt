@@ -43,7 +43,7 @@ core_test(apply
     test_timeline.c
     test_users.c)
 core_test(snapshot test_snapshot.c)
-core_test(call test_access.c test_call_list.c test_effect.c)
+core_test(call test_access.c test_call_list.c test_effect.c test_releases.c)
 core_test(offsets test_past.c)
 core_test(live test_member_id.c)
 core_test(consumer test_job.c test_reconcile.c)

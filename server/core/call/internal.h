@@ -79,8 +79,8 @@ struct coordinator {
     const struct live_kinds *kinds; /* live/kind.h */
     uint64_t released;              /* the group that was last given back to Kafka, ... */
     uint64_t released_by;           /* ... by the proposal with this number; 0: none in this term */
-    struct releases releases;
-    uint64_t next_job; /* the number of the last job (consumer/job.h) */
+    struct releases releases;       /* all of this term */
+    uint64_t next_job;              /* the number of the last job (consumer/job.h) */
 
     /* Leadership. */
     bool is_elected;       /* the first entry of the term is committed */

@@ -1,19 +1,30 @@
-/* Which groups this leader has given back to Kafka, so that a fetch notices if its own has left
- * meanwhile. Names share the places. A fetch that fails for another group's release comes again. */
+/* The names of the groups that this leader has lately given back to Kafka.
+ *
+ * A fetch reads its group some time after the gate has let it pass. If the group was released in
+ * between, its offsets may be gone here. The release of another group must not fail the fetch:
+ * while groups are deleted one after the other, none that waits for Kafka would ever succeed. */
 #ifndef SERVER_CORE_CALL_RELEASES_H
 #define SERVER_CORE_CALL_RELEASES_H
 
-#include "server/core/store/hash.h"
+#include "rpc/span.h"
+#include "server/core/store/roll.h"
+#include "server/core/store/table.h"
 
-enum { RELEASES_PLACES = 1024 };
+enum { RELEASES_KEPT = 10000 };
 
+/* All zeros: there were none. */
 struct releases {
-    uint64_t by[RELEASES_PLACES]; /* the last proposal that has released such a name; 0: none */
+    struct roll by_number;
+    struct table by_name;
+    uint64_t forgotten; /* the number of the newest release that is no longer kept */
 };
 
-static inline size_t releases_place(struct span group)
-{
-    return (size_t)(hash_end(hash_span(hash_begin(0), group)) % RELEASES_PLACES);
-}
+/* [number] is that of the release's proposal. */
+void releases_add(struct releases *releases, struct span group, uint64_t number);
+/* Whether a proposal from [first] on has released the group. True also if one of them is forgotten.
+ */
+bool releases_have(const struct releases *releases, struct span group, uint64_t first);
+/* Leaves all zeros. */
+void releases_clear(struct releases *releases);
 
 #endif

@@ -103,7 +103,7 @@ static void release(struct coordinator *c, struct call *call, const struct group
         struct buf records = BUF_EMPTY;
         c->released = record.group;
         c->released_by = propose(c, call, &records, RECORD_GROUP_RELEASED, &record);
-        c->releases.by[releases_place(slot->facts->name)] = c->released_by;
+        releases_add(&c->releases, request->group_id, c->released_by);
     }
 }
 

@@ -286,7 +286,7 @@ void wishes_drop(struct coordinator *c)
         }
     }
     c->released_by = 0;
-    c->releases = (struct releases){0};
+    releases_clear(&c->releases);
 }
 
 void wishes_init(struct coordinator *c)
@@ -301,4 +301,5 @@ void wishes_close(struct coordinator *c)
     }
     table_close(&c->wishes->open);
     free(c->wishes);
+    releases_clear(&c->releases);
 }

@@ -219,6 +219,13 @@ static bool may_read(const struct fetch *fetch, struct span group)
     return access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE, ACL_GROUP, group);
 }
 
+/* Whether the group was given back to Kafka since the call came. Ask after reading, which pauses.
+ */
+static bool has_left(const struct fetch *fetch, struct span group)
+{
+    return releases_have(&fetch->c->releases, group, fetch->call->fresh);
+}
+
 /* A call that names a member of a server-assigned group must name its epoch, too. */
 static int16_t check_member(const struct fetch *fetch,
                             const struct offset_fetch_request_group *asked)
@@ -262,26 +269,15 @@ static void fill_groups(struct fetch *fetch,
         } else if (group->error_code == KAFKA_NONE) {
             group->topics = fill_group(fetch, asked->group_id, asked->topics, asked->topics_count,
                                        &group->topics_count);
+            if (has_left(fetch, asked->group_id)) {
+                group->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+                group->topics_count = 0;
+            }
         } else if (i == 0) { /* A member asks for one group. A request may name thousands. */
             refusal_log_fetch(fetch->c, fetch->call, asked, group->error_code);
         }
         pace_steps(fetch->call->pace, (fetch->bytes - before) / PARTITION_BYTES);
     }
-}
-
-/* Whether a group that was here when the call came may be at Kafka now. A consumer asks for one
- * group, and may wait long for Kafka, so the releases of other groups must not fail it. */
-static bool may_have_left(const struct coordinator *c, const struct call *call)
-{
-    const struct offset_fetch_request *request = call->request;
-    if (c->released_by < call->fresh) {
-        return false;
-    }
-    if (call->api_version >= 8 && request->groups_count != 1) {
-        return true;
-    }
-    struct span group = call->api_version >= 8 ? request->groups->group_id : request->group_id;
-    return c->releases.by[releases_place(group)] >= call->fresh;
 }
 
 static const void *answer(struct coordinator *c, struct call *call)
@@ -302,7 +298,7 @@ static const void *answer(struct coordinator *c, struct call *call)
     if (c->restores != restores) { /* the rows have another order now, so some may be missing */
         return offset_fetch_error(call, KAFKA_NOT_COORDINATOR);
     }
-    if (may_have_left(c, call)) {
+    if (call->api_version < 8 && has_left(&fetch, request->group_id)) {
         return offset_fetch_error(call, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     }
     if (is_too_large(&fetch)) {
