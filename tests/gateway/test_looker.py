@@ -163,8 +163,12 @@ class Looker(unittest.TestCase):
         self.look_again()
         self.assertEqual((self.get("/node")["index"],
                           len(self.cluster.logged(1, "kafka_topic_hidden"))), before)
+        # Either hidden topic might get the room that becomes free, so only one is left to ask.
+        self.kafka.topics = {name: topic for name, topic in self.kafka.topics.items()
+                             if name != "258"}
+        self.until(lambda: self.hidden() == {"own": "own_topic"})
         self.ctl("topic", "delete", "own")
-        self.until(lambda: self.hidden() == {"258": "no_room"})
+        self.until(lambda: self.hidden() == {})
         self.assertTrue(self.get("/v1/topics/own", "/v1/topics/{topic}")["is_kafkas"])
 
     def test_another_kafka_is_refused_until_the_old_one_is_forgotten(self):
