@@ -263,7 +263,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     c->wall_ms = wall_ms;
     expire_unsettled(c);
     if (c->untold != NULL && c->told_ms < now_ms) {
-        audit_tell(c, AUDIT_TURN_LINES);
+        audit_tell(c, LIMIT_SLICE_LINES);
     }
     reply_spread_end(c, now_ms);
     proposals_expire(c);

@@ -116,6 +116,7 @@ enum {
     LIMIT_SLICE_BYTES = 1 << 20, /* ... and the bytes of their answers */
     LIMIT_SLICE_GROUPS = 2000,   /* groups, by a new leader and by the expiry of offsets */
     LIMIT_SLICE_MEMBERS = 4000,  /* members, by a new leader and for rests (live/rest.h) */
+    LIMIT_SLICE_LINES = 200,     /* lines of audits, whose calls wait for the last one */
     LIMIT_SLICE_SHARES = 2500,   /* members, to prepare a job */
     LIMIT_SLICE_LOOKS = 20000,   /* members and shards, to compare groups with the topics */
     LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, to find out who may have them */

@@ -160,7 +160,7 @@ static void spread(struct coordinator *c, struct audit *audit, struct call *call
     *last = audit;
     audit->waiting = call;
     if (c->untold == audit) {
-        audit_tell(c, audit->count <= AUDIT_TURN_LINES ? audit->count : 0);
+        audit_tell(c, audit->count <= LIMIT_SLICE_LINES ? audit->count : 0);
     }
 }
 

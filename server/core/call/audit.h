@@ -23,9 +23,6 @@
 
 enum { AUDIT_NO_ITEM = -1 };
 
-/* A turn logs so many lines of audits that are spread. Their calls wait for the last one. */
-enum { AUDIT_TURN_LINES = 200 };
-
 struct audit_change {
     char *line;
     bool is_done; /* it has taken effect */
