@@ -254,6 +254,11 @@ bool raftlog_has_caught_up(struct raftlog *log);
  * majority. The time that these messages were on their way is not in it. */
 int64_t raftlog_behind_ms(struct raftlog *log);
 
+/* Followers hear of a commit with the next entry, or one to two heartbeat intervals later. After
+ * this call they hear of the present one at once, which costs a message to each. It may be called
+ * while an entry is applied, and does nothing on a follower. */
+void raftlog_hasten_followers(struct raftlog *log);
+
 /* Whether this node has applied everything that was acknowledged up to [since_ms], by uv_now(). If
  * a follower does not know that, it asks its leader, so call this again a little later. A leader
  * that was replaced may be wrong for an election timeout, and so may the nodes that still follow

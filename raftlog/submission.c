@@ -146,6 +146,8 @@ void raftlog_submission_check(struct raftlog *log)
     uv_idle_stop(&submission->gatherer);
     if (is_open) {
         submit(log);
+    } else if (log->guard.untold != 0 && !submission->is_in_flight) {
+        guard_tell_commit(&log->guard); /* otherwise the next entry tells it */
     }
 }
 
@@ -161,4 +163,9 @@ void raftlog_submission_prepare(struct raftlog *log)
 void raftlog_submission_drop(struct raftlog *log)
 {
     proposal_queue_clear(&log->submission.queue);
+}
+
+void raftlog_hasten_followers(struct raftlog *log)
+{
+    log->guard.untold = UINT32_MAX;
 }

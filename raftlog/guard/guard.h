@@ -128,6 +128,8 @@ struct guard {
     raft_id leader_id;
     raft_term ballot_term; /* the term that was written last; 0: none since the start */
 
+    uint32_t untold; /* a bit for each place of the configuration: guard_tell_commit() */
+
     /* G1 (barrier) */
     raft_term barrier_term; /* the library has taken a barrier in this term ... */
     raft_term serving_term; /* ... and in this term one has committed */
@@ -214,6 +216,10 @@ bool guard_is_rewriting(const struct guard *guard);
  * since Raft leaves the moment of an election free. If the leader is alive after all, the nodes
  * that hear it refuse. */
 void guard_leader_died(struct guard *guard, raft_id id);
+
+/* Sends a heartbeat now to each follower of guard->untold that has stored all that is committed,
+ * and takes it out of that set. Never call this from within the library. */
+void guard_tell_commit(struct guard *guard);
 
 /* The term of an entry of our log; 0: the log does not have it. */
 raft_term guard_verified_term_at(const struct raft_log *log, raft_index index);

@@ -1,5 +1,7 @@
-/* Waits of the library that a failover can do without. */
+/* Waits of the library that a failover and a follower's watchers can do without. */
 #include "raftlog/guard/guard_parts.h"
+
+enum { PROBING, PIPELINING }; /* raft_progress.state, which the library's header does not explain */
 
 /* How long this node waits before it stands for election. The library waits for a random time of
  * one to two election timeouts, to tell a dead leader from a slow one, and so that two nodes seldom
@@ -43,7 +45,6 @@ void guard_leader_died(struct guard *guard, raft_id id)
  * forgets that it has just sent one. Each such try goes further back in the log, so they end. */
 void guard_haste_probe(struct guard *guard, const struct raft_message *message)
 {
-    enum { PROBING = 0 }; /* raft_progress.state, which the library's header does not explain */
     struct raft *raft = guard->raft;
     if (message->append_entries_result.rejected == 0 || !guard_has(guard, GUARD_QUICK_PROBE) ||
         raft->state != RAFT_LEADER || guard_is_serving(guard)) {
@@ -54,5 +55,36 @@ void guard_haste_probe(struct guard *guard, const struct raft_message *message)
         if (raft->configuration.servers[i].id == message->server_id && progress->state == PROBING) {
             progress->last_send = 0;
         }
+    }
+}
+
+/* The library tells a commit only with the next entry or heartbeat. Here it forgets that it has
+ * just sent something, and gets a tick. A tick may come at any time, since it looks at the clock.
+ */
+void guard_tell_commit(struct guard *guard)
+{
+    struct raft *raft = guard->raft;
+    uint32_t before = guard->untold;
+    guard->untold = 0;
+    if (guard->is_closing || !guard_is_serving(guard)) {
+        return;
+    }
+    bool is_due = false;
+    for (unsigned i = 0; i < raft->configuration.n && i < GUARD_HELD_ACKS_MAX; i++) {
+        struct raft_progress *progress = &raft->leader_state.progress[i];
+        uint32_t bit = before & UINT32_C(1) << i;
+        if (bit == 0 || progress->state != PIPELINING ||
+            raft->configuration.servers[i].id == raft->id) {
+            continue;
+        } else if (progress->match_index < raft->commit_index) {
+            guard->untold |= bit; /* it could not apply the entry yet */
+        } else {
+            progress->last_send = 0;
+            is_due = true;
+        }
+    }
+    if (is_due && guard_era_tick(guard)) {
+        guard->tick(guard->io);
+        guard_poll(guard);
     }
 }

@@ -141,6 +141,7 @@ static void on_changed(void *ctx, const struct group *group, const struct run *r
 {
     struct boards *all = ctx;
     struct board *board = group == NULL ? NULL : find(all, group->name);
+    all->events.moved(all);
     if (board != NULL) {
         board->version = state_totals(all->state)->index;
         if (!remember_runs(board, runs, count)) {

@@ -41,6 +41,7 @@ struct board {
 /* These may be called while a record is applied. */
 struct board_events {
     void (*changed)(struct board *board);
+    void (*moved)(struct boards *all);         /* owners of any group, with or without a board */
     void (*topic_deleted)(struct boards *all); /* any board may change in board_update() */
 };
 

@@ -276,9 +276,26 @@ static void make_all_due(struct watchers *list)
     }
 }
 
+static void run_deadlines(void *ctx)
+{
+    struct watch *watch = ctx;
+    deadlines_run(&watch->deadlines, NULL, driver_now_ms(&watch->server->driver),
+                  DEADLINES_AT_ONCE);
+    alarm_ask(&watch->deadlines_alarm, deadlines_next(&watch->deadlines));
+}
+
 static void on_changed(struct board *board)
 {
     make_all_due(&board->waiting);
+}
+
+/* The leader does not know whether its followers have watchers. */
+static void on_moved(struct boards *all)
+{
+    struct raftlog *log = ((struct watch *)all)->server->driver.log;
+    if (log != NULL) {
+        raftlog_hasten_followers(log);
+    }
 }
 
 static void on_listed(struct listing *listing)
@@ -342,7 +359,7 @@ void watch_init(struct watch *watch, struct port *port)
     struct server *server = port->server;
     struct owners_observer observer =
         board_init_all(&watch->boards, driver_state(&server->driver),
-                       (struct board_events){on_changed, on_topic_deleted});
+                       (struct board_events){on_changed, on_moved, on_topic_deleted});
     coordinator_observe_owners(server->driver.coordinator, &observer);
     listing_init_all(&watch->listings, port, on_listed);
     watch->server = server;

@@ -59,6 +59,52 @@ Test(haste, a_new_leader_answers_a_refusal_at_once)
     cr_assert_not(may_send_after(7, 0, 5), "it serves already");
 }
 
+static int ticks;
+
+static void on_tick(struct raft_io *io)
+{
+    (void)io;
+    ticks++;
+}
+
+Test(haste, a_follower_hears_of_a_commit_once_when_it_has_the_entry)
+{
+    struct raft_server servers[] = {{.id = 1, .role = RAFT_VOTER},
+                                    {.id = 2, .role = RAFT_VOTER},
+                                    {.id = 3, .role = RAFT_VOTER}};
+    struct raft_progress progress[] = {{.state = 1, .match_index = 8, .last_send = 99},
+                                       {.state = 1, .match_index = 8, .last_send = 99},
+                                       {.state = 1, .match_index = 7, .last_send = 99}};
+    struct raft raft = {.id = 1,
+                        .state = RAFT_LEADER,
+                        .current_term = 5,
+                        .commit_index = 8,
+                        .configuration = {servers, 3}};
+    raft.leader_state.progress = progress;
+    node.guard = (struct guard){.raft = &raft,
+                                .tick = on_tick,
+                                .rules = GUARD_ALL,
+                                .leader_id = 1,
+                                .leading_term = 5,
+                                .barrier_term = 5,
+                                .serving_term = 5};
+    raftlog_hasten_followers(&node);
+    guard_tell_commit(&node.guard);
+    guard_tell_commit(&node.guard);
+    cr_assert(ticks == 1 && progress[1].last_send == 0 && progress[2].last_send == 99);
+    progress[1].last_send = 99;
+    progress[2].match_index = 8;
+    guard_tell_commit(&node.guard);
+    cr_assert(ticks == 2 && progress[1].last_send == 99 && progress[2].last_send == 0);
+    cr_assert_eq(node.guard.untold, 0);
+
+    raft.state = RAFT_FOLLOWER;
+    raftlog_hasten_followers(&node);
+    guard_tell_commit(&node.guard);
+    cr_assert(ticks == 2 && node.guard.untold == 0);
+    node.guard.raft = NULL;
+}
+
 /* As the library does, this dials anew if the address is another one. Returns 1 if so. */
 static int on_send(struct raft_io *io,
                    struct raft_io_send *request,
