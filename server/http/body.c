@@ -10,12 +10,13 @@
 static bool is_among(const char *names, const char *name)
 {
     size_t len = strlen(name);
-    for (const char *at = names; *at != '\0';) {
-        size_t have = strcspn(at, " ");
-        if (have == len && strncmp(at, name, len) == 0) {
+    if (len == 0 || strchr(name, ' ') != NULL) {
+        return false;
+    }
+    for (const char *at = strstr(names, name); at != NULL; at = strstr(at + len, name)) {
+        if ((at == names || at[-1] == ' ') && (at[len] == ' ' || at[len] == '\0')) {
             return true;
         }
-        at += have + strspn(at + have, " ");
     }
     return false;
 }

@@ -28,28 +28,33 @@ void caller_hold(struct caller *caller)
     caller->is_held = true;
 }
 
-void caller_resume(struct caller *caller)
+static void join_line(struct caller *caller, struct port_line *line)
 {
-    caller->is_held = false;
-    start_time(caller, true);
-    caller_line_up(caller);
-}
-
-void caller_line_up(struct caller *caller)
-{
-    if (!caller->is_busy) {
-        caller->is_busy = true;
-        TAILQ_INSERT_TAIL(&caller->port->busy, caller, busy_link);
+    if (caller->line == NULL) {
+        caller->line = line;
+        TAILQ_INSERT_TAIL(line, caller, line_link);
         port_wake(caller->port);
     }
 }
 
 static void leave_line(struct caller *caller)
 {
-    if (caller->is_busy) {
-        caller->is_busy = false;
-        TAILQ_REMOVE(&caller->port->busy, caller, busy_link);
+    if (caller->line != NULL) {
+        TAILQ_REMOVE(caller->line, caller, line_link);
+        caller->line = NULL;
     }
+}
+
+void caller_resume(struct caller *caller)
+{
+    caller->is_held = false;
+    start_time(caller, true);
+    join_line(caller, &caller->port->resumed);
+}
+
+void caller_line_up(struct caller *caller)
+{
+    join_line(caller, &caller->port->busy);
 }
 
 /* A held request ends early when its client is gone, or that would keep its place. */
@@ -67,9 +72,8 @@ static void on_ready(struct port_source *source, uint32_t events)
     }
 }
 
-void caller_run_next(struct port *port)
+void caller_run(struct caller *caller)
 {
-    struct caller *caller = TAILQ_FIRST(&port->busy);
     leave_line(caller);
     caller->is_new = false;
     enum dialog_need need = dialog_step(caller);

@@ -20,16 +20,16 @@ struct caller {
     struct principal *user;    /* who has logged in last, or NULL */
     struct principal *counted; /* for whom it counts (ration.h), or NULL */
     struct quota *quota;       /* of its address */
+    struct port_line *line;    /* NULL: it has no work */
     int64_t since_ms;
     bool is_held;     /* its exchange waits. Otherwise it is in port.timed */
-    bool is_busy;     /* it is in port.busy */
     bool is_new;      /* it has had no turn yet, so nobody knows whether it is silent */
     bool is_served;   /* its request has arrived, so it does not count as silent */
     bool is_too_soon; /* it is beyond connection_creation_rate, and ends after one answer */
     bool is_excess;   /* its address had all the connections that it may have */
     bool has_hung_up; /* a client that has only ended its own direction counts as gone, too */
     TAILQ_ENTRY(caller) link;
-    TAILQ_ENTRY(caller) busy_link;
+    TAILQ_ENTRY(caller) line_link;
 };
 
 /* Takes over [fd]. The caller frees itself in its turn, when the connection has ended. */
@@ -39,8 +39,8 @@ void caller_free(struct caller *caller);
 
 /* It has work, and gets a turn after those that had some before. */
 void caller_line_up(struct caller *caller);
-/* Gives the first one of port.busy its turn. */
-void caller_run_next(struct port *port);
+/* Gives it its turn, which may free it. */
+void caller_run(struct caller *caller);
 
 /* Its time begins anew. */
 void caller_give_time(struct caller *caller, bool is_served);

@@ -1,7 +1,5 @@
 #include "server/http/exchange.h"
 
-#include <stdlib.h>
-
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/groups/read.h"
@@ -28,14 +26,15 @@ static const char *copy_text(struct exchange *exchange, struct span text, size_t
 
 struct exchange *exchange_new(struct caller *caller, const struct scanner_part *head)
 {
-    struct exchange *exchange = calloc(1, sizeof *exchange);
-    ensure(exchange != NULL);
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct exchange *exchange = arena_alloc(&arena, sizeof *exchange);
+    exchange->arena = arena;
     exchange->server = caller->port->server;
     exchange->port = caller->port;
     exchange->caller = caller;
     exchange->client_host = caller->quota->host;
     exchange->principal = principal_hold(caller->nobody);
-    arena_init(&exchange->arena, SIZE_MAX);
     arena_init(&exchange->json_arena, SIZE_MAX);
     exchange->target = span_of(copy_text(exchange, head->target, SIZE_MAX), head->target.len);
     exchange->method = copy_text(exchange, head->method, METHOD_BYTES);
@@ -72,9 +71,9 @@ void exchange_free(struct exchange *exchange)
     set_charge(exchange, 0);
     buf_close(&exchange->scratch);
     principal_release(exchange->principal);
-    disposal_arena(&exchange->server->loop, &exchange->arena);
     disposal_buf(&exchange->server->loop, &exchange->text);
-    free(exchange);
+    struct arena arena = exchange->arena;
+    disposal_arena(&exchange->server->loop, &arena);
 }
 
 bool exchange_charge(struct exchange *exchange)

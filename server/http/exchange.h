@@ -34,7 +34,7 @@ struct exchange {
     struct server *server;
     struct port *port;
     struct caller *caller;
-    struct arena arena; /* holds all texts below but the buffers */
+    struct arena arena; /* holds the exchange itself, and all its texts but the buffers */
     struct span target; /* path and query as the client sent them */
     const char *method;
     const char *agent;

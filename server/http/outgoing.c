@@ -11,6 +11,7 @@
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
 #include "server/http/refusal.h"
+#include "server/http/writer.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -31,13 +32,8 @@ static void put(struct buf *out, const char *text)
 
 static void put_number(struct buf *out, const char *before, size_t number)
 {
-    char digits[20];
-    size_t at = sizeof digits;
-    do {
-        digits[--at] = (char)('0' + number % 10);
-    } while ((number /= 10) > 0);
     put(out, before);
-    buf_append(out, digits + at, sizeof digits - at);
+    writer_digits(out, number);
 }
 
 /* Writes nothing if [value] is NULL. No value has a line's end, since scanner.h lets none in. */

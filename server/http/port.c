@@ -14,14 +14,17 @@
 #include "server/system/clock.h"
 
 enum {
-    TURN_US = 1000, /* after this time a turn lets no further caller work */
+    /* After this time a turn lets no further caller work. Short turns let a Kafka heartbeat pass
+     * a crowd. While the rest of the loop is busy, too, they grow, so the port keeps its share. */
+    SLICE_LEAST_US = 200,
+    SLICE_MOST_US = 1000,
     /* A turn accepts more connections than it can serve. After a failover all workers connect at
      * once, and one for which the kernel's queue has no room tries again only after a second. */
     EVENTS_AT_ONCE = 256,
     ACCEPTS_AT_ONCE = 128,
-    /* A turn of the loop for each single request is costly. So while the port holds a crowd of
-     * requests, it looks for new ones only at intervals. */
-    CROWD_REQUESTS = 2000,
+    /* A turn of the loop for each single request is costly. So while the port has a crowd of
+     * connections, it looks for new ones only at intervals. */
+    CROWD_CONNECTIONS = 2000,
     GATHER_MS = 4,
     /* After a full port has closed silent connections, others need so long to take their places. */
     REFILL_MS = GATHER_MS + 1,
@@ -111,15 +114,29 @@ static void on_alarm(void *ctx)
     set_alarm(port);
 }
 
+static struct caller *next_caller(const struct port *port)
+{
+    return TAILQ_FIRST(TAILQ_EMPTY(&port->resumed) ? &port->busy : &port->resumed);
+}
+
+/* Twice the time that the rest of the loop has taken while callers were waiting. */
+static int64_t slice_us(const struct port *port, int64_t now_us)
+{
+    int64_t us = port->paused_us == 0 ? 0 : 2 * (now_us - port->paused_us);
+    return us < SLICE_LEAST_US ? SLICE_LEAST_US : us > SLICE_MOST_US ? SLICE_MOST_US : us;
+}
+
 static void run_callers(uv_idle_t *idle)
 {
     struct port *port = idle->data;
     size_t before = port->conns_count;
-    int64_t end_us = clock_monotonic_us() + TURN_US;
-    while (!TAILQ_EMPTY(&port->busy) && clock_monotonic_us() < end_us) {
-        caller_run_next(port);
+    int64_t now_us = clock_monotonic_us();
+    int64_t end_us = now_us + slice_us(port, now_us);
+    for (; next_caller(port) != NULL && now_us < end_us; now_us = clock_monotonic_us()) {
+        caller_run(next_caller(port));
     }
-    if (TAILQ_EMPTY(&port->busy)) {
+    port->paused_us = next_caller(port) == NULL ? 0 : now_us;
+    if (port->paused_us == 0) {
         uv_idle_stop(idle);
     }
     if (port->conns_count < before) {
@@ -154,7 +171,7 @@ static void on_readable(uv_poll_t *poll, int status, int flags);
 static void on_gathered(uv_timer_t *timer)
 {
     struct port *port = timer->data;
-    if (port->conns_count < CROWD_REQUESTS / 2) {
+    if (port->conns_count < CROWD_CONNECTIONS / 2) {
         ensure(uv_poll_start(&port->poll, UV_READABLE, on_readable) == 0);
     } else {
         ensure(uv_timer_start(timer, on_gathered, take_events(port) ? 1 : GATHER_MS, 0) == 0);
@@ -166,7 +183,7 @@ static void on_readable(uv_poll_t *poll, int status, int flags)
     struct port *port = poll->data;
     (void)status;
     (void)flags;
-    if (port->held_count < CROWD_REQUESTS) {
+    if (port->conns_count < CROWD_CONNECTIONS) {
         take_events(port);
     } else {
         uv_poll_stop(poll);
@@ -177,6 +194,7 @@ static void on_readable(uv_poll_t *poll, int status, int flags)
 void port_open(struct port *port, struct server *server, const struct port_options *options, int fd)
 {
     *port = (struct port){.source = {accept_some}, .server = server, .options = *options, .fd = fd};
+    TAILQ_INIT(&port->resumed);
     TAILQ_INIT(&port->busy);
     TAILQ_INIT(&port->timed);
     tokens_open(&port->tokens, &server->loop,
@@ -218,5 +236,5 @@ void port_close(struct port *port)
 
 bool port_is_busy(const struct port *port)
 {
-    return port->held_count > 0 || !TAILQ_EMPTY(&port->busy);
+    return port->held_count > 0 || next_caller(port) != NULL;
 }

@@ -3,7 +3,9 @@
  *
  * Each connection is a caller, whose dialog reads requests from a channel. The listening socket and
  * all channels are in one poll set, which the loop watches. Callers that have work take turns, for
- * about a millisecond in each turn of the loop.
+ * a millisecond at most in each turn of the loop. Those whose wait is over go first, so news reach
+ * a whole crowd before its next requests are read. They cannot starve the others, because each of
+ * them has waited in the ordinary line with its request.
  *
  * Its door (config/config_door.h) says whether it speaks TLS (channel.h) and asks for a login
  * (identity.h). clearance.h then says what the user may do. */
@@ -27,6 +29,8 @@
 
 struct route;
 struct server;
+
+TAILQ_HEAD(port_line, caller);
 
 /* X(name, help): counters for admin/metrics/. */
 #define PORT_COUNTERS(X)                                                                       \
@@ -97,7 +101,9 @@ struct port {
     uv_timer_t gathering; /* takes the place of [poll] in a crowd */
     uv_idle_t idle;       /* keeps the loop from waiting while callers have work */
     struct alarm alarm;
-    TAILQ_HEAD(, caller) busy;
+    struct port_line resumed; /* callers whose wait is over */
+    struct port_line busy;    /* other callers that have work */
+    int64_t paused_us;        /* when the last turn left work undone; 0: it did not */
     struct buf received, decrypted, encrypted; /* for one step of a channel */
     struct buf scratch;                        /* for a piece of an answer, or for a login */
     int64_t date_s;

@@ -27,11 +27,23 @@ void writer_text(struct buf *out, struct span text)
     }
 }
 
+void writer_digits(struct buf *out, uint64_t number)
+{
+    char digits[20];
+    size_t at = sizeof digits;
+    do {
+        digits[--at] = (char)('0' + number % 10);
+    } while ((number /= 10) > 0);
+    buf_append(out, digits + at, sizeof digits - at);
+}
+
 void writer_number(struct buf *out, int64_t number)
 {
-    char text[24];
     writer_separate(out);
-    buf_append(out, text, (size_t)snprintf(text, sizeof text, "%lld", (long long)number));
+    if (number < 0) {
+        buf_put_u8(out, '-');
+    }
+    writer_digits(out, number < 0 ? -(uint64_t)number : (uint64_t)number);
 }
 
 void writer_name(struct buf *out, struct span name)

@@ -15,6 +15,9 @@ void writer_name(struct buf *out, struct span name);
 void writer_begin_object(struct buf *out);
 void writer_end_object(struct buf *out);
 
+/* The digits alone, without a comma. */
+void writer_digits(struct buf *out, uint64_t number);
+
 /* A name and its value. */
 void writer_set_text(struct buf *out, const char *name, struct span text);
 void writer_set_number(struct buf *out, const char *name, int64_t number);

@@ -1,6 +1,5 @@
 #include "server/workers/watch.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "rpc/ensure.h"
@@ -22,6 +21,7 @@
 
 enum {
     WATCHERS_AT_ONCE = 128,
+    DEADLINES_AT_ONCE = 1000,
     SHORT_TOPICS_BYTES = 128, /* if a listing's topics have more, a chore checks the rights */
     SWEEP_MS = 1000,
     /* A node that is so many election timeouts behind ends all waits with each sweep. Its watchers
@@ -29,8 +29,9 @@ enum {
     STALE_ELECTIONS = 4,
 };
 
+/* This is in the arena of its exchange. */
 struct watcher {
-    uv_timer_t timer; /* must be the first field */
+    struct deadline deadline;
     struct exchange *exchange;
     struct board *board;
     struct listing *listing; /* NULL: it waits for news */
@@ -142,8 +143,6 @@ static void answer_listing(struct exchange *exchange, const struct listing *list
 
 /* ---- One watcher ---- */
 
-static void on_timer(uv_timer_t *timer);
-
 static void await_listing(struct watcher *watcher)
 {
     if (watcher->listing->phase < LISTING_READY) {
@@ -157,13 +156,14 @@ static void await_news(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     struct board *board = watcher->board;
+    struct watch *watch = watch_of(board);
     board_update(board);
     bool has_news = watcher->known == 0 || board->version > watcher->known;
     int64_t until_ms = has_news ? watcher->earliest_ms : watcher->latest_ms;
-    int64_t left_ms = until_ms - driver_now_ms(&exchange->server->driver);
-    if (left_ms > 0 && !exchange->caller->has_hung_up) {
-        move(watcher, has_news ? &watch_of(board)->pausing : &board->waiting);
-        ensure(uv_timer_start(&watcher->timer, on_timer, (uint64_t)left_ms, 0) == 0);
+    if (driver_now_ms(&exchange->server->driver) < until_ms && !exchange->caller->has_hung_up) {
+        move(watcher, has_news ? &watch->pausing : &board->waiting);
+        deadline_set(&watch->deadlines, &watcher->deadline, until_ms);
+        alarm_ask(&watch->deadlines_alarm, until_ms);
     } else if (state_totals(board->all->state)->index < watcher->known) {
         refuse(exchange,
                "This node has not reached your version yet. Ask another node. If all say so, the "
@@ -171,7 +171,7 @@ static void await_news(struct watcher *watcher)
     } else if (!has_news || asks_for_one(exchange)) {
         answer_briefly(watcher);
     } else {
-        watcher->listing = listing_use(&watch_of(board)->listings, board, watcher->known);
+        watcher->listing = listing_use(&watch->listings, board, watcher->known);
         await_listing(watcher);
     }
 }
@@ -187,7 +187,7 @@ static void look_at(struct watcher *watcher)
 {
     struct exchange *exchange = watcher->exchange;
     move(watcher, NULL);
-    uv_timer_stop(&watcher->timer);
+    deadline_clear(&watch_of(watcher->board)->deadlines, &watcher->deadline);
     if (exchange->server->stop_phase != STOP_RUNNING) {
         refusal_by_stop(exchange);
     } else if (!driver_has_caught_up(&exchange->server->driver)) {
@@ -218,19 +218,15 @@ static void make_due(struct watcher *watcher)
     ensure(uv_idle_start(&watch->idle, on_idle) == 0);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_deadline(void *ctx, struct deadline *deadline)
 {
-    make_due((struct watcher *)timer);
+    (void)ctx;
+    make_due(container_of(deadline, struct watcher, deadline));
 }
 
 static void on_hung_up(struct exchange *exchange)
 {
     make_due(exchange->context);
-}
-
-static void free_watcher(uv_handle_t *timer)
-{
-    free(timer);
 }
 
 static void on_ended(struct exchange *exchange)
@@ -240,16 +236,15 @@ static void on_ended(struct exchange *exchange)
         listing_release(watcher->listing);
     }
     board_release(watcher->board, driver_now_ms(&exchange->server->driver));
-    uv_close((uv_handle_t *)&watcher->timer, free_watcher);
 }
 
 void watch_show(struct exchange *exchange, const void *response)
 {
     struct watch *watch = &((struct workers *)exchange->port->options.owner)->watch;
     const struct query *query = &exchange->query;
-    struct watcher *watcher = calloc(1, sizeof *watcher);
+    struct watcher *watcher = arena_alloc(&exchange->arena, sizeof *watcher);
     (void)response;
-    ensure(watcher != NULL && uv_timer_init(&watch->server->loop, &watcher->timer) == 0);
+    deadline_init(&watcher->deadline, on_deadline);
     watcher->exchange = exchange;
     watcher->board = board_use(&watch->boards, exchange->parts[0]);
     watcher->known = query->version < 0 ? 0 : (uint64_t)query->version;
@@ -368,6 +363,8 @@ void watch_init(struct watch *watch, struct port *port)
     ensure(uv_idle_init(&server->loop, &watch->idle) == 0);
     watch->idle.data = watch;
     alarm_init(&watch->alarm, &server->loop, sweep, watch);
+    deadlines_init(&watch->deadlines);
+    alarm_init(&watch->deadlines_alarm, &server->loop, run_deadlines, watch);
 }
 
 void watch_finish(struct watch *watch)
@@ -384,4 +381,6 @@ void watch_close(struct watch *watch)
     board_close_all(&watch->boards);
     uv_close((uv_handle_t *)&watch->idle, NULL);
     alarm_close(&watch->alarm);
+    alarm_close(&watch->deadlines_alarm);
+    deadlines_close(&watch->deadlines);
 }

@@ -9,6 +9,7 @@
 #ifndef SERVER_WORKERS_WATCH_H
 #define SERVER_WORKERS_WATCH_H
 
+#include "server/core/store/deadline.h"
 #include "server/workers/listing.h"
 
 struct watch {
@@ -20,7 +21,9 @@ struct watch {
     uint64_t rules;    /* access_version() at the last sweep */
     uint64_t deletion; /* the same for boards.deletion */
     uv_idle_t idle;
-    struct alarm alarm;
+    struct alarm alarm; /* for the sweep */
+    struct deadlines deadlines;
+    struct alarm deadlines_alarm;
 };
 
 void watch_init(struct watch *watch, struct port *port);

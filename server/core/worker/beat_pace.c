@@ -6,8 +6,8 @@
 
 enum { SECOND_MS = 1000, IDLE_BEAT_MS = SECOND_MS / LIMIT_IDLE_BEATS };
 /* Waking the process costs about as much as a beat. So if many calls wait, idle beats are answered
- * together, at multiples of BUNDLE_MS. */
-enum { CROWD_CALLS = 500, BUNDLE_MS = 32 };
+ * together, at multiples of BUNDLE_MS. All other calls wait for such a bundle, so it is small. */
+enum { CROWD_CALLS = 500, BUNDLE_MS = 8 };
 
 static int64_t least(int64_t a, int64_t b)
 {
