@@ -10,15 +10,17 @@
 
 #include "rpc/ensure.h"
 
-enum { NODES_MAX = 5, REST_MS = 50, ANSWER_MS = 1000, EVENTS_AT_ONCE = 64, READ_BYTES = 65536 };
+enum { SPARE_FILES = 100, REST_MS = 50, ANSWER_MS = 1000, EVENTS_AT_ONCE = 64, READ_BYTES = 65536 };
 
 /* The sockets have a poll set of their own, because libuv spends further system calls on each. */
 static struct {
     uv_poll_t poll;
     int set;
-    struct sockaddr_in nodes[NODES_MAX];
+    struct sockaddr_in nodes[WEB_CLIENT_NODES];
     int nodes_count;
     int clients_count;
+    int idle_count;
+    long files_max;
 } all;
 
 static int64_t us_of(struct timeval time)
@@ -37,10 +39,23 @@ int64_t web_client_now_us(void)
 
 static void hang_up(struct web_client *client)
 {
-    close(client->fd);
+    if (client->fd >= 0) {
+        close(client->fd);
+    }
     client->fd = -1;
     client->received.len = 0;
     uv_timer_stop(&client->timer);
+}
+
+/* The node has answered, and sends the client elsewhere. */
+static void set_aside(struct web_client *client)
+{
+    if (all.clients_count + all.idle_count + SPARE_FILES < all.files_max) {
+        ensure(epoll_ctl(all.set, EPOLL_CTL_DEL, client->fd, NULL) == 0);
+        client->idle[client->node] = client->fd;
+        client->fd = -1;
+        all.idle_count++;
+    }
 }
 
 static void on_rested(uv_timer_t *timer)
@@ -106,7 +121,11 @@ void web_client_send(struct web_client *client, const char *call, const char *bo
     client->sent_us = web_client_now_us();
     uv_update_time(client->timer.loop);
     uv_timer_start(&client->timer, on_timeout, (uint64_t)hold_ms + ANSWER_MS, 0);
-    if (is_new) {
+    if (is_new && client->idle[client->node] != 0) {
+        client->fd = client->idle[client->node];
+        client->idle[client->node] = 0;
+        all.idle_count--;
+    } else if (is_new) {
         client->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
         ensure(setsockopt(client->fd, SOL_SOCKET, SO_TIMESTAMP, &(int){1}, sizeof(int)) == 0);
         (void)connect(client->fd, (struct sockaddr *)&all.nodes[client->node], sizeof all.nodes[0]);
@@ -154,8 +173,10 @@ static bool take_answer(struct web_client *client)
     if (status == 200) {
         accept_answer(client, body);
     } else if (status == 307) {
+        set_aside(client);
         follow(client, head);
     } else if (status >= 500) {
+        set_aside(client);
         try_next_node(client);
     } else {
         fprintf(stderr, "Status %ld came %lld ms after the last accepted request was sent: %s\n",
@@ -225,11 +246,13 @@ bool web_client_init_all(uv_loop_t *loop, const char *nodes)
     for (int len; *nodes != '\0'; nodes += len + (nodes[len] == ',')) {
         char host[16];
         uint16_t port;
-        if (all.nodes_count == NODES_MAX || sscanf(nodes, "%15[^:]:%hu%n", host, &port, &len) < 2 ||
+        if (all.nodes_count == WEB_CLIENT_NODES ||
+            sscanf(nodes, "%15[^:]:%hu%n", host, &port, &len) < 2 ||
             uv_ip4_addr(host, port, &all.nodes[all.nodes_count++]) != 0) {
             return false;
         }
     }
+    all.files_max = sysconf(_SC_OPEN_MAX);
     all.set = epoll_create1(0);
     ensure(uv_poll_init(loop, &all.poll, all.set) == 0);
     ensure(uv_poll_start(&all.poll, UV_READABLE, on_readable) == 0);

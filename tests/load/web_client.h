@@ -1,6 +1,7 @@
 /* A client of the workers' port, with a connection of its own. It has one request under way, and
  * repeats it by the rule "retry" of docs/WORKERS.md until a node answers with 200. Each client
- * finds the leader by itself. Any answer that no repetition would mend ends the process.
+ * finds the leader by itself. As the libraries do, it keeps the connection to a node that has sent
+ * it elsewhere. Any answer that no repetition would mend ends the process.
  *
  * Times are microseconds since 1970. An answer counts from when the kernel has received it, so its
  * time does not include its wait for this program. */
@@ -12,6 +13,8 @@
 #include <uv.h>
 
 #include "rpc/buf.h"
+
+enum { WEB_CLIENT_NODES = 5 };
 
 struct web_client;
 
@@ -29,6 +32,7 @@ struct web_client {
     int node;     /* the place in the list of nodes */
     int stride;   /* from there to the next node; not all clients have the list in the same order */
     int failures; /* attempts since the last 200 */
+    int idle[WEB_CLIENT_NODES]; /* a connection to each other node; 0: none */
     struct buf unsent, received;
     int64_t sent_us, answered_us;
     int64_t accepted_us; /* when the last request that got 200 was sent */
