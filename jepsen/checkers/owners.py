@@ -8,7 +8,11 @@ one journal, so its order is that in which things happened:
     conflict    a command has found the lock taken
     did         a command is about to report the offset NUMBER
     saved       the cluster has told a reader the offset NUMBER
-    kill, term, stop, cut, remove    the worker is struck; spared: that has ended early
+    seen        a watcher knows this owner (or "-") in the version NUMBER
+    listed      the same from a lookup, which may be old
+    gone        the cluster has said that the shard is deleted
+    make        a shard of this name is about to be made
+    kill, term, stop, cut, remove, delete    the worker is struck; spared: that has ended early
     stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
 
 The workers' log says with which offset a shard was released.
@@ -43,6 +47,10 @@ class Shard:
         self.owner = Line(0, "", None, "", 0, 0)
         self.released = {}  # owner epoch -> the offset that was saved with it
         self.stored = self.read = self.done = self.time = 0
+        self.is_gone = self.is_new = False
+        self.workers = {}  # owner epoch -> whose it is
+        self.versions = {}  # version -> the owner epoch in it
+        self.seen_version = self.seen_epoch = 0
 
     def conflict(self, line):
         yield "I14", f"{line.worker} starts a command while that of {self.owner.worker} runs"
@@ -52,8 +60,23 @@ class Shard:
         if line.epoch < before.epoch + (line.worker != before.worker):
             yield "I15", (f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
                           f"had {before.epoch}")
+        else:
+            yield from self.name(line)
+
+    def name(self, line):
+        worker = self.workers.setdefault(line.epoch, line.worker)
+        if worker != line.worker:
+            yield "I18", f"the owner epoch {line.epoch} is of {worker} and of {line.worker}"
+
+    def work(self, line):
+        if self.is_gone:
+            yield "I19", f"{line.worker} works on it after its deletion"
 
     def begin(self, line):
+        yield from self.work(line)
+        if self.is_new:
+            self.released = {e: offset for e, offset in self.released.items() if e >= line.epoch}
+            self.is_new = False
         least = max(self.stored, self.read,
                     *(offset for epoch, offset in self.released.items() if epoch < line.epoch))
         if line.number < least:
@@ -72,7 +95,30 @@ class Shard:
 
     def did(self, line):
         self.done = max(self.done, line.number)
+        return self.work(line)
+
+    def gone(self, _):
+        self.is_gone = self.is_new = True
+        self.stored = self.done = 0
         return ()
+
+    def make(self, _):
+        self.is_gone = False
+        return ()
+
+    def listed(self, line):
+        epoch = self.versions.setdefault(line.number, line.epoch)
+        if epoch != line.epoch:
+            yield "I18", f"version {line.number} has the owner epochs {epoch} and {line.epoch}"
+        yield from self.name(line)
+
+    def seen(self, line):
+        if line.number < self.seen_version:
+            yield "I18", f"a watcher goes back from version {self.seen_version} to {line.number}"
+        elif 0 < line.epoch < self.seen_epoch:
+            yield "I18", f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}"
+        self.seen_version, self.seen_epoch = line.number, line.epoch or self.seen_epoch
+        yield from self.listed(line)
 
     def saved(self, line):
         if line.number < self.read:
@@ -115,9 +161,13 @@ def takeovers(groups):
 
 def count(groups):
     lines = [(group, line) for group, (some, _) in groups.items() for line in some]
-    epochs = {(group, line.shard, line.epoch) for group, line in lines if line.epoch}
+    epochs = {(group, line.shard, line.epoch) for group, line in lines
+              if line.what in ("begin", "run")}
     return {"strikes": sum(line.what in STRIKES for _, line in lines),
             "handovers": len(epochs) - len({key[:2] for key in epochs}),
             "dismissals": sum(log.count(" dismissed group=") for _, log in groups.values()),
             "offsets_read": sum(line.what == "saved" for _, line in lines),
+            "deletions": sum(line.what == "gone" for _, line in lines),
+            "versions_seen": len({(group, line.number) for group, line in lines
+                                  if line.what == "seen"}),
             "cron_runs": sum(line.what == "run" for _, line in lines)}

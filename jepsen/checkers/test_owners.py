@@ -20,6 +20,8 @@ class Owners(unittest.TestCase):
                 ([], "begin a 0 5 2; begin b 0 6 1", ""),  # a restart proves nothing stored
                 ([], "saved - 0 0 2; begin b 0 6 2", released),
                 ([], "run a 1 5 70; run b 1 6 72", ""),
+                ([], "gone - 0 0 0; make - 0 0 0; begin b 0 6 0", released),
+                ([], "seen a 0 5 5; seen - 0 0 7; listed a 0 5 5; seen b 0 9 9", ""),
                 (["I9"], "stuck - - 0 0", ""),
                 (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
                 (["I14"], "conflict b 0 6 2", ""),
@@ -30,7 +32,15 @@ class Owners(unittest.TestCase):
                 (["I16"], "begin b 0 6 2; begin c 0 7 1", ""),
                 (["I16"], "saved - 0 0 2; begin b 0 6 1", ""),
                 (["I16"], "saved - 0 0 2; saved - 0 0 1", ""),
-                (["I17"], "run a 1 5 70; run b 1 6 70", "")):
+                (["I17"], "run a 1 5 70; run b 1 6 70", ""),
+                (["I18"], "seen a 0 5 7; seen a 0 5 6", ""),
+                (["I18"], "seen b 0 6 6; seen - 0 0 7; seen a 0 5 8", ""),
+                (["I18"], "seen a 0 5 7; listed - 0 0 7", ""),
+                (["I18"], "listed b 0 5 7", ""),
+                (["I18"], "seen c 0 6 6; begin b 0 6 2", ""),
+                (["I19"], "gone - 0 0 0; did a 0 5 3", ""),
+                (["I19"], "gone - 0 0 0; begin b 0 6 0", ""),
+                (["I16"], "gone - 0 0 0; make - 0 0 0; begin b 0 6 2", "")):
             found = [violation.invariant for violation in owners.check(group(BEFORE + story, log))]
             self.assertEqual(found, wanted, story)
 
@@ -39,4 +49,5 @@ class Owners(unittest.TestCase):
                        "stop b - 0 0; spared b - 0 0; begin c 0 7 2")
         self.assertEqual(owners.takeovers(groups), {"kill": [2]})
         self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0,
-                                                "dismissals": 0, "offsets_read": 0})
+                                                "dismissals": 0, "offsets_read": 0,
+                                                "deletions": 0, "versions_seen": 0})

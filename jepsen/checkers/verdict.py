@@ -8,7 +8,7 @@ S = 1000 * MS
 
 @dataclasses.dataclass
 class Violation:
-    """A violation. [invariant]: "I1" to "I17", or "FORMAT" if the history is malformed. [checker]:
+    """A violation. [invariant]: "I1" to "I19", or "FORMAT" if the history is malformed. [checker]:
     "C1" to "C7". [text]: a description in words. [events]: their indexes in the history.
     [begin], [end]: the time of the violation in nanoseconds; end 0: it has no particular time."""
 

@@ -7,7 +7,9 @@ some, and waits for the takeover. It writes GROUP.journal and GROUP.log for chec
 import collections
 import concurrent.futures
 import contextlib
+import http.client
 import itertools
+import json
 import random
 import signal
 import subprocess
@@ -17,6 +19,8 @@ import time
 import groups
 import timing
 
+from .router import Router
+
 WORKERS, SHARDS, TOPIC = 3, 4, "w10"
 SESSION_S = 3
 WAIT_S = 10 * timing.PATIENCE
@@ -24,28 +28,33 @@ Worker = collections.namedtuple("Worker", "process place")
 
 
 class Group:
-    """[kind]: "shards", "single" or "cron". [places]: one for each worker."""
+    """[kind]: "shards", "named", "single" or "cron". [places]: one for each worker."""
 
     def __init__(self, fleet, name, kind, places):
         self.fleet, self.lab, self.name, self.kind = fleet, fleet.lab, name, kind
         self.places, self.chance = places, random.Random(f"{fleet.seed}/{name}")
+        self.topic = name if kind == "named" else TOPIC
+        self.shards = {"shards": [str(n) for n in range(SHARDS)],
+                       "named": [f"bot-{n}" for n in range(SHARDS)]}.get(kind, ["leader"])
         self.journal = fleet.out / f"{name}.journal"
         self.journal.touch()
         self.names = (f"w{number}" for number in itertools.count(1))
         self.workers, self.owners, self.read_bytes = {}, {}, 0
 
-    def note(self, what, worker="-", shard="-", number=0):
+    def note(self, what, worker="-", shard="-", number=0, epoch=0):
         with open(self.journal, "a", encoding="ascii") as file:
-            file.write(f"{time.monotonic_ns()} {what} {worker} {shard} 0 {number}\n")
+            file.write(f"{time.monotonic_ns()} {what} {worker} {shard} {epoch} {number}\n")
 
     def hire(self, place):
         name = next(self.names)
         nodes = self.chance.sample(list(self.lab.nodes), len(self.lab.nodes))
-        work = {"shards": ["--group", self.name, "--topic", TOPIC],
+        shared = ["--group", self.name, "--topic", self.topic]
+        work = {"shards": shared, "named": shared,
                 "single": ["--single", self.name],
                 "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"]}
         argv = [self.lab.programs.rosterctl, "work", "-b", ",".join(nodes), *work[self.kind],
-                "--name", name, f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
+                "--name", name, "--address", name,
+                f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
                 "--", self.lab.programs.hand, self.journal, name,
                 self.chance.choice(("polite", "polite", "stubborn"))]
         with open(self.journal.with_suffix(".log"), "ab") as log:
@@ -64,9 +73,9 @@ class Group:
         return collections.Counter(self.owners.values())
 
     def is_even(self):
-        shares, count = self.shares(), SHARDS if self.kind == "shards" else 1
+        shares = self.shares()
         counts = [shares[name] for name in self.workers]
-        return sum(counts) == count and max(counts) - min(counts) <= 1
+        return sum(counts) == len(self.shards) and max(counts) - min(counts) <= 1
 
     def wait(self, probe):
         deadline = time.monotonic() + WAIT_S
@@ -81,13 +90,16 @@ class Group:
         self.wait(self.is_even)
 
     def live(self):
-        for place in self.places:
-            self.hire(place)
         try:
+            for shard in self.shards if self.kind == "named" else ():
+                self.make(shard)
+            for place in self.places:
+                self.hire(place)
             self.settle()
             while strike := self.fleet.draw(self.chance):
                 time.sleep(self.chance.uniform(0, self.fleet.rest_s))
                 name = self.chance.choice(sorted(set(self.owners.values())))
+                strike = self.chance.choice((strike, "delete")) if self.kind == "named" else strike
                 self.note(strike, name)
                 getattr(self, strike)(name)
                 self.settle()
@@ -123,6 +135,20 @@ class Group:
         self.fleet.ask(lambda client: client.leave(self.name, [("", name)]))
         time.sleep(1)
 
+    def delete(self, name):
+        """One of the worker's shards is deleted, and a new one gets its name."""
+        shard = self.chance.choice(sorted(s for s, owner in self.owners.items() if owner == name))
+        path = f"topics/{self.topic}/shards/{shard}?wait_ms=500"
+        self.wait(lambda: self.fleet.call("DELETE", path)[0] == 204)
+        self.note("gone", shard=shard)
+        time.sleep(self.chance.choice((0, 0.5)))
+        self.make(shard)
+
+    def make(self, shard):
+        self.note("make", shard=shard)
+        path = f"topics/{self.topic}/shards/{shard}"
+        self.wait(lambda: self.fleet.call("PUT", path)[0] in (200, 201))
+
     def last(self, name):
         """Half of these faults last until others have taken over, and the rest end earlier."""
         if self.chance.random() < 0.5:
@@ -138,9 +164,10 @@ class Stuck(Exception):
 
 class Fleet:
     """[kinds]: of the groups. [strikes]: names of Group's methods, of which [count] happen at most,
-    each after a pause of up to [rest_s]."""
+    each after a pause of up to [rest_s]. [is_watched]: groups with several shards have a Router."""
 
-    def __init__(self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0):
+    def __init__(self, lab, seed, out, kinds, strikes, count=float("inf"), rest_s=4.0,
+                 is_watched=False):
         self.lab, self.seed, self.out = lab, seed, out / "fleet"
         self.strikes, self.left, self.rest_s, self.lock = strikes, count, rest_s, threading.Lock()
         self.out.mkdir()
@@ -148,9 +175,11 @@ class Fleet:
         places = itertools.cycle(lab.client_places)
         self.groups = [Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
                        for i, kind in enumerate(kinds)]
-        pool = concurrent.futures.ThreadPoolExecutor(len(kinds) + 1)
+        pool = concurrent.futures.ThreadPoolExecutor(2 * len(kinds) + 1)
         self.lives = [pool.submit(group.live) for group in self.groups]
-        self.reader = pool.submit(self.read)
+        self.readers = [pool.submit(self.read)]
+        self.readers += [pool.submit(self.watch, Router(group)) for group in self.groups
+                         if is_watched and len(group.shards) > 1]
 
     def draw(self, chance):
         with self.lock:
@@ -164,10 +193,27 @@ class Fleet:
         with contextlib.suppress(OSError), groups.Client(*node, 3.0) as client:
             call(client)
 
+    def call(self, method, path):
+        """Tries a call of the workers' port once, at any node. Returns the status and the JSON."""
+        node = self.lab.workers_address(random.choice(list(self.lab.nodes)))
+        with contextlib.closing(http.client.HTTPConnection(*node, timeout=1.5)) as link:
+            try:
+                link.request(method, f"/v1/{path}")
+                answer = link.getresponse()
+                return answer.status, json.loads(answer.read() or "{}")
+            except (OSError, http.client.HTTPException):
+                return None, None
+
+    def watch(self, router):
+        while concurrent.futures.wait(self.lives, 0.1).not_done:
+            router.step()
+
     def read(self):
         """Writes down the offsets that the cluster has stored, again and again."""
         def fetch(client):
             for group in self.groups:
+                if group.kind == "named":
+                    continue  # this call tells numbers, not names
                 error, offsets = client.fetch(group.name)
                 for (topic, shard), offset in offsets.items() if error == 0 else ():
                     group.note("saved", shard=shard if topic == TOPIC else "leader", number=offset)
@@ -181,7 +227,7 @@ class Fleet:
 
     def finish(self):
         """Waits for the last strike, and until all shards are worked on again. Ends the workers."""
-        for future in (*self.lives, self.reader):
+        for future in (*self.lives, *self.readers):
             future.result()
         processes = [worker.process for group in self.groups for worker in group.workers.values()]
         for process in processes:

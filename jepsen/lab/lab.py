@@ -145,6 +145,9 @@ class Lab(Cluster):
 
     # What clients need
 
+    def workers_address(self, name):
+        return name, WORKERS_PORT
+
     def client_command(self, place, argv):
         return [*Net.inside(place or SELF), *argv]
 

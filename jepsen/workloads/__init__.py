@@ -56,7 +56,7 @@ WORKLOADS = {
     "W9": abuse.Abuse,
     "W10": None,  # rosterctl work: fleet.Fleet, which needs the lab
 }
-W10_GROUPS = ("shards",) * 5 + ("single", "cron", "cron")
+W10_GROUPS = ("shards",) * 4 + ("named", "named", "single", "cron", "cron")
 W8_TOPICS = {"w8": 6}
 TOPIC_S = 30.0
 CALL_S = 60.0 * timing.PATIENCE
@@ -98,7 +98,7 @@ def start(lab, suite, seed, history, out):
         running.crew.start()
     if "W10" in names:
         running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), W10_GROUPS,
-                                    ("kill", "term", "stop", "remove"))
+                                    ("kill", "term", "stop", "remove"), is_watched=True)
     return running
 
 

@@ -62,6 +62,8 @@ BUGS = {
     53: Bug("progress that comes with a release is lost", ()),
     54: Bug("a run of --cron starts before it is stored", ()),
     55: Bug("the owner epoch wraps around", ()),
+    56: Bug("a node that lags behind tells a watcher what it has", ()),
+    57: Bug("a deleted shard is freed while its owner works on it", ()),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 
