@@ -67,6 +67,7 @@ void exchange_free(struct exchange *exchange)
         exchange->ended(exchange);
     }
     exchange->port->served_count -= exchange->is_served;
+    exchange->caller->quota->crowd->served_count -= exchange->is_served;
     exchange_drop_body(exchange);
     set_charge(exchange, 0);
     buf_close(&exchange->scratch);

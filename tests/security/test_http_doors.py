@@ -224,13 +224,14 @@ class Connections(doors.Case):
                          [200, 200])
         self.assertEqual(int(base.status(self.cluster, 1)["admin_limit_connections"]), 0)
 
-    def occupy(self, path, headers):
+    def occupy(self, path, headers, source="127.0.0.1"):
         """Asks for more than the kernel's buffers take, and reads nothing."""
         def answered():
             return int(base.status(self.cluster, 1)["admin_requests"])
 
         before, one = answered(), self.enterContext(socket.socket())
         one.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 500)  # keeps these buffers small
+        one.bind((source, 0))
         one.connect(("127.0.0.1", self.port()))
         one = self.enterContext(self.context.wrap_socket(one, server_hostname="localhost"))
         one.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n{headers}\r\n".encode() * 100)
@@ -251,6 +252,26 @@ class Connections(doors.Case):
         self.wait_log(self.cluster, 1, "limit key=admin.max.requests limit=2")
         first.close()
         self.wait(lambda: status() == 200, 20, "the place is not given back")
+
+    def status_for(self, source, login):
+        with self.context.wrap_socket(self.dial(source), server_hostname="localhost") as sock:
+            sock.sendall(f"GET /node HTTP/1.1\r\nHost: x\r\n{login}\r\n".encode())
+            return int(sock.recv(12)[9:])
+
+    def test_one_address_cannot_take_all_places(self):
+        def ended():
+            return int(base.status(self.cluster, 1)["admin_limit_silent"])
+
+        login = f"Authorization: {bearer('root')}\r\n"
+        self.begin(settings={"admin.max.requests": 4, "admin.request.timeout.ms": 600_000})
+        for _ in range(3):
+            self.assertEqual(self.status_for("127.0.0.2", login), 200)
+            self.occupy("/metrics", login, "127.0.0.2")
+        self.wait(lambda: self.status_for("127.0.0.2", login) == 503, 20, "it gets a fourth place")
+        self.assertEqual((self.status_for("127.0.0.1", login), ended()), (200, 0))
+        self.occupy("/metrics", login, "127.0.0.3")
+        self.wait(lambda: self.status_for("127.0.0.3", login) == 200 and ended() == 1, 20,
+                  "three unread answers keep out an address that has one")
 
     def test_who_does_not_read_public_answers_keeps_no_place(self):
         def has_given_way(count):
