@@ -14,7 +14,6 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "lib"))
 
-TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 TOPIC = "load-topic-1"
 START_WAIT_S = 300
 
@@ -51,8 +50,7 @@ def pairs(line):
 
 def cpu_s(pid):
     """The user and system time of a process so far."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS_PER_S
+    return time.clock_gettime(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) names
 
 
 def options_of(settings):

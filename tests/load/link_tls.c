@@ -30,13 +30,14 @@ void link_tls_close(struct link_tls *tls)
 struct span link_tls_read(struct link_tls *tls, struct span cipher)
 {
     static struct buf plain;
-    int got;
+    int got = 1;
     plain.len = 0;
     BIO_write(SSL_get_rbio(tls->ssl), cipher.data, (int)cipher.len);
-    while ((got = SSL_read(tls->ssl, buf_reserve(&plain, RECORD_BYTES), RECORD_BYTES)) > 0) {
-        plain.len += (size_t)got;
+    while (got > 0 && BIO_ctrl_pending(SSL_get_rbio(tls->ssl)) > 0) {
+        got = SSL_read(tls->ssl, buf_reserve(&plain, RECORD_BYTES), RECORD_BYTES);
+        plain.len += got > 0 ? (size_t)got : 0;
     }
-    if (SSL_get_error(tls->ssl, got) != SSL_ERROR_WANT_READ) {
+    if (got <= 0 && SSL_get_error(tls->ssl, got) != SSL_ERROR_WANT_READ) {
         ERR_clear_error();
         return plain.len > 0 ? buf_span(&plain) : SPAN_NULL; /* the socket's end follows */
     }
