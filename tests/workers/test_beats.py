@@ -40,7 +40,8 @@ class Alone(door.Case):
         for name, value in (("version", "1"), ("version", -1), ("topics", "jobs"), ("topics", [1]),
                             ("session_ms", 1.5), ("address", 80), ("start", "now"), ("delta", 1),
                             ("progress", [1]), ("released", ["jobs/0"]), ("wait_ms", 2**31),
-                            ("finished", {"jobs/0": "7"}), ("load", {"jobs/0": "x"}), ("topic", 1)):
+                            ("finished", {"jobs/0": "7"}), ("load", {"jobs/0": "x"}), ("topic", 1),
+                            ("ms", 1), ("version topics", 1), ("", 1)):
             self.assert_refused(self.one.send(**{name: value}), 400, f'"{name}"')
         for method, body in ("PUT", {}), ("DELETE", None):
             for wrong in "host-1", self.one.id + "0", self.one.id[:-1] + "g":
