@@ -8,6 +8,7 @@
 #include "server/core/store/editions.h"
 
 enum { LEAF_RUNS = 32 };
+enum { NEAR = 3, AHEAD = 4 }; /* leaves: go_forward() */
 
 struct owned {
     struct run run;
@@ -20,6 +21,7 @@ struct leaf {
     struct owned *runs;
     int32_t count;
     int32_t cap;
+    struct run last; /* a copy, so that a search reads only the runs of the leaf that it finds */
 };
 
 /* The unused part of [leaves] is a gap where a leaf last came or went. A member's runs come in
@@ -60,43 +62,59 @@ void consumer_owners_free(struct consumer_owners *owners)
 
 /* ---- Searches ---- */
 
-static inline bool ends_before(const struct owned *owned, uint64_t topic, int32_t partition)
+static inline bool ends_before(const struct run *run, uint64_t topic, int32_t partition)
 {
-    const struct run *run = &owned->run;
     return run->topic < topic || (run->topic == topic && run->first + run->count <= partition);
 }
 
-static inline bool leaf_ends_before(const struct leaf *leaf, uint64_t topic, int32_t partition)
+/* Whether the partition belongs behind the leaf. None does behind the last one. */
+static inline bool is_behind(const struct consumer_owners *owners,
+                             uint64_t topic,
+                             int32_t partition,
+                             int32_t leaf)
 {
-    return ends_before(&leaf->runs[leaf->count - 1], topic, partition);
+    return leaf < owners->leaves_count - 1 &&
+           ends_before(&leaf_at(owners, leaf)->last, topic, partition);
 }
 
-/* Whether seek_leaf() would find this leaf. */
-static inline bool is_in_leaf(const struct consumer_owners *owners,
-                              uint64_t topic,
-                              int32_t partition,
-                              int32_t leaf)
+/* The first leaf that the partition is not behind. It is [low] or a later one, mostly a near one:
+ * so the strides double until they have passed it. */
+static int32_t seek_leaf(const struct consumer_owners *owners,
+                         uint64_t topic,
+                         int32_t partition,
+                         int32_t low)
 {
     int32_t last = owners->leaves_count - 1;
-    return leaf <= last &&
-           (leaf == last || !leaf_ends_before(leaf_at(owners, leaf), topic, partition)) &&
-           (leaf == 0 || leaf_ends_before(leaf_at(owners, leaf - 1), topic, partition));
-}
-
-/* The first leaf that does not end before the partition, or else the last one. */
-static int32_t seek_leaf(const struct consumer_owners *owners, uint64_t topic, int32_t partition)
-{
-    int32_t low = 0;
-    int32_t high = owners->leaves_count - 1;
+    int32_t high = low;
+    for (int32_t stride = 1; is_behind(owners, topic, partition, high); stride *= 2) {
+        low = high + 1;
+        high = stride < last - high ? high + stride : last;
+    }
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        if (leaf_ends_before(leaf_at(owners, middle), topic, partition)) {
+        if (is_behind(owners, topic, partition, middle)) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
     return low;
+}
+
+/* If a member's runs lie between those of others, each is in another leaf, somewhere on the heap.
+ * So a loop over them asks for the leaves that it will soon pass. */
+static void go_forward(const struct consumer_owners *owners,
+                       uint64_t topic,
+                       int32_t partition,
+                       struct consumer_owners_place *place)
+{
+    int32_t from = place->leaf;
+    *place = (struct consumer_owners_place){.leaf = seek_leaf(owners, topic, partition, from + 1)};
+    for (int32_t i = from + 1;
+         place->leaf - from <= NEAR && i <= place->leaf && i + AHEAD < owners->leaves_count; i++) {
+        const struct leaf *leaf = leaf_at(owners, i + AHEAD);
+        memory_fetch(leaf->runs, (size_t)leaf->count * sizeof *leaf->runs);
+    }
 }
 
 /* The first run that does not end before the partition; NULL: there is none, and [place] is the end
@@ -110,15 +128,17 @@ static inline struct owned *seek(const struct consumer_owners *owners,
         *place = (struct consumer_owners_place){0};
         return NULL;
     }
-    if (!is_in_leaf(owners, topic, partition, place->leaf)) {
-        place->leaf = seek_leaf(owners, topic, partition);
+    if (is_behind(owners, topic, partition, place->leaf)) {
+        go_forward(owners, topic, partition, place);
+    } else if (place->leaf > 0 && !is_behind(owners, topic, partition, place->leaf - 1)) {
+        place->leaf = seek_leaf(owners, topic, partition, 0);
     }
     const struct leaf *leaf = leaf_at(owners, place->leaf);
     int32_t at = place->at;
-    if (at > leaf->count || (at > 0 && !ends_before(&leaf->runs[at - 1], topic, partition))) {
+    if (at > leaf->count || (at > 0 && !ends_before(&leaf->runs[at - 1].run, topic, partition))) {
         at = 0;
     }
-    while (at < leaf->count && ends_before(&leaf->runs[at], topic, partition)) {
+    while (at < leaf->count && ends_before(&leaf->runs[at].run, topic, partition)) {
         at++;
     }
     place->at = at;
@@ -218,12 +238,21 @@ static void remove_leaf(struct consumer_owners *owners, int32_t at)
     owners->leaves_count--;
 }
 
+static void note_last(struct leaf *leaf)
+{
+    if (leaf->count > 0) {
+        leaf->last = leaf->runs[leaf->count - 1].run;
+    }
+}
+
 /* Appends the runs of [from] that begin with [at] to another leaf. */
 static void hand_over(struct leaf *from, int32_t at, struct leaf *to)
 {
     memcpy(to->runs + to->count, from->runs + at, (size_t)(from->count - at) * sizeof *to->runs);
     to->count += from->count - at;
     from->count = at;
+    note_last(from);
+    note_last(to);
 }
 
 /* Makes room in the leaf of [place], which may move. Runs mostly come in ascending order, so the
@@ -258,6 +287,7 @@ static void insert(struct consumer_owners *owners, struct owned owned)
     }
     leaf->runs[at] = owned;
     leaf->count++;
+    note_last(leaf);
     owners->runs_count++;
 }
 
@@ -284,6 +314,7 @@ static void erase(struct consumer_owners *owners, struct owned *owned)
     leaf->count--;
     owners->runs_count--;
     memmove(owned, owned + 1, (size_t)(leaf->runs + leaf->count - owned) * sizeof *owned);
+    note_last(leaf);
     if (leaf->count == 0) {
         remove_leaf(owners, number);
     } else if (!merge(owners, number)) {

@@ -101,6 +101,21 @@ struct run_set run_set_of_any_paced(struct arena *arena,
     return set;
 }
 
+/* How many runs from [a] and [b] on are the same in both. Two large sets are mostly those of one
+ * member, and differ in few places. */
+static int32_t count_same(const struct run_set *a,
+                          int32_t at_a,
+                          const struct run_set *b,
+                          int32_t at_b)
+{
+    int32_t most = a->count - at_a < b->count - at_b ? a->count - at_a : b->count - at_b;
+    int32_t n = 0;
+    while (n < most && memcmp(&a->runs[at_a + n], &b->runs[at_b + n], sizeof *a->runs) == 0) {
+        n++;
+    }
+    return n;
+}
+
 /* Where a walk through two sets is. */
 struct pair {
     const struct run_set *a;
@@ -119,11 +134,8 @@ static inline bool next_common(struct pair *pair, struct run *common)
         int32_t end = end_of(a) < end_of(b) ? end_of(a) : end_of(b);
         bool is_common = a->topic == b->topic && first < end;
         bool a_ends_first = a->topic != b->topic ? a->topic < b->topic : end_of(a) <= end_of(b);
-        if (a_ends_first) {
-            pair->at_a++;
-        } else {
-            pair->at_b++;
-        }
+        pair->at_a += a_ends_first;
+        pair->at_b += !a_ends_first || (is_common && end_of(a) == end_of(b));
         if (is_common) {
             *common = (struct run){a->topic, first, end - first};
             return true;
@@ -139,6 +151,10 @@ struct run_set run_set_and(struct arena *arena, const struct run_set *a, const s
     struct run common;
     while (next_common(&pair, &common)) {
         push(&set, arena, common);
+        for (int32_t same = count_same(a, pair.at_a, b, pair.at_b); same > 0; same--) {
+            push(&set, arena, a->runs[pair.at_a++]);
+            pair.at_b++;
+        }
     }
     return set;
 }
@@ -154,6 +170,12 @@ struct run_set run_set_minus(struct arena *arena, const struct run_set *a, const
                (b->runs[at].topic < left.topic ||
                 (b->runs[at].topic == left.topic && end_of(&b->runs[at]) <= left.first))) {
             at++;
+        }
+        int32_t same = count_same(a, i, b, at);
+        if (same > 0) {
+            i += same - 1;
+            at += same;
+            continue;
         }
         for (int32_t k = at;
              k < b->count && b->runs[k].topic == left.topic && b->runs[k].first < end; k++) {
