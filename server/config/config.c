@@ -306,6 +306,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .consumer_session_timeout_ms = (int32_t)c->consumer_session_timeout_ms,
         .consumer_heartbeat_interval_ms = (int32_t)c->consumer_heartbeat_interval_ms,
         .consumer_group_size_max = (int32_t)c->consumer_group_size_max,
+        .member_topics_max = (int32_t)c->member_topics_max,
         .balance_interval_ms = (int32_t)c->balance_interval_ms,
         .balance_percent = (int32_t)c->balance_percent,
         .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,

@@ -179,6 +179,7 @@ add_library(core STATIC
     live/seat_fence.c
     live/seat_session.c
     live/seat_view.c
+    live/seating.c
     live/throttle.c
     mixed/downgrade.c
     mixed/joiner.c

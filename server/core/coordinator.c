@@ -16,7 +16,7 @@
 #include "server/core/leadership.h"
 #include "server/core/live/backlog.h"
 #include "server/core/live/bearer.h"
-#include "server/core/live/live.h"
+#include "server/core/live/seating.h"
 #include "server/core/live/throttle.h"
 #include "server/core/mixed/kinds.h"
 #include "server/core/nodes.h"
@@ -101,6 +101,7 @@ void coordinator_free(struct coordinator *c)
         return;
     }
     coordinator_deposed(c, c->now_ms); /* its answers are effects that nobody carries out */
+    seating_clear(c, INT32_MAX);
     past_free(c->past);
     expiry_close(c);
     retirement_close(c);

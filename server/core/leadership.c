@@ -8,7 +8,7 @@
 #include "server/core/coordinator.h"
 #include "server/core/gateway/wishes.h"
 #include "server/core/live/backlog.h"
-#include "server/core/live/live.h"
+#include "server/core/live/seating.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
 #include "server/core/takeover.h"
@@ -95,6 +95,7 @@ static bool wants_barrier(const struct coordinator *c)
 
 void leadership_tick(struct coordinator *c)
 {
+    seating_clear(c, LIMIT_SLICE_SEATS);
     if (wants_barrier(c) && c->barrier_at_ms <= c->now_ms) {
         propose_barrier(c);
     }
@@ -102,6 +103,9 @@ void leadership_tick(struct coordinator *c)
 
 int64_t leadership_next_deadline(const struct coordinator *c)
 {
+    if (c->live.left != NULL) {
+        return c->now_ms + 1;
+    }
     return wants_barrier(c) ? c->barrier_at_ms : INT64_MAX;
 }
 
@@ -113,6 +117,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     if (c->role != ROLE_FOLLOWING) {
         coordinator_deposed(c, now_ms);
     }
+    seating_clear(c, INT32_MAX);
     c->role = ROLE_SETTLING;
     c->term = term;
     c->leader_id = c->node_id;

@@ -100,9 +100,10 @@ enum {
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10,  /* of a chunk of a larger decision */
-    LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or an upgrade */
+    LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
     LIMIT_UPGRADE_BYTES = 64 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
+    LIMIT_STEP_RUNS = 5000,         /* that a member gains in one step (consumer/reconcile.h) */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
     LIMIT_REMOVED_MEMBERS = 4000,   /* that one record removes; its apply takes 2.5 ms */
@@ -116,6 +117,7 @@ enum {
     LIMIT_SLICE_BYTES = 1 << 20, /* ... and the bytes of their answers */
     LIMIT_SLICE_GROUPS = 2000,   /* groups, by a new leader and by the expiry of offsets */
     LIMIT_SLICE_MEMBERS = 4000,  /* members, by a new leader and for rests (live/rest.h) */
+    LIMIT_SLICE_SEATS = 1000,    /* seats, when a node begins or ends to lead (live/seating.h) */
     LIMIT_SLICE_LINES = 200,     /* lines of audits, whose calls wait for the last one */
     LIMIT_SLICE_SHARES = 2500,   /* members, to prepare a job */
     LIMIT_SLICE_LOOKS = 20000,   /* members and shards, to compare groups with the topics */
@@ -133,6 +135,8 @@ enum {
     LIMIT_RETRY_MS = 100,
     /* A target or matches that the state had no room for are tried again after this time. */
     LIMIT_FULL_RETRY_MS = 5000,
+    /* So is a downgrade in chunks, if the topics have changed before its end. */
+    LIMIT_DOWNGRADE_RETRY_MS = 5000,
     /* A call waits this long for its proposal: R11 (deadlines). */
     LIMIT_PROPOSAL_TIMEOUT_MS = 5000,
     /* A call of a server-assigned group may wait for one thing after another. It is answered
@@ -236,6 +240,7 @@ struct coordinator_limits {
     int32_t consumer_heartbeat_interval_ms;  /* group.consumer.heartbeat.interval.ms */
     int32_t consumer_group_size_max;         /* group.consumer.max.size: GROUP_MAX_SIZE_REACHED */
     int64_t consumer_metadata_bytes_max;     /* group.consumer.max.metadata.bytes: the same */
+    int32_t member_topics_max;               /* group.consumer.max.member.topics: the same */
     int32_t consumer_assignment_interval_ms; /* group.consumer.assignment.interval.ms */
     int32_t balance_interval_ms;             /* group.balance.interval.ms */
     int32_t balance_percent;                 /* group.balance.max.percent */

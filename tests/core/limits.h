@@ -28,6 +28,7 @@ static const struct coordinator_limits test_limits = {
     .consumer_session_timeout_ms = 45000,
     .consumer_heartbeat_interval_ms = 5000,
     .consumer_group_size_max = INT32_MAX,
+    .member_topics_max = INT32_MAX,
     .consumer_assignment_interval_ms = 1000,
     .balance_interval_ms = 60000,
     .balance_percent = 2,

@@ -22,20 +22,22 @@ import consumers
 import groups
 import logins
 import quotas
-from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets
+from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets, skim
 from groups import data, int64
 from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
 
 STRUCTS, ELEMENTS = 128 * 1024 - 16, 1024 * 1024 - 16  # just below the limits of rpc/limits.h
 LONGEST = "x" * 32_000
 
-Attack = collections.namedtuple("Attack", "api what run is_sliced")
+Attack = collections.namedtuple("Attack", "api what run is_sliced is_long terms",
+                                defaults=(False, 0))
 ATTACKS = []
 
 
-def attack(api, what, is_sliced=False):
-    """[is_sliced]: the node must pause while it works on these requests."""
-    return lambda run: ATTACKS.append(Attack(api, what, run, is_sliced))
+def attack(api, what, is_sliced=False, is_long=False, terms=0):
+    """[is_sliced]: the node must pause while it works on these requests. [is_long]: the short form
+    leaves it out. [terms]: so often it moves the leadership in a round, which needs three nodes."""
+    return lambda run: ATTACKS.append(Attack(api, what, run, is_sliced, is_long, terms))
 
 
 def many(e, item, count=STRUCTS):
@@ -349,6 +351,122 @@ def _(e, measured):
         client.leave(group, [(member, None) for member in joined.members])
 
 
+@attack("JoinGroup", "9,000 members of a server-assigned group make it classic", is_long=True)
+def _(e, measured):
+    def downgrade(joined, clients):
+        members = [joined.member, *(client.join_end().member for client in clients)]
+        shares = {member: groups.assignment([(topic, 10 * i + k) for k in range(10)])
+                  for i, member in enumerate(members)}
+        with e.connect() as leader:
+            leader.sync(group, joined.generation, joined.member, shares, "i0")
+            visitors = e.subscribe(group, [{"names": []}])
+            goal = e.count("core_targets") + 1
+            e.dismiss(group, visitors)
+            e.until(lambda: e.count("core_targets") >= goal, "the group gets no target")
+            with measured():
+                for i, (client, member) in enumerate(zip([leader, *clients], members)):
+                    client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
+                                      rebalance_ms=LONG_MS, protocols=[("range", wish)])
+                log = e.cluster.log(e.cluster.wait_leader())
+                e.until(lambda: f"group_downgraded group={group} ".encode() in log.read_bytes(),
+                        "the group stays server-assigned")
+
+    group, topic = e.new_name(), e.new_name()
+    wish = groups.subscription([topic])
+    e.add_topics([topic], 90_000)
+    joined = e.gather(group, 9000, wish, downgrade)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+    delete_topics(e, [[topic]])
+
+
+def beat_head(reply):
+    """The error, the epoch, and how many topics the assignment has; None: there is none."""
+    reply.tags()
+    _, error, _, _ = reply.int32(), reply.int16(), reply.compact_string(), reply.compact_string()
+    epoch, _ = reply.int32(), reply.int32()
+    return error, epoch, reply.uvarint() - 1 if reply.int8() >= 0 else None
+
+
+@contextlib.contextmanager
+def multitude(e, topics=()):
+    """A server-assigned group of 100,000 members, which share 5,000 connections and name [topics],
+    too. Yields a function that lets the first 5,000 send a heartbeat."""
+    def beat_all(members, body):
+        with contextlib.ExitStack() as stack:
+            port = e.cluster.ports[e.cluster.wait_leader()]
+            clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
+                       for _ in range(5000)]
+            while members:
+                some, members = members[:len(clients)], members[len(clients):]
+                for client, member in zip(clients, some):
+                    client.send(consumers.HEARTBEAT, 1, body(member), True)
+                for client, member in zip(clients, some):
+                    error, epochs[member], _ = beat_head(skim(client))
+                    members += [member] * (error in consumers.RETRIABLE)
+
+    def join(member):
+        return consumers.heartbeat(group, member, 0, rebalance_ms=LONG_MS, owned=[],
+                                   names=[e.wide[0], *topics])
+
+    group, names, epochs = e.new_name(), [f"m{i}" for i in range(100_000)], {}
+    goal = e.count("members") + len(names)
+    beat_all(names, join)
+    if e.count("members") < goal:
+        raise RuntimeError("the group has not taken all members")
+    yield lambda: beat_all(names[:5000], lambda m: consumers.heartbeat(group, m, epochs[m]))
+    beat_all(names, lambda member: consumers.heartbeat(group, member, consumers.LEAVE))
+
+
+@attack("ConsumerGroupHeartbeat", "100,000 members join one group, topics come, and all leave",
+        is_long=True)
+def _(e, measured):
+    topics = [e.new_name() for _ in range(3)]
+    with measured(), multitude(e, topics) as beat:
+        for topic in topics:
+            e.add_topics([topic], 1)
+            beat()
+    delete_topics(e, [topics])
+
+
+@attack("ConsumerGroupHeartbeat", "the leader changes under a group of 100,000 members",
+        is_long=True, terms=1)
+def _(e, measured):
+    with multitude(e) as beat, measured():
+        old = e.cluster.wait_leader()
+        ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
+        e.cluster.wait_leader(other_than=old)
+        beat()
+
+
+@attack("ConsumerGroupHeartbeat", "18 members get a partition of each of 40,000 topics, and leave",
+        is_long=True)
+def _(e, measured):
+    def replace_topics(partitions):
+        delete_topics(e, [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)])
+        e.add_topics(names, partitions)
+
+    group, names = e.new_name(), e.topics[-40_000:]
+    delete_topics(e, [e.wide[1:]])  # for room
+    replace_topics(18)
+    with measured():
+        epochs = dict(e.subscribe(group, [{"names": names, "assignor": "range"}] * 18))
+        lacking, deadline = set(epochs), time.monotonic() + PATIENCE_S
+        while lacking and time.monotonic() < deadline:
+            for member in epochs:
+                body = consumers.heartbeat(group, member, epochs[member], owned=[])
+                error, epoch, topics = beat_head(*e.send(consumers.HEARTBEAT, 1, [body], True))
+                epochs[member] = epochs[member] if error else epoch
+                lacking -= {member} if topics == len(names) else set()
+        e.dismiss(group, epochs.items())
+    replace_topics(1)
+    e.add_topics(e.wide[1:], e.width)
+    for topic in e.wide[1:]:
+        e.send(groups.OFFSET_COMMIT, 2, [commit("rich", [(topic, offsets(e.width))])])
+    if lacking or len(epochs) != 18:
+        raise RuntimeError("not all members have got their shares")
+
+
 def life_of_subscribers(make_wishes, e, measured):
     group, topic, wishes = e.new_name(), "t" + e.new_name(), make_wishes(e)
     with measured():
@@ -366,8 +484,9 @@ attack("ConsumerGroupHeartbeat", "9 expressions match all topics")(functools.par
     life_of_subscribers, lambda e: [{"regex": f"t.*|x{i}"} for i in range(9)]))
 
 
-def life_of_owner(count, e, measured):
-    """As real clients do, the member names topics in no order, and reports what it owns."""
+def life_of_owner(regex, e, measured):
+    """As real clients do, the member names topics in no order, and reports what it owns. An
+    expression gives it as many as group.consumer.max.member.topics allows."""
     def beat(epoch, **wish):
         answer = client.beat(group, "m", epoch, **wish)
         if answer.error != 0:
@@ -377,20 +496,30 @@ def life_of_owner(count, e, measured):
     def go_to(partitions, answer, owned):
         while len(owned := owned if answer.assigned is None else answer.assigned) != partitions:
             time.sleep(0.05)
-            answer = beat(answer.epoch)
+            answer = beat(answer.epoch, owned=owned)
         return beat(answer.epoch, owned=owned), owned
 
-    group, names = e.new_name(), random.sample(e.topics, e.part(count))
+    group, names = e.new_name(), random.sample(e.topics, e.part(40_000))
+    first, then = ({"regex": regex}, {"regex": "t[1-3].*"}) if regex else (
+        {"names": names}, {"names": names[1:]})
     port = e.cluster.ports[e.cluster.wait_leader()]
     with measured(), consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
-        answer, owned = go_to(len(names), beat(0, rebalance_ms=LONG_MS, names=names, owned=[]), ())
-        answer, _ = go_to(len(names) - 1, beat(answer.epoch, names=names[1:]), owned)
+        answer, owned = go_to(len(names), beat(0, rebalance_ms=LONG_MS, owned=[], **first), ())
+        go_to(len(names) - (10_000 if regex else 1), beat(answer.epoch, **then), owned)
         beat(consumers.LEAVE)
 
 
-for number in 40_000, 99_000:
-    attack("ConsumerGroupHeartbeat", f"one member gets {number:,} topics, reports them, drops one",
-           is_sliced=True)(functools.partial(life_of_owner, number))
+attack("ConsumerGroupHeartbeat", "one member gets 40,000 topics, reports them, drops one",
+       is_sliced=True)(functools.partial(life_of_owner, None))
+attack("ConsumerGroupHeartbeat", "one member's expression matches 99,000 topics, and then fewer",
+       is_sliced=True, is_long=True)(functools.partial(life_of_owner, "t.*"))
+
+
+@attack("ConsumerGroupHeartbeat", "each names 99,000 topics, and is refused", is_long=True)
+def _(e, measured):
+    with measured():
+        if e.subscribe(e.new_name(), [{"names": e.topics}] * AT_ONCE):
+            raise RuntimeError("a member was taken")
 
 
 @attack("ConsumerGroupHeartbeat", "64 short ones ask for a share of 40,000 topics", is_sliced=True)

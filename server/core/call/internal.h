@@ -21,11 +21,13 @@ enum role { ROLE_FOLLOWING, ROLE_SETTLING, ROLE_LEADING };
 /* The live groups (live/live.h). */
 struct live_groups {
     struct live_group *first;
+    struct live_group *unfinished; /* those whose members still get their seats (live/seating.h) */
+    struct seat *left;             /* of an earlier leadership, still to be freed (the same) */
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
     int64_t looked;      /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
     int64_t named;       /* the same for names of topics: LIMIT_SLICE_NAMES */
-    int64_t seated;      /* members whose rest it has begun or ended: LIMIT_SLICE_MEMBERS */
+    int64_t seated;      /* members whose seats it has made or freed: LIMIT_SLICE_MEMBERS */
     struct rest **rests; /* live/rest.h; group_slot.rest is the place in it + 1 */
     int32_t rests_count;
 };

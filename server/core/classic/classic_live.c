@@ -3,10 +3,11 @@
 #include "rpc/errors.h"
 #include "server/core/classic/rebalance.h"
 
-static void arm_member(struct coordinator *c, struct seat *seat, const struct member *member)
+void classic_live_arm_member(struct coordinator *c, struct seat *seat, const struct member *member)
 {
     struct live_group *live = seat->live;
     int64_t session_ms = member->session_timeout_ms;
+    seat->has_synced = group_phase(live->slot->facts) != GROUP_COMPLETING;
     seat->is_unheard = member->joined_without_id;
     live->members_unheard += seat->is_unheard;
     deadline_set(&c->deadlines, &seat->session, c->now_ms + session_ms);
@@ -15,18 +16,13 @@ static void arm_member(struct coordinator *c, struct seat *seat, const struct me
 void classic_live_arm(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
-    bool is_completing = group_phase(group) == GROUP_COMPLETING;
-    struct seat *seat = live->seats;
-    for (int32_t i = 0; i < group->members_count; i++, seat = seat->next) {
-        seat->has_synced = !is_completing;
-        arm_member(c, seat, group->members[i]);
-    }
-    for (int32_t i = 0; i < group->pending_count; i++, seat = seat->next) {
+    for (int32_t i = 0; i < group->pending_count; i++) {
+        struct seat *seat = seat_add(live, group->pending[i].member_id, SEAT_PENDING);
         seat->is_inherited = true;
         deadline_set(&c->deadlines, &seat->session,
                      c->now_ms + group->pending[i].session_timeout_ms);
     }
-    if (is_completing) {
+    if (group_phase(group) == GROUP_COMPLETING) {
         rebalance_arm_sync(c, live);
     }
     if (live->members_unheard > 0) {

@@ -5,6 +5,7 @@
 
 #include "server/core/live/live.h"
 
+void classic_live_arm_member(struct coordinator *c, struct seat *seat, const struct member *member);
 void classic_live_arm(struct coordinator *c, struct live_group *live);
 void classic_live_answer(struct coordinator *c, struct live_group *live, int16_t error);
 void classic_live_orphan(struct coordinator *c, struct live_group *live);

@@ -88,6 +88,12 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
     return NULL;
 }
 
+void census_keep(struct coordinator *c, struct live_group *live)
+{
+    live->consumer->census.is_awaited = true;
+    deadline_set(&c->deadlines, &live->consumer->slice, c->now_ms + 1);
+}
+
 void census_end_turn(struct coordinator *c, struct live_group *live)
 {
     struct census *census = &live->consumer->census;

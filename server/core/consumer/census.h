@@ -20,12 +20,20 @@ struct census {
     int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
     bool holds_epoch; /* it has done so in an earlier one */
+
+    /* How far topic_changes.c has compared the target with the topics. */
+    int64_t *missing; /* partitions of each topic that the members so far have not got; NULL: it has
+                         not begun */
+    int32_t compared; /* members */
+    uint64_t counted_version; /* of the topics, when it began; 0: shards have changed since */
 };
 
 /* Begins a census or goes on with it. NULL: the group gets another turn, in which the caller asks
  * again. The result is valid until census_end_turn(), unless the caller takes it out of the census.
  */
 struct job_subscriptions *census_take(struct coordinator *c, struct live_group *live);
+/* The caller needs the result for longer, and asks again in the next turn of the group. */
+void census_keep(struct coordinator *c, struct live_group *live);
 /* Ends the census unless somebody waits for it. */
 void census_end_turn(struct coordinator *c, struct live_group *live);
 

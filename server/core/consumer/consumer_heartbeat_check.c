@@ -92,7 +92,7 @@ static const void *study_names(struct coordinator *c, struct call *call)
     return request;
 }
 
-/* Whether the call is refused for a topic that it names, or waits. It may name 100,000, so only the
+/* Whether the call is refused for a topic that it names, or waits. It may name 40,000, so only the
  * first LIMIT_PERMITTED_NAMES are asked about at once. */
 static bool names_are_denied(struct coordinator *c, struct call *call)
 {
@@ -131,6 +131,17 @@ bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
     if (request->subscribed_topic_regex.len > LIMIT_REGEX_BYTES) {
         consumer_reply_error(c, call, KAFKA_INVALID_REGULAR_EXPRESSION,
                              SPAN_LITERAL("The regular expression is too long."));
+        return true;
+    }
+    if (request->subscribed_topic_names_count > c->limits.member_topics_max) {
+        join_request_log_refused(c, &c->counters.limit_member_topics,
+                                 "group.consumer.max.member.topics", request->group_id, call);
+        consumer_reply_error(
+            c, call, KAFKA_GROUP_MAX_SIZE_REACHED,
+            reply_text(call,
+                       "The subscription names %d topics, and "
+                       "group.consumer.max.member.topics allows %d.",
+                       request->subscribed_topic_names_count, c->limits.member_topics_max));
         return true;
     }
     if (call->permitted_names == 0 && call->study == NULL &&

@@ -29,6 +29,11 @@ static void patterns_due(void *ctx, struct deadline *deadline)
     live_mark(ctx, container_of(deadline, struct consumer_live, patterns_due)->live);
 }
 
+static void downgrade_due(void *ctx, struct deadline *deadline)
+{
+    live_mark(ctx, container_of(deadline, struct consumer_live, downgrade_due)->live);
+}
+
 void consumer_live_count_epoch(struct coordinator *c,
                                struct live_group *live,
                                enum rebalance_cause cause)
@@ -40,7 +45,7 @@ void consumer_live_count_epoch(struct coordinator *c,
 
 /* ---- Life ---- */
 
-static void make(struct coordinator *c, struct live_group *live)
+void consumer_live_arm(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = calloc(1, sizeof *own);
     ensure(own != NULL);
@@ -48,6 +53,7 @@ static void make(struct coordinator *c, struct live_group *live)
     deadline_init(&own->slice, slice_due);
     deadline_init(&own->target_due, target_due);
     deadline_init(&own->patterns_due, patterns_due);
+    deadline_init(&own->downgrade_due, downgrade_due);
     own->live = live;
     own->batch.number = 1;
     own->counted_epoch = live->slot->facts->generation;
@@ -58,15 +64,10 @@ static void make(struct coordinator *c, struct live_group *live)
     balance_init(c, live);
 }
 
-void consumer_live_arm(struct coordinator *c, struct live_group *live)
+void consumer_live_arm_member(struct coordinator *c, struct seat *seat, const struct member *member)
 {
-    const struct group *group = live->slot->facts;
-    struct seat *seat = live->seats;
-    make(c, live);
-    for (int32_t i = 0; i < group->members_count; i++, seat = seat->next) {
-        seat->has_synced = true;
-        consumer_seat_arm(c, seat, group->members[i]);
-    }
+    seat->has_synced = true;
+    consumer_seat_arm(c, seat, member);
 }
 
 void consumer_live_begin(struct coordinator *c, struct live_group *live)
@@ -81,7 +82,7 @@ void consumer_live_begin(struct coordinator *c, struct live_group *live)
         }
     }
     if (live->consumer == NULL) {
-        make(c, live);
+        consumer_live_arm(c, live);
     }
 }
 
@@ -100,6 +101,7 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     deadline_clear(&c->deadlines, &own->slice);
     deadline_clear(&c->deadlines, &own->target_due);
     deadline_clear(&c->deadlines, &own->patterns_due);
+    deadline_clear(&c->deadlines, &own->downgrade_due);
     balance_close(c, &own->balance);
     batch_close(&own->batch);
     buf_close(&own->batch.records);
@@ -176,15 +178,19 @@ void consumer_live_orphan(struct coordinator *c, struct live_group *live)
 void consumer_live_shards_changed(struct coordinator *c, struct live_group *live)
 {
     live->consumer->topics_version = 0;
+    live->consumer->census.counted_version = 0;
     live_mark(c, live);
 }
 
 void consumer_live_look(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    /* If the next turn could not look, the group is marked by what that turn has to wait for. */
+    /* If the next turn could not look, the group is marked by what that turn has to wait for. A
+     * call that waits at the open gate must not mark it then: each turn would decide that call
+     * anew. */
     bool can_look = live->gates == 0 && own->target_job == 0 && own->patterns_job == 0 &&
-                    own->target == NULL && !deadline_is_set(&live->retry);
+                    own->target == NULL && !own->census.holds_epoch &&
+                    !deadline_is_set(&live->retry);
     if (!can_look || own->topics_version == state_totals(c->state)->topics_version) {
         return;
     }

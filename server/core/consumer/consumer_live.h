@@ -54,6 +54,8 @@ struct consumer_live {
     struct buf common;
     uint32_t common_changes;
 
+    struct deadline downgrade_due; /* mixed/downgrade.c tries no downgrade before this */
+
     struct batch batch;
     struct balance balance;
     struct census census;
@@ -85,6 +87,9 @@ struct consumer_live {
 };
 
 /* The functions of live/kind.h. */
+void consumer_live_arm_member(struct coordinator *c,
+                              struct seat *seat,
+                              const struct member *member);
 void consumer_live_arm(struct coordinator *c, struct live_group *live);
 /* Returns whether there was nothing to propose. */
 bool consumer_live_turn(struct coordinator *c, struct live_group *live);

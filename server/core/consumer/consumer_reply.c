@@ -13,7 +13,7 @@
 
 /* ---- Partitions ---- */
 
-/* An answer that lists a share. A large share is copied, and its answer is made in slices. */
+/* An answer that lists a share: consumer_reply_share(). */
 struct telling {
     struct consumer_group_heartbeat_response *response;
     struct held_runs owned;
@@ -130,18 +130,18 @@ static const void *tell(struct coordinator *c, struct call *call)
     return telling->response;
 }
 
-static void send_share(struct coordinator *c, struct call *call, struct telling *telling)
+void consumer_reply_share(struct coordinator *c,
+                          struct call *call,
+                          struct held_runs *owned,
+                          call_maker *make)
 {
-    struct held_runs owned = telling->owned;
-    call->response = telling;
-    if (held_runs_partitions(owned.at, owned.count) <= LIMIT_CHEAP_STEPS) {
-        reply_send(c, call, tell(c, call));
+    if (held_runs_partitions(owned->at, owned->count) <= LIMIT_CHEAP_STEPS) {
+        reply_send(c, call, make(c, call));
         return;
     }
-    struct span runs = span_of(owned.at, (size_t)owned.count * sizeof *owned.at);
-    telling->owned.at = (const void *)arena_copy(call->arena, runs).data;
-    telling->response->member_id = arena_copy(call->arena, telling->response->member_id);
-    reply_make(c, call, tell);
+    struct span runs = span_of(owned->at, (size_t)owned->count * sizeof *owned->at);
+    owned->at = (const void *)arena_copy(call->arena, runs).data;
+    reply_make(c, call, make);
 }
 
 /* Whether the client says in this very call that it has exactly what the member owns. */
@@ -183,7 +183,9 @@ void consumer_reply(struct coordinator *c,
     if (has_assignment) {
         struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
         *telling = (struct telling){response, consumer_owned(member), is_screened};
-        send_share(c, call, telling);
+        response->member_id = arena_copy(call->arena, member->member_id);
+        call->response = telling;
+        consumer_reply_share(c, call, &telling->owned, tell);
     } else {
         reply_send(c, call, response);
     }

@@ -9,6 +9,13 @@ void consumer_reply(struct coordinator *c,
                     struct call *call,
                     const struct member *member,
                     bool has_assignment);
+/* Answers a call of either protocol with what [make] returns, which lists the share [*owned]. If
+ * that is large, [make] runs in slices, and [*owned] becomes a copy. All else that [make] uses must
+ * be in the call's arena. */
+void consumer_reply_share(struct coordinator *c,
+                          struct call *call,
+                          struct held_runs *owned,
+                          call_maker *make);
 /* To a member that leaves, for good (epoch -1) or to come back (-2). */
 void consumer_reply_left(struct coordinator *c, struct call *call);
 /* This one also answers a beat. [text]: for people; SPAN_NULL: none. */

@@ -58,36 +58,22 @@ void job_drop_subscriptions(struct job *job)
 
 /* ---- The assignor: named by most members, else the first of the configuration ---- */
 
-static int32_t assignor_of(const struct member *member,
-                           const char *const *assignors,
-                           int32_t assignors_count)
-{
-    for (int32_t i = 0; i < assignors_count; i++) {
-        if (span_equal(member->consumer->server_assignor, span_from_cstr(assignors[i]))) {
-            return i;
-        }
-    }
-    return -1;
-}
-
 static void choose_assignor(struct job *job,
-                            const struct group *group,
+                            const struct job_subscriptions *subscriptions,
                             const char *const *assignors,
                             int32_t assignors_count)
 {
-    int32_t *votes = arena_alloc(&job->arena, (size_t)assignors_count * sizeof *votes);
-    int32_t chosen = 0;
-    for (int32_t i = 0; i < group->members_count; i++) {
-        int32_t at = assignor_of(group->members[i], assignors, assignors_count);
-        if (at >= 0) {
-            votes[at]++;
+    int32_t most = -1;
+    for (int32_t i = 0; i < assignors_count; i++) {
+        struct span name = span_from_cstr(assignors[i]);
+        enum assignor_kind kind;
+        ensure(assignor_find(name, &kind));
+        if (subscriptions->votes[kind] > most) {
+            most = subscriptions->votes[kind];
+            job->assignor = kind;
+            job->assignor_name = arena_copy(&job->arena, name);
         }
     }
-    for (int32_t i = 1; i < assignors_count; i++) {
-        chosen = votes[i] > votes[chosen] ? i : chosen;
-    }
-    job->assignor_name = arena_copy(&job->arena, span_from_cstr(assignors[chosen]));
-    ensure(assignor_find(job->assignor_name, &job->assignor));
 }
 
 /* ---- The input ---- */
@@ -147,7 +133,7 @@ struct job *job_new_target(const struct state *state,
 {
     struct job *job = job_new(state, group, JOB_TARGET);
     size_t count = (size_t)group->members_count;
-    choose_assignor(job, group, assignors, assignors_count);
+    choose_assignor(job, subscriptions, assignors, assignors_count);
     job->subscriptions = subscriptions;
     job->topics = subscriptions->topics;
     job->input.topics = make_topics(job, state, group, subscriptions);
@@ -155,9 +141,9 @@ struct job *job_new_target(const struct state *state,
     job->input.subscriptions = subscriptions->classes;
     job->input.subscription_count = subscriptions->classes_count;
     job->input.steps = ASSIGNOR_STEPS;
-    job->input.members = arena_alloc(&job->arena, count * sizeof *job->input.members);
-    job->members = arena_alloc(&job->arena, count * sizeof *job->members);
-    job->is_reduced = arena_alloc(&job->arena, count * sizeof *job->is_reduced);
+    job->input.members = arena_alloc_raw(&job->arena, count * sizeof *job->input.members);
+    job->members = arena_alloc_raw(&job->arena, count * sizeof *job->members);
+    job->is_reduced = arena_alloc_raw(&job->arena, count * sizeof *job->is_reduced);
     return job;
 }
 
@@ -174,6 +160,8 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
         int32_t at = job->input.member_count++;
         const struct member *member = group->members[at];
         job->members[at] = member->id;
+        consumer_expect_members(group, at);
+        members[at] = (struct assignor_member){0};
         members[at].member_id = arena_copy(&job->arena, member->member_id);
         members[at].instance_id = arena_copy(&job->arena, member_instance_id(member));
         members[at].capacity = job_capacity(member);

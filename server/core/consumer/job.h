@@ -77,6 +77,7 @@ struct job {
     uint64_t *members; /* member.id of each member of the input */
     uint64_t *topics;  /* topic.id of each topic of the input, ascending */
     bool *is_reduced; /* per member: its present target also has topics that are not in the input */
+    int32_t member_topics_max; /* a share is cut behind so many topics; 0: never */
     /* The result: records that put the target in force, in chunks, R8 (large decisions). The last
      * record closes the target. Only members with a new share are named. */
     struct buf *chunks;
@@ -85,6 +86,7 @@ struct job {
     struct job_subscriptions *subscriptions; /* the input points into them */
     int64_t moved;                           /* partitions that go to another member */
     int64_t weight;                          /* of the whole target (facts/weight.h) */
+    int64_t unowned;                         /* partitions that were cut off */
     bool is_exhausted;
 
     /* JOB_TARGET, for the balance (balance.h). */

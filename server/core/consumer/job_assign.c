@@ -154,6 +154,24 @@ static struct assignor_input remaining(struct job *job)
     return input;
 }
 
+/* Returns how many partitions it has cut off. The oldest topics stay, so that a new one takes
+ * nothing from a member. */
+static int64_t cut(struct assignor_share *share, int32_t topics_max)
+{
+    int32_t runs = 0;
+    int32_t partitions = 0;
+    for (int32_t topics = 0; runs < share->run_count; partitions += share->runs[runs++].count) {
+        topics += runs == 0 || share->runs[runs].topic != share->runs[runs - 1].topic;
+        if (topics > topics_max) {
+            break;
+        }
+    }
+    int64_t unowned = share->partition_count - partitions;
+    share->run_count = runs;
+    share->partition_count = partitions;
+    return unowned;
+}
+
 void job_assign(struct job *job)
 {
     if (job->loads != NULL) {
@@ -161,6 +179,9 @@ void job_assign(struct job *job)
     }
     struct assignor_input input = remaining(job);
     struct assignor_result result = assignor_assign(job->assignor, &input, &job->arena);
+    for (int32_t i = 0; job->member_topics_max > 0 && i < input.member_count; i++) {
+        job->unowned += cut(&result.shares[i], job->member_topics_max);
+    }
     job->balancing_moves = result.moves;
     if (job->is_plan || (!job->is_trial && result.moves > 0)) {
         job_compare(job, result.shares, input.member_count);

@@ -269,10 +269,16 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
     }
 }
 
-static void add_member(struct survey *survey, int32_t *classes)
+static void add_member(struct job_subscriptions *subscriptions, struct survey *survey)
 {
     const struct consumer_member *member = member_at(survey, survey->member);
+    int32_t *classes = subscriptions->class_of;
     if (survey->ids == NULL) {
+        enum assignor_kind kind;
+        if (!span_is_null(member->server_assignor) &&
+            assignor_find(member->server_assignor, &kind)) {
+            subscriptions->votes[kind]++;
+        }
         int32_t class = known_class(survey, member, classes);
         survey->work += MEMBER_WORK;
         if (class >= 0) {
@@ -311,7 +317,7 @@ int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
     survey->most = most;
     while (subscriptions->survey != NULL && survey->work < most) {
         if (survey->member < group->members_count) {
-            add_member(survey, subscriptions->class_of);
+            add_member(subscriptions, survey);
             subscriptions->has_missed = survey->has_missed;
         } else if (subscriptions->classes == NULL) {
             list_topics(subscriptions, survey);

@@ -14,11 +14,12 @@ struct job_subscriptions {
     int32_t topics_count;
     struct assignor_subscription *classes; /* each is a list of indices into [topics] */
     int32_t classes_count;
-    int32_t *class_of;     /* per member, in the order of the group */
-    bool has_missed;       /* a member names a topic that does not exist */
-    bool *is_taken;        /* becomes false when this is freed (census.h); may be NULL */
-    struct arena arena;    /* has all of this */
-    struct survey *survey; /* what the work has come to; NULL: it is done */
+    int32_t *class_of;                /* per member, in the order of the group */
+    int32_t votes[ASSIGNOR_WEIGHTED]; /* how many members ask for each assignor_kind */
+    bool has_missed;                  /* a member names a topic that does not exist */
+    bool *is_taken;                   /* becomes false when this is freed (census.h); may be NULL */
+    struct arena arena;               /* has all of this */
+    struct survey *survey;            /* what the work has come to; NULL: it is done */
 };
 
 struct job_subscriptions *job_subscriptions_new(const struct group *group);

@@ -1,5 +1,7 @@
 #include "server/core/consumer/reconcile.h"
 
+#include "server/core/limits.h"
+
 static bool has_given_up(const struct reconcile_input *input, const struct run_set *runs)
 {
     return runs->count == 0 || (input->is_reported && run_set_is_apart(runs, &input->reported));
@@ -9,8 +11,9 @@ static struct run_set take_free(const struct reconcile_input *input,
                                 const struct run_set *wanted,
                                 struct arena *arena)
 {
-    struct run_set taken = run_set_new(arena, wanted->count);
-    for (int32_t i = 0; i < wanted->count; i++) {
+    int32_t count = wanted->count < LIMIT_STEP_RUNS ? wanted->count : LIMIT_STEP_RUNS;
+    struct run_set taken = run_set_new(arena, count);
+    for (int32_t i = 0; i < count; i++) {
         const struct run *run = &wanted->runs[i];
         for (int32_t at = run->first, last = at + run->count, end; at < last; at = end) {
             end = at + 1;

@@ -8,6 +8,9 @@
  *                                          there is more to gain later          UNRELEASED
  *                                          it has all of its target             STABLE
  *
+ * One step looks at the first LIMIT_STEP_RUNS runs that the member lacks, since each may lie
+ * anywhere in the table of owners. The others follow with its next heartbeats.
+ *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.
  *

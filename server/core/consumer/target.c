@@ -68,6 +68,7 @@ static void begin(struct coordinator *c, struct live_group *live, bool is_trial)
     own->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
                                    c->limits.consumer_assignors_count);
     own->building->is_trial = is_trial;
+    own->building->member_topics_max = c->limits.member_topics_max;
     balance_prepare(c, live, own->building);
     own->target_job = ++c->next_job;
     target_build(c, live);
@@ -178,6 +179,14 @@ static void propose_chunk(struct coordinator *c, struct live_group *live)
     if (job->is_exhausted) {
         effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
                     effect_text(&c->effects, group->name), job->epoch, group->members_count);
+    }
+    if (job->unowned > 0) {
+        c->counters.limit_member_topics++;
+        effects_log(&c->effects, EFFECT_WARN,
+                    "target_cut group=%s epoch=%d unowned_partitions=%lld "
+                    "limit=group.consumer.max.member.topics hint=\"add members and use the uniform "
+                    "assignor, narrow the regular expression, or raise the limit\"",
+                    effect_text(&c->effects, group->name), job->epoch, (long long)job->unowned);
     }
     job_free(job);
     own->target = NULL;

@@ -62,16 +62,15 @@ static bool has_withheld(const struct state *state,
     return false;
 }
 
-/* Whether the target has exactly the partitions that the members subscribe to and may be given. */
-static bool target_fits(struct coordinator *c,
-                        struct live_group *live,
-                        const struct job_subscriptions *subscriptions)
+/* How many partitions of each topic the group may be given. */
+static int64_t *count_partitions(struct coordinator *c,
+                                 struct live_group *live,
+                                 struct job_subscriptions *subscriptions)
 {
     const struct group *group = live->slot->facts;
     struct arena *arena = &c->effects.arena;
     size_t count = (size_t)subscriptions->topics_count;
-    int64_t *missing = arena_alloc(arena, count * sizeof *missing);
-    c->live.looked += group->members_count;
+    int64_t *missing = arena_alloc_raw(&subscriptions->arena, count * sizeof *missing);
     size_t place = 0;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         struct topic_outline outline = state_outline(c->state, subscriptions->topics[i], &place);
@@ -88,23 +87,42 @@ static bool target_fits(struct coordinator *c,
         missing[i] -= withheld;
         c->live.looked += lineage_may_withhold(topic) ? topic->partitions_count : 0;
     }
-    for (int32_t i = 0; i < group->members_count; i++) {
-        struct runs target = consumer_target_of(group, group->members[i]);
+    return missing;
+}
+
+enum fit { FITS, MISFITS, FIT_UNKNOWN };
+
+/* Whether the target has exactly the partitions that the members subscribe to and may be given.
+ * For a large group this takes several turns, and the census remembers how far it has come. */
+static enum fit compare_target(struct coordinator *c,
+                               struct live_group *live,
+                               struct census *census)
+{
+    const struct group *group = live->slot->facts;
+    const struct job_subscriptions *subscriptions = census->subscriptions;
+    size_t place = 0;
+    for (int64_t looks = 0; census->compared < group->members_count; census->compared++) {
+        if (looks >= LIMIT_SLICE_LOOKS) {
+            return FIT_UNKNOWN;
+        }
+        consumer_expect_members(group, census->compared);
+        struct runs target = consumer_target_of(group, group->members[census->compared]);
         for (int32_t k = 0, at = 0; k < target.count; k++) {
             at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at,
                                target.at[k].topic);
             if (at < 0 || has_withheld(c->state, group, &target.at[k], &place)) {
-                return false;
+                return MISFITS;
             }
-            missing[at] -= target.at[k].count;
+            census->missing[at] -= target.at[k].count;
         }
+        looks += 1 + target.count;
     }
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
-        if (missing[i] != 0) {
-            return false;
+        if (census->missing[i] != 0) {
+            return MISFITS;
         }
     }
-    return true;
+    return FITS;
 }
 
 bool topic_changes_may_look(struct coordinator *c, struct live_group *live)
@@ -125,14 +143,31 @@ void topic_changes_look(struct coordinator *c, struct live_group *live)
     bool is_seen = group->consumer->topics_version == version && state_totals(c->state)->ended == 0;
     /* A target that is due anyway will fit. */
     bool fits = is_seen || group->consumer->assignment_epoch < group->generation;
-    const struct job_subscriptions *subscriptions = fits ? NULL : census_take(c, live);
-    if (!fits && subscriptions == NULL) {
+    struct census *census = &live->consumer->census;
+    if (fits) {
+        live->consumer->topics_version = version;
         return;
     }
-    live->consumer->topics_version = version;
-    if (fits || target_fits(c, live, subscriptions)) {
+    if (census_take(c, live) == NULL) {
         return;
     }
-    struct record_consumer_patterns record = {.topics_version = version};
-    topic_changes_propose(c, live, &record, true);
+    if (census->missing == NULL) {
+        census->missing = count_partitions(c, live, census->subscriptions);
+        census->counted_version = version;
+    }
+    c->live.looked += group->members_count;
+    enum fit fit = compare_target(c, live, census);
+    if (fit == FIT_UNKNOWN) {
+        census_keep(c, live);
+        return;
+    }
+    live->consumer->topics_version = census->counted_version;
+    census->missing = NULL;
+    census->compared = 0;
+    if (fit == MISFITS) {
+        struct record_consumer_patterns record = {.topics_version = version};
+        topic_changes_propose(c, live, &record, true);
+    } else if (census->counted_version != version) { /* what has changed meanwhile is next */
+        deadline_set(&c->deadlines, &live->consumer->slice, c->now_ms + 1);
+    }
 }

@@ -35,8 +35,9 @@ struct span consumer_assignment_write(const struct state *state,
     codec_set_defaults(consumer_protocol_assignment_schema(), &assignment);
     assignment.assigned_partitions =
         arena_alloc_raw(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);
+    size_t place = 0;
     for (int32_t i = 0; i < owned.count;) {
-        const struct topic *topic = state_topic_by_id(state, owned.at[i].topic);
+        const struct topic *topic = state_topic_in_order(state, owned.at[i].topic, &place);
         struct consumer_protocol_topic_partition *out =
             &assignment.assigned_partitions[assignment.assigned_partitions_count];
         *out = (struct consumer_protocol_topic_partition){0};

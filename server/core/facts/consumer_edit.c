@@ -413,6 +413,7 @@ void consumer_drop_version(struct editions *editions,
 void consumer_drop(struct editions *editions, const struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
+        consumer_expect_members(group, i);
         drop_parts(editions, group->members[i]);
     }
     const struct consumer_group *consumer = group->consumer;

@@ -33,6 +33,7 @@ void rehearsal_free(struct rehearsal *rehearsal)
         member_share_free(rehearsal->shares[i]);
     }
     free(rehearsal->shares);
+    buf_close(&rehearsal->protocol_name);
     free(rehearsal);
 }
 

@@ -1,4 +1,4 @@
-/* The work that the chunks of a generation, an assignment or an upgrade will cause, done ahead as
+/* The work that the chunks of a generation, an assignment or a migration will cause, done ahead as
  * each chunk is applied: R8 (large decisions). So little is left for the turn that applies the
  * closing record.
  *
@@ -20,6 +20,9 @@ struct rehearsal {
     /* Of an upgrade (apply/conversion.h), which also has its members in [next]. */
     int32_t revoked; /* so many have had their second step */
     uint64_t topics_version;
+    /* Of a downgrade, which has that version and its members, too. */
+    uint64_t step_parts; /* the group's, when the rehearsal began */
+    struct buf protocol_name;
 };
 
 /* Begins with the members that the group has now. [type]: that of the chunks. */

@@ -12,10 +12,14 @@
 
 struct coordinator;
 struct live_group;
+struct member;
+struct seat;
 
 struct live_kind {
-    /* The live group is new. It has a seat for each member and then for each pending id, in the
-     * order of the facts. Sets their deadlines, from now on (R1, state implies action). */
+    /* The live group is new, and the member has got its seat. Sets the seat's deadlines, from now
+     * on (R1, state implies action). */
+    void (*arm_member)(struct coordinator *c, struct seat *seat, const struct member *member);
+    /* All members have their seats. Adds what else the facts imply. */
     void (*arm)(struct coordinator *c, struct live_group *live);
     /* Decides what follows from all that has changed in this input. */
     void (*turn)(struct coordinator *c, struct live_group *live);

@@ -11,6 +11,7 @@
 #include "server/core/live/kind.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/rest.h"
+#include "server/core/live/seating.h"
 #include "server/core/live/throttle.h"
 
 static const struct live_kind *kind_of(const struct coordinator *c, const struct live_group *live)
@@ -30,9 +31,42 @@ static void grace_due(void *ctx, struct deadline *deadline)
     live_mark(ctx, container_of(deadline, struct live_group, grace));
 }
 
-static struct live_group *live_new(struct coordinator *c, struct group_slot *slot)
+static void enlist(struct live_group **first, struct live_group *live)
 {
-    struct live_group *live = calloc(1, sizeof *live);
+    live->next = *first;
+    if (live->next != NULL) {
+        live->next->link = &live->next;
+    }
+    live->link = first;
+    *first = live;
+}
+
+static void unlist(struct live_group *live)
+{
+    *live->link = live->next;
+    if (live->next != NULL) {
+        live->next->link = live->link;
+    }
+}
+
+/* NULL: none is begun for this group. */
+static struct live_group *find_unfinished(const struct coordinator *c,
+                                          const struct group_slot *slot)
+{
+    struct live_group *live = c->live.unfinished;
+    while (live != NULL && live->slot != slot) {
+        live = live->next;
+    }
+    return live;
+}
+
+struct live_group *live_begin(struct coordinator *c, struct group_slot *slot)
+{
+    struct live_group *live = find_unfinished(c, slot);
+    if (live != NULL) {
+        return live;
+    }
+    live = calloc(1, sizeof *live);
     ensure(live != NULL);
     live->slot = slot;
     live->seats_last = &live->seats;
@@ -46,38 +80,41 @@ static struct live_group *live_new(struct coordinator *c, struct group_slot *slo
     deadline_init(&live->pause, NULL);
     deadline_init(&live->grace, grace_due);
     deadline_init(&live->rest_due, NULL);
-    live->next = c->live.first;
-    if (live->next != NULL) {
-        live->next->link = &live->next;
-    }
-    live->link = &c->live.first;
-    c->live.first = live;
-    slot->live = live;
+    enlist(&c->live.unfinished, live);
     return live;
 }
 
-static void add_seats(struct live_group *live)
+bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most)
 {
     const struct group *group = live->slot->facts;
-    for (int32_t i = 0; i < group->members_count; i++) {
-        struct seat *seat = seat_add(live, group->members[i]->member_id, SEAT_MEMBER);
-        seat->member = group->members[i]->id;
+    int32_t at = (int32_t)live->by_id.count;
+    for (; at < group->members_count && most > 0; at++, most--) {
+        const struct member *member = group->members[at];
+        struct seat *seat = seat_add(live, member->member_id, SEAT_MEMBER);
+        seat->member = member->id;
+        kind_of(c, live)->arm_member(c, seat, member);
     }
-    for (int32_t i = 0; i < group->pending_count; i++) {
-        seat_add(live, group->pending[i].member_id, SEAT_PENDING);
+    return at == group->members_count;
+}
+
+static void finish(struct coordinator *c, struct live_group *live)
+{
+    live_add_seats(c, live, INT32_MAX);
+    deadline_clear(&c->deadlines, &live->pause);
+    unlist(live);
+    enlist(&c->live.first, live);
+    live->slot->live = live;
+    kind_of(c, live)->arm(c, live);
+    if (rest_is_on(live->slot)) {
+        rest_end(c, live);
     }
+    live_mark(c, live); /* the group may need a rebalance: R1 (state implies action) */
 }
 
 struct live_group *live_of(struct coordinator *c, struct group_slot *slot)
 {
     if (slot->live == NULL) {
-        struct live_group *live = live_new(c, slot);
-        add_seats(live);
-        kind_of(c, live)->arm(c, live);
-        if (rest_is_on(slot)) {
-            rest_end(c, live);
-        }
-        live_mark(c, live); /* the group may need a rebalance: R1 (state implies action) */
+        finish(c, live_begin(c, slot));
     }
     return slot->live;
 }
@@ -124,10 +161,7 @@ void live_free(struct coordinator *c, struct live_group *live)
     buf_close(&live->vote);
     buf_close(&live->cause_member);
     buf_close(&live->cause_client);
-    *live->link = live->next;
-    if (live->next != NULL) {
-        live->next->link = live->link;
-    }
+    unlist(live);
     live->slot->live = NULL;
     free(live);
 }
@@ -157,12 +191,15 @@ static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t er
     leavers_answer(c, &live->leavers, error);
     leavers_answer(c, &live->leavers_proposed, error);
     kind_of(c, live)->answer(c, live, error);
+    if (c->role == ROLE_FOLLOWING) {
+        seating_leave(c, live);
+    }
     live_free(c, live);
 }
 
 void live_orphan(struct coordinator *c, struct group_slot *slot)
 {
-    struct live_group *live = slot->live;
+    struct live_group *live = find_unfinished(c, slot) == NULL ? slot->live : live_of(c, slot);
     if (live == NULL) {
         return;
     }
@@ -177,6 +214,9 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
 
 void live_drop_all(struct coordinator *c)
 {
+    while (c->live.unfinished != NULL) {
+        finish(c, c->live.unfinished);
+    }
     while (c->live.first != NULL) {
         live_drop(c, c->live.first->slot, KAFKA_NOT_COORDINATOR);
     }
@@ -220,6 +260,9 @@ void live_turn(struct coordinator *c)
     while (c->live.dirty != NULL) {
         struct live_group *live = c->live.dirty;
         unmark(c, live);
+        if (live->slot->live == NULL) {
+            continue; /* it is marked again when all members have their seats */
+        }
         kind_of(c, live)->turn(c, live);
         if (live->slot->facts->members_count == 0) {
             brake_release(c, live);
@@ -275,7 +318,7 @@ bool live_waits_for_removal(struct coordinator *c,
                             const struct member *member,
                             struct call *call)
 {
-    if (rest_is_on(slot)) {
+    if (rest_is_on(slot) || seating_is_due(slot)) {
         return false;
     }
     struct live_group *live = live_of(c, slot);
@@ -291,9 +334,12 @@ bool live_waits_for_removal(struct coordinator *c,
 
 void live_touch(struct coordinator *c, struct group_slot *slot, const struct member *member)
 {
-    struct seat *seat = seat_find(live_of(c, slot), member->member_id);
-    ensure(seat != NULL && seat->kind == SEAT_MEMBER);
-    seat_touch(c, seat, member->session_timeout_ms);
+    struct live_group *live = seating_is_due(slot) ? seating_begin(c, slot) : live_of(c, slot);
+    struct seat *seat = seat_find(live, member->member_id);
+    ensure(seat != NULL ? seat->kind == SEAT_MEMBER : seating_is_due(slot));
+    if (seat != NULL) { /* else its session has not begun yet */
+        seat_touch(c, seat, member->session_timeout_ms);
+    }
 }
 
 void live_stop(struct coordinator *c, struct live_group *live)

@@ -45,7 +45,8 @@ struct live_group {
     struct call_list waiting; /* calls, until it opens */
     struct deadline waiting_due;
     struct deadline retry; /* the log had no room: no decision before this */
-    struct deadline pause; /* the end of gate_pause(), which counts as one of [gates] */
+    struct deadline pause; /* the end of gate_pause(), which counts as one of [gates]; or the next
+                              slice of live/seating.h */
 
     /* Seats (live/seat.h), and how many of them there are of each sort. */
     struct seat *seats; /* in order of their joins */
@@ -98,6 +99,7 @@ struct live_group {
     bool vote_is_known;
 
     uint64_t witness_changes;       /* consumer/screen.h */
+    uint64_t reborn_batch;          /* the batch at hand, if a member joins anew with it; else 0 */
     struct consumer_live *consumer; /* of a server-assigned group; else NULL */
 };
 
@@ -106,6 +108,10 @@ struct live_group {
 /* The group's live group. If there is none, makes one. Its sessions go on if the group was at rest;
  * otherwise they start anew, as after a takeover. */
 struct live_group *live_of(struct coordinator *c, struct group_slot *slot);
+/* For seating.h: two steps that live_of() finishes. The first finds or makes a live group that the
+ * slot does not point to yet. The second returns whether all members have their seats. */
+struct live_group *live_begin(struct coordinator *c, struct group_slot *slot);
+bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most);
 /* No call may be parked in it. */
 void live_free(struct coordinator *c, struct live_group *live);
 /* The node leads no more: answers all parked calls, and frees all live groups. */

@@ -150,12 +150,9 @@ void seat_unflag(struct seat *seat)
     seat->removal = CAUSE_NONE;
 }
 
-void seat_free(struct coordinator *c, struct seat *seat)
+void seat_discard(struct coordinator *c, struct seat *seat)
 {
-    struct live_group *live = seat->live;
     ensure(seat->join == NULL && seat->sync == NULL);
-    brake_count_leave(c, seat);
-    seat_unflag(seat);
     deadline_clear(&c->deadlines, &seat->session);
     if (seat->share != NULL) {
         deadline_clear(&c->deadlines, &seat->share->revoke_due);
@@ -164,10 +161,21 @@ void seat_free(struct coordinator *c, struct seat *seat)
             free(seat->share->worker->awaited.runs);
             free(seat->share->worker);
         }
-        seat_forget_principal(seat);
+        principal_release(seat->share->principal);
         free(seat->share);
     }
     principal_release(seat->bearer);
+    free(seat);
+}
+
+void seat_free(struct coordinator *c, struct seat *seat)
+{
+    struct live_group *live = seat->live;
+    brake_count_leave(c, seat);
+    seat_unflag(seat);
+    if (seat->share != NULL) {
+        seat_forget_principal(seat);
+    }
     table_remove(&live->by_id, key_hash(seat_id(seat)), seat);
     unlink_seat(seat);
     live->pending -= seat->kind == SEAT_PENDING;
@@ -177,7 +185,7 @@ void seat_free(struct coordinator *c, struct seat *seat)
     if (seat->kind != SEAT_PENDING) {
         live_forget_lineup(live);
     }
-    free(seat);
+    seat_discard(c, seat);
 }
 
 void seat_become_candidate(struct coordinator *c, struct seat *seat, struct call *join)

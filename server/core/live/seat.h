@@ -113,6 +113,8 @@ void seat_add_share(struct seat *seat);
 void seat_forget_principal(struct seat *seat);
 /* No call may be parked with it. */
 void seat_free(struct coordinator *c, struct seat *seat);
+/* The same for a seat whose live group has gone. */
+void seat_discard(struct coordinator *c, struct seat *seat);
 /* Parks the JoinGroup of a client that is no member yet. */
 void seat_become_candidate(struct coordinator *c, struct seat *seat, struct call *join);
 /* The facts have it as a member now. */

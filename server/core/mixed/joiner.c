@@ -99,6 +99,18 @@ static const void *study_subscription(struct coordinator *c, struct call *call)
     return study;
 }
 
+static bool has_few_topics(const struct joiner *joiner, struct coordinator *c, struct call *call)
+{
+    const struct join_group_request *request = call->request;
+    if (joiner->subscription.topics_count <= c->limits.member_topics_max) {
+        return true;
+    }
+    join_request_log_refused(c, &c->counters.limit_member_topics,
+                             "group.consumer.max.member.topics", request->group_id, call);
+    join_refuse(c, call, KAFKA_GROUP_MAX_SIZE_REACHED, SPAN_EMPTY);
+    return false;
+}
+
 bool joiner_read_subscription(struct joiner *joiner, struct coordinator *c, struct call *call)
 {
     const struct join_group_request *request = call->request;
@@ -107,14 +119,14 @@ bool joiner_read_subscription(struct joiner *joiner, struct coordinator *c, stru
         joiner->version = consumer_protocol_version(metadata);
         if (metadata.len <= LIMIT_CHEAP_STEPS * STEP_BYTES) {
             if (consumer_protocol_read_subscription(metadata, call->arena, &joiner->subscription)) {
-                return true;
+                return has_few_topics(joiner, c, call);
             }
         } else if (call->study == NULL) {
             reply_after_study(c, call, study_subscription);
             return false;
         } else if (call->study->subscription != NULL) {
             joiner->subscription = *call->study->subscription;
-            return true;
+            return has_few_topics(joiner, c, call);
         }
     }
     join_request_log_misfit(c, call, "Its subscription cannot be read.", "");
@@ -137,7 +149,8 @@ static const struct member *find_blocker(struct coordinator *c,
         return NULL;
     }
     c->live.looked += group->members_count;
-    for (int32_t i = 0; i < group->members_count; i++) {
+    for (int32_t i = 0; i < group->members_count && group->consumer->classic_count > 0; i++) {
+        consumer_expect_members(group, i);
         const struct member *member = group->members[i];
         if (member != but && member->consumer->is_classic && !group_member_supports(member, name)) {
             return member;

@@ -18,6 +18,7 @@ static void server_assigned_turn(struct coordinator *c, struct live_group *live)
 const struct live_kinds kinds = {
     .classic =
         {
+            .arm_member = classic_live_arm_member,
             .arm = classic_live_arm,
             .turn = rebalance_turn,
             .answer = classic_live_answer,
@@ -27,6 +28,7 @@ const struct live_kinds kinds = {
         },
     .server_assigned =
         {
+            .arm_member = consumer_live_arm_member,
             .arm = consumer_live_arm,
             .turn = server_assigned_turn,
             .answer = consumer_live_answer,

@@ -21,6 +21,7 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/live/live.h"
 #include "server/core/live/refusal_log.h"
+#include "server/core/live/seating.h"
 #include "server/core/live/throttle.h"
 #include "server/core/mixed/mixed.h"
 
@@ -53,6 +54,9 @@ void join_group_handle(struct coordinator *c, struct call *call)
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
+    if (seating_holds(c, slot, call)) {
+        return;
+    }
     if (slot == NULL) {
         join_missing_group(c, call);
     } else if (slot->facts->consumer == NULL) {
@@ -75,14 +79,14 @@ void *join_group_error(struct call *call, int16_t error)
 
 /* ---- SyncGroup, Heartbeat, LeaveGroup ---- */
 
-/* The group of a member; NULL: there is none, and the call is refused. */
+/* The group of a member; NULL: there is none and the call is refused, or the call waits. */
 static struct group_slot *find_group(struct coordinator *c, struct call *call, struct span group_id)
 {
     struct group_slot *slot = group_id.len == 0 ? NULL : state_group(c->state, group_id);
     if (slot == NULL) {
         refuse(c, call, group_id.len == 0 ? KAFKA_INVALID_GROUP_ID : KAFKA_UNKNOWN_MEMBER_ID);
     }
-    return slot;
+    return seating_holds(c, slot, call) ? NULL : slot;
 }
 
 void sync_group_handle(struct coordinator *c, struct call *call)
@@ -166,6 +170,9 @@ void consumer_group_heartbeat_handle(struct coordinator *c, struct call *call)
         return;
     }
     struct group_slot *slot = state_group(c->state, request->group_id);
+    if (seating_holds(c, slot, call)) {
+        return;
+    }
     if ((call->done & STEP_LEFT) != 0) {
         consumer_reply_left(c, call);
     } else if (slot != NULL && slot->facts->consumer != NULL) {

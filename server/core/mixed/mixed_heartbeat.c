@@ -6,6 +6,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_seat.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
@@ -15,13 +16,15 @@
 static bool is_released(const struct group *group, const struct member *member)
 {
     struct runs target = consumer_target_of(group, member);
-    for (int32_t i = 0; i < target.count; i++) {
-        const struct run *run = &target.at[i];
-        for (int32_t k = 0; k < run->count; k++) {
-            const struct member *owner = consumer_owner(group, run->topic, run->first + k);
-            if (owner != NULL && owner != member) {
+    struct consumer_owners_place place = {0};
+    for (const struct run *run = target.at; run != NULL && run < target.at + target.count; run++) {
+        for (int32_t at = run->first; at < run->first + run->count;) {
+            struct consumer_owners_stretch owner =
+                consumer_owners_from(group->consumer->owners, run->topic, at, &place);
+            if (owner.member != 0 && owner.member != member->id) {
                 return false;
             }
+            at = owner.end;
         }
     }
     return true;

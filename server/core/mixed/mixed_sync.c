@@ -3,6 +3,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/facts/consumer_assignment.h"
 #include "server/core/facts/consumer_protocol.h"
@@ -34,7 +35,7 @@ static int16_t check(const struct group *group,
                                                               : KAFKA_NONE;
 }
 
-/* An answer that lists a share. A large share is copied, and its answer is made in slices. */
+/* An answer that lists a share: consumer_reply_share(). */
 struct telling {
     struct sync_group_response *response;
     struct held_runs owned;
@@ -47,27 +48,6 @@ static const void *tell(struct coordinator *c, struct call *call)
     telling->response->assignment = consumer_assignment_write(
         c->state, telling->owned, telling->version, call->arena, call->pace);
     return telling->response;
-}
-
-static void send_share(struct coordinator *c,
-                       struct call *call,
-                       const struct member *member,
-                       struct sync_group_response *response)
-{
-    struct held_runs owned = consumer_owned(member);
-    struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
-    *telling = (struct telling){response, owned,
-                                consumer_protocol_version(member->protocols->at[0].metadata)};
-    call->response = telling;
-    if (held_runs_partitions(owned.at, owned.count) <= LIMIT_CHEAP_STEPS) {
-        reply_send(c, call, tell(c, call));
-        return;
-    }
-    struct span runs = span_of(owned.at, (size_t)owned.count * sizeof *owned.at);
-    telling->owned.at = (const void *)arena_copy(call->arena, runs).data;
-    response->protocol_type = arena_copy(call->arena, response->protocol_type);
-    response->protocol_name = arena_copy(call->arena, response->protocol_name);
-    reply_make(c, call, tell);
 }
 
 void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *call)
@@ -98,8 +78,13 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     }
     mixed_seat_came(c, seat);
     struct sync_group_response *response = reply_new(call, sync_group_response_schema());
-    response->protocol_type = slot->facts->protocol_type;
-    response->protocol_name = span_is_null(request->protocol_name) ? member->protocols->at[0].name
-                                                                   : request->protocol_name;
-    send_share(c, call, member, response);
+    response->protocol_type = SPAN_LITERAL("consumer");
+    response->protocol_name = span_is_null(request->protocol_name)
+                                  ? arena_copy(call->arena, member->protocols->at[0].name)
+                                  : request->protocol_name;
+    struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
+    *telling = (struct telling){response, consumer_owned(member),
+                                consumer_protocol_version(member->protocols->at[0].metadata)};
+    call->response = telling;
+    consumer_reply_share(c, call, &telling->owned, tell);
 }

@@ -54,12 +54,13 @@ static const char *what_forbids(const struct coordinator *c, const struct live_g
 }
 
 /* The same of the members [from, to). They gain up to [*gain] in weight. */
-static const char *what_members_forbid(const struct group *group,
+static const char *what_members_forbid(struct coordinator *c,
+                                       const struct group *group,
                                        int32_t from,
                                        int32_t to,
-                                       struct arena *arena,
                                        int64_t *gain)
 {
+    struct arena *arena = &c->effects.arena;
     for (int32_t i = from; i < to; i++) {
         const struct member *member = group->members[i];
         struct consumer_protocol_subscription subscription;
@@ -73,6 +74,11 @@ static const char *what_members_forbid(const struct group *group,
         if (assignment.user_data.len > 0) {
             return "The group is a classic one whose assignor has data of its own in its "
                    "assignments.";
+        }
+        if (subscription.topics_count > c->limits.member_topics_max ||
+            assignment.assigned_partitions_count > c->limits.member_topics_max) {
+            return "The group is a classic one, and a member has more topics than "
+                   "group.consumer.max.member.topics allows.";
         }
         *gain += gain_of(&subscription, &assignment);
     }
@@ -92,7 +98,7 @@ static bool may_convert(struct coordinator *c,
                         int32_t to)
 {
     int64_t gain = 0;
-    const char *why = what_members_forbid(group, from, to, &c->effects.arena, &gain);
+    const char *why = what_members_forbid(c, group, from, to, &gain);
     if (why != NULL) {
         refuse_upgrade(c, call, why);
         return false;

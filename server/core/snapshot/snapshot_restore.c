@@ -170,7 +170,8 @@ static bool restore_staged(struct restoring *r, const void *body)
     enum record_type type = (enum record_type)row->type;
     if (!restore_has_new_id(r, row->id) || state_group_by_id(r->state, row->group) == NULL ||
         (row->type != RECORD_MEMBERS_STAGED && row->type != RECORD_ASSIGNMENTS_STAGED &&
-         row->type != RECORD_PART && row->type != RECORD_CONSUMER_UPGRADE) ||
+         row->type != RECORD_PART && row->type != RECORD_CONSUMER_UPGRADE &&
+         row->type != RECORD_CONSUMER_DOWNGRADE) ||
         row->version < 0 ||
         record_decode(type, (uint8_t)row->version, row->body, &r->state->arena) == NULL) {
         return false;

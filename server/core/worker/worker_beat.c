@@ -4,6 +4,7 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/live/gate.h"
+#include "server/core/live/seating.h"
 #include "server/core/live/throttle.h"
 #include "server/core/store/editions.h"
 #include "server/core/worker/beat.h"
@@ -189,7 +190,7 @@ void worker_beat_handle(struct coordinator *c, struct call *call)
     struct group_slot *slot = state_group(c->state, beat->request->group_id);
     const struct member *member =
         slot == NULL ? NULL : group_find_member(slot->facts, beat->request->member_id);
-    if (beat_is_denied(beat, member)) {
+    if (beat_is_denied(beat, member) || seating_holds(c, slot, call)) {
         return;
     }
     if (member == NULL) {

@@ -7,6 +7,7 @@
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/live/gate.h"
+#include "server/core/live/seating.h"
 #include "server/core/worker/departed.h"
 #include "server/core/worker/worker_calls.h"
 
@@ -82,7 +83,8 @@ void worker_leave_handle(struct coordinator *c, struct call *call)
                    (member->consumer->is_away && request->back_ms > 0);
     if (is_done && !confirm_facts(c, call)) {
         reply_ok(c, call);
-    } else if (!is_done && !live_waits_for_removal(c, slot, member, call)) {
+    } else if (!is_done && !seating_holds(c, slot, call) &&
+               !live_waits_for_removal(c, slot, member, call)) {
         leave(c, seat_find(slot->live, member->member_id), member, call);
     }
 }

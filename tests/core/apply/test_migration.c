@@ -170,6 +170,17 @@ Test(migration, members_keep_what_they_had)
     cr_assert_eq(trial_commit(&t, g, a, 3, red, 5, 5, "").error, KAFKA_ILLEGAL_GENERATION);
 }
 
+static void restore_into(struct trial *other)
+{
+    struct buf bytes = trial_snapshot(&t);
+    trial_init(other);
+    cr_assert_eq(state_restore(other->state, buf_span(&bytes)), 0);
+    other->index = t.index;
+    other->term = t.term;
+    other->stamp_ms = t.stamp_ms;
+    buf_close(&bytes);
+}
+
 /* Lets [change] happen between the chunks of an upgrade and its end. A node that has started from a
  * snapshot meanwhile has done no work ahead, and must come to the same facts. */
 static void upgrade_in_chunks(void (*change)(void))
@@ -187,18 +198,12 @@ static void upgrade_in_chunks(void (*change)(void))
         change();
     }
     struct trial other;
-    struct buf bytes = trial_snapshot(&t);
-    trial_init(&other);
-    cr_assert_eq(state_restore(other.state, buf_span(&bytes)), 0);
-    other.index = t.index;
-    other.term = t.term;
-    other.stamp_ms = t.stamp_ms;
+    restore_into(&other);
     record.steps = 0;
     cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
     cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, &record).error, 0);
     cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
     cr_assert_eq(consumer_held_run(trial_facts(&t, g), red, 0)->position, record.position);
-    buf_close(&bytes);
     trial_close(&other);
 }
 
@@ -425,6 +430,83 @@ Test(migration, an_empty_group_becomes_classic_with_its_number)
     cr_assert_geq(group->empty_since_ms, 0);
     struct record_consumer_ended gone = {9999, 3, SPAN_NULL, SPAN_EMPTY, false};
     cr_assert_eq(trial_put(&t, RECORD_CONSUMER_ENDED, &gone).error, KAFKA_UNKNOWN_MEMBER_ID);
+}
+
+/* ---- 116 ---- */
+
+/* Lets [change] happen between the chunks of a downgrade and its end, and returns the verdict. A
+ * node that has started from a snapshot has done no work ahead, and must come to the same facts. */
+static int16_t downgrade_in_chunks(void (*change)(void), const char *last_name)
+{
+    usual_group();
+    begun(3);
+    struct record_consumer_downgrade record = {g, text("range"),
+                                               state_totals(t.state)->topics_version, true, 1};
+    for (int i = 0; i < 2; i++, record.is_first = false) {
+        cr_assert_eq(trial_put(&t, RECORD_CONSUMER_DOWNGRADE, &record).error, 0);
+        cr_assert_not_null(trial_facts(&t, g)->consumer);
+    }
+    if (change != NULL) {
+        change();
+    }
+    struct trial other;
+    restore_into(&other);
+    record.steps = 0;
+    record.protocol_name = text(last_name);
+    int16_t error = trial_put(&t, RECORD_CONSUMER_DOWNGRADE, &record).error;
+    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_DOWNGRADE, &record).error, error);
+    cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
+    cr_assert_eq(trial_facts(&t, g)->consumer == NULL, error == 0);
+    trial_close(&other);
+    return error;
+}
+
+static int32_t topics_assigned_to_a(void)
+{
+    struct consumer_protocol_assignment read;
+    struct span bytes = member_assignment(trial_member(&t, g, "a"));
+    cr_assert(consumer_protocol_read_assignment(bytes, &arena, &read));
+    return read.assigned_partitions_count;
+}
+
+static void a_gives_up_all(void)
+{
+    struct record_consumer_current record = {.group = g, .member = id_of("a"), .epoch = 3};
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_CURRENT, &record).error, 0);
+}
+
+static void c_joins(void)
+{
+    consumers_join(&t, g, "c");
+}
+
+Test(migration, chunks_of_a_downgrade_only_do_work_ahead)
+{
+    cr_assert_eq(downgrade_in_chunks(NULL, "range"), 0);
+    cr_assert_eq(trial_facts(&t, g)->generation, 3);
+    cr_assert_eq(group_phase(trial_facts(&t, g)), GROUP_PREPARING);
+    cr_assert_eq(topics_assigned_to_a(), 2);
+}
+
+Test(migration, a_step_between_chunks_of_a_downgrade_counts)
+{
+    cr_assert_eq(downgrade_in_chunks(a_gives_up_all, "range"), 0);
+    cr_assert_eq(topics_assigned_to_a(), 0);
+}
+
+Test(migration, a_new_member_calls_a_downgrade_off)
+{
+    cr_assert_eq(downgrade_in_chunks(c_joins, "range"), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+Test(migration, a_new_topic_calls_a_downgrade_off)
+{
+    cr_assert_eq(downgrade_in_chunks(add_green, "range"), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+Test(migration, the_end_of_a_downgrade_names_the_protocol)
+{
+    cr_assert_eq(downgrade_in_chunks(NULL, "sticky"), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }
 
 /* ---- The bytes that clients send ---- */

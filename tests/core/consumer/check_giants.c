@@ -15,13 +15,13 @@
 #include "server/core/records/record.h"
 #include "tests/core/limits.h"
 
-enum { HELD = 8, TOPICS = 2 * LIMIT_TARGET_SHARES + 2, TEXT = 16 };
+enum { HELD = 8, TOPICS = 2 * LIMIT_TARGET_SHARES + 2, NAMES = LIMIT_STEP_RUNS + 1, TEXT = 16 };
 
 static struct coordinator *core;
 static struct arena arena;
 static uint64_t batch;
 static int64_t now_ms;
-static struct span names[TOPICS];
+static struct span names[NAMES];
 static struct buf held[HELD]; /* proposals that nobody has committed yet */
 static uint64_t numbers[HELD];
 static struct job *jobs[HELD]; /* that have not run yet */
@@ -79,7 +79,8 @@ static void commit_next(void)
     memmove(held, held + 1, (size_t)held_count * sizeof *held);
     memmove(numbers, numbers + 1, (size_t)held_count * sizeof *numbers);
     int type = records.len == 0 ? 0 : records.data[0];
-    bool is_chunk = type == RECORD_CONSUMER_TARGET_STAGED || type == RECORD_CONSUMER_UPGRADE;
+    bool is_chunk = type == RECORD_CONSUMER_TARGET_STAGED || type == RECORD_CONSUMER_UPGRADE ||
+                    type == RECORD_CONSUMER_DOWNGRADE;
     ensure(!is_chunk || held_count == 0);
     committed[type]++;
     commit(records, number);
@@ -280,9 +281,27 @@ static void check_studies(int topics, int expected)
     end();
 }
 
+static void check_portions(int topics, int steps)
+{
+    begin(topics);
+    lead();
+    struct consumer_group_heartbeat_request *request = first_beat(topics);
+    const struct consumer_group_heartbeat_response *response = beat(request);
+    ensure(response->assignment->topic_partitions_count == LIMIT_STEP_RUNS);
+    for (int i = 1; i < steps; i++) {
+        ensure(consumer_phase(group("g")) == CONSUMER_RECONCILING);
+        request->member_epoch = response->member_epoch;
+        request->topic_partitions_count = request->subscribed_topic_names_count = -1;
+        response = beat(request);
+    }
+    ensure(response->assignment->topic_partitions_count == topics);
+    ensure(consumer_phase(group("g")) == CONSUMER_SETTLED);
+    end();
+}
+
 /* ---- A target in chunks ---- */
 
-enum mishap { NO_MISHAP, REFUSED, REPLACED };
+enum mishap { NO_MISHAP, REFUSED, REPLACED, NEW_TOPIC };
 
 static void check_target(enum mishap mishap, int chunks)
 {
@@ -322,7 +341,7 @@ static void check_target(enum mishap mishap, int chunks)
 /* ---- A large classic group ---- */
 
 /* Each member subscribes to nothing, with [bytes] of metadata. The last one may be unreadable. */
-static void add_classic(int count, size_t bytes, bool is_readable)
+static void add_classic_facts(int count, size_t bytes, bool is_readable)
 {
     static const uint8_t zeros[LIMIT_UPGRADE_BYTES];
     struct record_member_protocol protocols[] = {{SPAN_LITERAL("range"), span_of(zeros, bytes)},
@@ -345,6 +364,11 @@ static void add_classic(int count, size_t bytes, bool is_readable)
     apply(RECORD_GENERATION, &generation);
     apply(RECORD_ASSIGNMENT,
           &(struct record_assignment){.group = generation.group, .generation = 1});
+}
+
+static void add_classic(int count, size_t bytes, bool is_readable)
+{
+    add_classic_facts(count, bytes, is_readable);
     lead();
 }
 
@@ -383,6 +407,113 @@ static struct join_group_request *classic_join(struct span member_id, struct spa
     request->protocols_count = 1;
     return request;
 }
+
+/* The members of a classic group have stayed when it was upgraded, and need nothing further. */
+static void check_downgrade(int members, enum mishap mishap, int records)
+{
+    begin(0);
+    add_classic_facts(members, 10, true);
+    apply(RECORD_CONSUMER_BEGUN, &(struct record_consumer_begun){group("g")->id, 1});
+    int64_t began_ms = now_ms;
+    lead();
+    while (held_count == 0) {
+        step();
+    }
+    if (mishap == REFUSED) {
+        commit_next();
+        buf_close(&held[--held_count]);
+        coordinator_refused(core, numbers[0], true, now_ms);
+        drain();
+    } else if (mishap == NEW_TOPIC) {
+        commit_next();
+        add_topic(0);
+    }
+    while (group("g")->consumer != NULL) {
+        step();
+    }
+    ensure(committed[RECORD_CONSUMER_DOWNGRADE] == records);
+    ensure((now_ms - began_ms >= LIMIT_DOWNGRADE_RETRY_MS) == (mishap == NEW_TOPIC));
+    ensure(group("g")->members_count == members && group_phase(group("g")) == GROUP_PREPARING);
+    tick();
+    struct heartbeat_request request = {SPAN_LITERAL("g"), 1, names[0], SPAN_NULL};
+    const struct heartbeat_response *response = ask(API_Heartbeat, 3, &request);
+    ensure(response->error_code == KAFKA_REBALANCE_IN_PROGRESS);
+    end();
+}
+
+/* ---- A new leader ---- */
+
+static int16_t commit_as(struct span member_id)
+{
+    struct offset_commit_request *request = codec_new(&arena, offset_commit_request_schema(), 1);
+    request->group_id = SPAN_LITERAL("g");
+    request->member_id = member_id;
+    request->generation_id_or_member_epoch = 1;
+    request->topics = codec_new(&arena, offset_commit_request_topic_schema(), 1);
+    request->topics->name = names[0];
+    request->topics->partitions = codec_new(&arena, offset_commit_request_partition_schema(), 1);
+    request->topics_count = request->topics->partitions_count = 1;
+    const struct offset_commit_response *response = ask(API_OffsetCommit, 7, request);
+    return response->topics->partitions->error_code;
+}
+
+/* Commits go on while the members get their seats. A heartbeat waits for so many ticks. */
+static void check_seating(int members, int ticks, bool is_deposed)
+{
+    begin(1);
+    add_classic(members, 10, true);
+    int64_t began_ms = now_ms;
+    ensure(commit_as(names[members - 1]) == KAFKA_NONE);
+    ensure(commit_as(SPAN_LITERAL("stranger")) == KAFKA_UNKNOWN_MEMBER_ID && now_ms == began_ms);
+    struct heartbeat_request request = {SPAN_LITERAL("g"), 1, names[members - 1], SPAN_NULL};
+    send_call(API_Heartbeat, 3, &request);
+    for (int i = 0; i < ticks; i++) {
+        ensure(reply == NULL);
+        tick();
+        coordinator_check(core);
+    }
+    if (is_deposed) {
+        coordinator_deposed(core, now_ms);
+        drain();
+    }
+    const struct heartbeat_response *response = reply;
+    ensure(response != NULL);
+    ensure(response->error_code == (is_deposed ? KAFKA_NOT_COORDINATOR : KAFKA_NONE));
+    end();
+}
+
+/* A follower asks for ticks until it has freed the seats that it had as the leader. */
+static void check_deposed(int members, int ticks)
+{
+    begin(0);
+    add_classic(members, 10, true);
+    tick();
+    coordinator_deposed(core, now_ms);
+    for (int i = 0; i < ticks; i++) {
+        ensure(coordinator_next_deadline(core) == now_ms + 1);
+        tick();
+    }
+    ensure(coordinator_next_deadline(core) == INT64_MAX);
+    end();
+}
+
+/* No call has to come for sessions to begin, and so to end. */
+static void check_seating_without_calls(void)
+{
+    begin(0);
+    add_classic(LIMIT_SLICE_MEMBERS + 1, 10, true);
+    for (int i = 0; i < 45000; i++) {
+        tick();
+    }
+    ensure(held_count == 0);
+    for (int i = 0; i < 100; i++) {
+        step();
+    }
+    ensure(group("g")->members_count == 0);
+    end();
+}
+
+/* ---- Classic members among others ---- */
 
 /* A classic client names so many topics in a server-assigned group, and gets them all. */
 static void check_classic_giant(void)
@@ -518,11 +649,13 @@ static void check_abandoned_plan(void)
 int main(void)
 {
     arena_init(&arena, SIZE_MAX);
-    for (int i = 0; i < TOPICS; i++) {
+    for (int i = 0; i < NAMES; i++) {
         names[i] = name_of("t", i);
     }
     check_studies(LIMIT_CHEAP_STEPS, 0);
     check_studies(LIMIT_CHEAP_STEPS + 1, 2);
+    check_portions(LIMIT_STEP_RUNS, 1);
+    check_portions(LIMIT_STEP_RUNS + 1, 2);
     check_target(NO_MISHAP, 2);
     check_target(REFUSED, 1 + 1 + 2); /* the second one removes the first */
     check_target(REPLACED, 1 + 2);
@@ -531,6 +664,16 @@ int main(void)
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
     check_upgrade_refused();
+    check_downgrade(LIMIT_CHUNK_MEMBERS, NO_MISHAP, 0);
+    check_downgrade(LIMIT_CHUNK_MEMBERS + 1, NO_MISHAP, 2 + 1);
+    check_downgrade(LIMIT_CHUNK_MEMBERS + 1, REFUSED, 1 + 2 + 1);
+    check_downgrade(LIMIT_CHUNK_MEMBERS + 1, NEW_TOPIC, 2 + 2 + 1);
+    check_seating(LIMIT_SLICE_MEMBERS, 0, false);
+    check_seating(LIMIT_SLICE_MEMBERS + 1, LIMIT_SLICE_MEMBERS / LIMIT_SLICE_SEATS + 1, false);
+    check_seating(LIMIT_SLICE_MEMBERS + 1, 1, true);
+    check_seating_without_calls();
+    check_deposed(LIMIT_SLICE_SEATS, 1);
+    check_deposed(LIMIT_SLICE_SEATS + 1, 2);
     check_classic_giant();
     check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);

@@ -378,6 +378,7 @@ int main(int argc, char **argv)
     finish(INPUT_TICK, began_ms);
     pass(100);
     end("takeover", 0);
+    settle_group(); /* a new leader begins sessions in slices, but all are to end at once */
     most_removed = 0;
     begin();
     pass(test_limits.consumer_session_timeout_ms);

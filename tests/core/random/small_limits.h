@@ -1,6 +1,6 @@
 /* The groups of a life are small. With these limits they take the paths of large ones: chunks, the
- * backlog, pauses of the gate, studies, and removals in several records. CMakeLists.txt compiles
- * the files that use them once more, with this header in front. */
+ * backlog, pauses of the gate, studies, seats in slices, and gains and removals in several records.
+ * CMakeLists.txt compiles the files that use them once more, with this header in front. */
 #ifndef TESTS_CORE_RANDOM_SMALL_LIMITS_H
 #define TESTS_CORE_RANDOM_SMALL_LIMITS_H
 
@@ -12,6 +12,10 @@
 #define LIMIT_LEAVING_MEMBERS 1
 #define LIMIT_REMOVED_SEATS 1
 #define LIMIT_SLICE_ANSWERS 1
+#define LIMIT_SLICE_LOOKS 1
+#define LIMIT_SLICE_MEMBERS 1
+#define LIMIT_SLICE_SEATS 1
+#define LIMIT_STEP_RUNS 2
 #define LIMIT_TARGET_SHARES 1
 #define FEATURE_LEVEL_SLICES FEATURE_LEVEL_FIRST
 

@@ -1,0 +1,48 @@
+#include "server/core/live/seating.h"
+
+bool seating_is_large(const struct group *group)
+{
+    return group->members_count > LIMIT_SLICE_MEMBERS;
+}
+
+/* Of several groups, one gets its slice in a tick. */
+static void slice_due(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct live_group *live = container_of(deadline, struct live_group, pause);
+    deadline_set(&c->deadlines, deadline, c->now_ms + 1);
+    if (c->live.seated >= LIMIT_SLICE_SEATS) {
+        return;
+    }
+    c->live.seated += LIMIT_SLICE_SEATS;
+    if (live_add_seats(c, live, LIMIT_SLICE_SEATS)) {
+        live_of(c, live->slot);
+    }
+}
+
+struct live_group *seating_begin(struct coordinator *c, struct group_slot *slot)
+{
+    struct live_group *live = live_begin(c, slot);
+    if (!deadline_is_set(&live->pause)) {
+        live->pause.fire = slice_due;
+        deadline_set(&c->deadlines, &live->pause, c->now_ms);
+    }
+    return live;
+}
+
+void seating_leave(struct coordinator *c, struct live_group *live)
+{
+    *live->seats_last = c->live.left;
+    c->live.left = live->seats;
+    live->seats = NULL;
+    live_forget_lineup(live);
+}
+
+void seating_clear(struct coordinator *c, int32_t most)
+{
+    for (; c->live.left != NULL && most > 0; most--) {
+        struct seat *seat = c->live.left;
+        c->live.left = seat->next;
+        seat_discard(c, seat);
+    }
+}

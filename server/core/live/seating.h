@@ -1,0 +1,41 @@
+/* A new leader gives the members of a large group their seats over several turns. A node that
+ * leads no more frees all seats in the same way.
+ *
+ * Meanwhile the slot has no live group, so nothing is decided about the members, and they stay as
+ * they are. Their calls wait at the gate of the unfinished live group. Commits need no seats and do
+ * not wait, since later ones would overtake them. live_of() is right at any time: it makes all
+ * seats that are left at once. */
+#ifndef SERVER_CORE_SEATING_H
+#define SERVER_CORE_SEATING_H
+
+#include "server/core/live/gate.h"
+#include "server/core/live/rest.h"
+
+bool seating_is_large(const struct group *group);
+
+/* Whether the group is large and still lacks seats. */
+static inline bool seating_is_due(const struct group_slot *slot)
+{
+    return slot->live == NULL && !rest_is_on(slot) && seating_is_large(slot->facts);
+}
+
+/* Returns the unfinished live group of a group whose seating is due. Ticks finish it. */
+struct live_group *seating_begin(struct coordinator *c, struct group_slot *slot);
+
+/* True: the call waits for the seats, and is decided anew then. [slot] may be NULL. */
+static inline bool seating_holds(struct coordinator *c, struct group_slot *slot, struct call *call)
+{
+    if (slot == NULL || !seating_is_due(slot)) {
+        return false;
+    }
+    gate_wait(c, seating_begin(c, slot), call);
+    return true;
+}
+
+/* The node leads no more, and the live group is about to be freed. Its seats stay, with their
+ * deadlines, which do not run on a follower. */
+void seating_leave(struct coordinator *c, struct live_group *live);
+/* Frees up to [most] of the seats that were left. All must be freed before the node leads again. */
+void seating_clear(struct coordinator *c, int32_t most);
+
+#endif
