@@ -103,11 +103,13 @@ static struct seat *find_leaving(struct coordinator *c,
 }
 
 /* True: one of the members is being removed already, and the call waits for that (R6, removal in
- * flight). */
+ * flight). It also waits if one may be about to join anew, since a removal in the same batch would
+ * name the former incarnation. */
 static bool must_wait(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
-    for (int32_t i = portion_begin(call); slot->live->removals != NULL && i < portion_end(call);
-         i++) {
+    uint64_t reborn = slot->live->reborn_batch;
+    bool may_wait = slot->live->removals != NULL || reborn != 0;
+    for (int32_t i = portion_begin(call); may_wait && i < portion_end(call); i++) {
         struct departure departure = departure_at(call, i);
         const struct seat *seat = seat_find(slot->live, departure.member_id);
         const struct member *holder =
@@ -117,7 +119,8 @@ static bool must_wait(struct coordinator *c, struct group_slot *slot, struct cal
         if (holder != NULL) {
             seat = seat_find(slot->live, holder->member_id);
         }
-        if (seat != NULL && seat->removal != CAUSE_NONE) {
+        if (seat != NULL &&
+            (seat->removal != CAUSE_NONE || (reborn != 0 && seat->share->batch == reborn))) {
             gate_wait(c, slot->live, call);
             return true;
         }

@@ -252,6 +252,7 @@ bool batch_add_join(struct coordinator *c,
               record->capacity == 0 ? call->principal : NULL);
     batch->cause = raises ? (enum rebalance_cause)record->cause : batch->cause;
     batch->joins += old == NULL;
+    live->reborn_batch = record->is_reborn ? batch->number : live->reborn_batch;
     call->epoch = raises ? record->epoch : 0;
     return true;
 }
@@ -332,6 +333,7 @@ static void applied(struct coordinator *c, struct live_group *live, const struct
     }
     consumer_live_count_epoch(c, live, own->batch.cause);
     batch_close(&own->batch);
+    live->reborn_batch = 0;
     for (struct call *call; (call = call_list_pop(&own->in_batch)) != NULL;) {
         throttle_note_applied(c, live, call);
         wait_is_over(c, live, call);
@@ -350,6 +352,7 @@ static void given_up(struct coordinator *c,
     leavers_answer(c, &live->leavers_proposed, decision->error);
     if (decision->is_void) {
         batch_close(&own->batch);
+        live->reborn_batch = 0;
         gate_retry(c, live); /* seats that were flagged for removal still are */
     }
 }
