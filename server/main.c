@@ -44,11 +44,13 @@ static void size_thread_pool(void)
 
 /* The kernel grows a block that has a mapping of its own without copying it. Left alone, glibc
  * would soon keep blocks of up to 32 MB in its heap, where realloc() copies them within one turn.
- */
+ *
+ * The heap of smaller blocks never shrinks. glibc would give its whole free top back within one
+ * free(), however large that is, and the next large call would wait for fresh pages. */
 static void map_large_memory(void)
 {
     mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    mallopt(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
+    mallopt(M_TRIM_THRESHOLD, -1);
 }
 
 static void draw_secret_of_tables(void)
