@@ -391,8 +391,8 @@ def beat_head(reply):
 @contextlib.contextmanager
 def multitude(e, topics=()):
     """A server-assigned group of 100,000 members, which share 5,000 connections and name [topics],
-    too. Yields a function that lets the first 5,000 send a heartbeat."""
-    def beat_all(members, body):
+    too. Yields a function that lets the last 5,000 send a heartbeat."""
+    def beat_all(members, body, allowed=(0,)):
         with contextlib.ExitStack() as stack:
             port = e.cluster.ports[e.cluster.wait_leader()]
             clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
@@ -403,19 +403,20 @@ def multitude(e, topics=()):
                     client.send(consumers.HEARTBEAT, 1, body(member), True)
                 for client, member in zip(clients, some):
                     error, epochs[member], _ = beat_head(skim(client))
-                    members += [member] * (error in consumers.RETRIABLE)
+                    if error in consumers.RETRIABLE:
+                        members.append(member)
+                    elif error not in allowed:
+                        raise RuntimeError(f"a heartbeat is refused with error {error}")
 
     def join(member):
         return consumers.heartbeat(group, member, 0, rebalance_ms=LONG_MS, owned=[],
                                    names=[e.wide[0], *topics])
 
     group, names, epochs = e.new_name(), [f"m{i}" for i in range(100_000)], {}
-    goal = e.count("members") + len(names)
     beat_all(names, join)
-    if e.count("members") < goal:
-        raise RuntimeError("the group has not taken all members")
-    yield lambda: beat_all(names[:5000], lambda m: consumers.heartbeat(group, m, epochs[m]))
-    beat_all(names, lambda member: consumers.heartbeat(group, member, consumers.LEAVE))
+    yield lambda: beat_all(names[-5000:], lambda m: consumers.heartbeat(group, m, epochs[m]))
+    beat_all(names, lambda member: consumers.heartbeat(group, member, consumers.LEAVE),
+             (0, consumers.UNKNOWN_MEMBER_ID))  # its session may have ended
 
 
 @attack("ConsumerGroupHeartbeat", "100,000 members join one group, topics come, and all leave",
