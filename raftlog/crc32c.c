@@ -1,6 +1,7 @@
 #include "raftlog/crc32c.h"
 
 #include <pthread.h>
+#include <string.h>
 
 enum { POLYNOMIAL_REFLECTED_HIGH = 0x82f6, POLYNOMIAL_REFLECTED_LOW = 0x3b78 };
 
@@ -27,7 +28,7 @@ static void fill(void)
 }
 
 /* Eight bytes per step ("slicing by 8", Kounavis and Berry 2005). */
-uint32_t crc32c(uint32_t crc, const void *data, size_t len)
+uint32_t crc32c_by_table(uint32_t crc, const void *data, size_t len)
 {
     pthread_once(&once, fill);
     const uint8_t *at = data;
@@ -43,4 +44,32 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t len)
         crc = crc >> 8 ^ table[0][(crc ^ *at) & 0xff];
     }
     return ~crc;
+}
+
+#ifdef __x86_64__
+__attribute__((target("sse4.2"))) static uint32_t by_instruction(uint32_t crc,
+                                                                 const uint8_t *at,
+                                                                 size_t len)
+{
+    uint64_t wide = ~crc;
+    for (uint64_t word; len >= sizeof word; at += sizeof word, len -= sizeof word) {
+        memcpy(&word, at, sizeof word);
+        wide = __builtin_ia32_crc32di(wide, word);
+    }
+    crc = (uint32_t)wide;
+    for (; len > 0; at++, len--) {
+        crc = __builtin_ia32_crc32qi(crc, *at);
+    }
+    return ~crc;
+}
+#endif
+
+uint32_t crc32c(uint32_t crc, const void *data, size_t len)
+{
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("sse4.2")) {
+        return by_instruction(crc, data, len);
+    }
+#endif
+    return crc32c_by_table(crc, data, len);
 }

@@ -28,6 +28,16 @@ Test(crc32c, known_values)
     cr_assert_eq(crc32c(0, "123456789", 9), 0xe3069283U);
 }
 
+Test(crc32c, is_the_same_on_every_processor)
+{
+    const char *text = "a text whose pieces begin and end at every place within a word";
+    for (size_t at = 0; at < 8; at++) {
+        for (size_t len = 0; len < 40; len++) {
+            cr_assert_eq(crc32c(7, text + at, len), crc32c_by_table(7, text + at, len));
+        }
+    }
+}
+
 Test(crc32c, in_pieces_as_in_one)
 {
     const char *text = "the quick brown fox jumps over the lazy dog";
