@@ -23,6 +23,7 @@ add_library(raftlog STATIC
     open.c
     options.c
     origin.c
+    preload.c
     proposal_queue.c
     recover.c
     report.c

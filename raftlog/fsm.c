@@ -211,34 +211,58 @@ static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
 
 /* ---- Restoring a snapshot: at a start, or one that the leader has sent ---- */
 
-static bool restore(struct fsm *fsm, struct span snapshot, const char **why)
+/* Frees [state]. */
+static bool restore_state(struct fsm *fsm,
+                          const struct log_snapshot_header *header,
+                          struct buf *state,
+                          const char **why)
 {
     const struct raftlog_events *events = fsm->report->events;
-    struct log_snapshot_header header;
-    struct buf state = BUF_EMPTY;
-    bool is_good = log_snapshot_decode(snapshot, &header, &state);
-    *why = "it is damaged or of a newer release";
-    if (is_good) {
-        *why = "its content is not a state";
-        is_good = events->restore(fsm->report->ctx, buf_span(&state)) == 0;
-    }
-    buf_close(&state);
+    *why = "its content is not a state";
+    bool is_good = events->restore(fsm->report->ctx, buf_span(state)) == 0;
+    buf_close(state);
     if (is_good) {
         *why = "the restored state has another hash than the one that was saved";
-        is_good = events->state_hash(fsm->report->ctx) == header.state_hash;
+        is_good = events->state_hash(fsm->report->ctx) == header->state_hash;
     }
     if (is_good) {
-        fsm->index = header.index;
-        fsm->stamp_ms = header.stamp_ms;
+        fsm->index = header->index;
+        fsm->stamp_ms = header->stamp_ms;
         fsm->log_bytes = 0;
         fsm->replay_bytes = 0;
-        fsm->state_bytes = header.raw_len;
+        fsm->state_bytes = header->raw_len;
         fsm->trail.count = 0;
         fsm->trail.bytes = 0;
         raft_set_snapshot_threshold(fsm->library, UINT_MAX);
         divergence_clear(&fsm->divergence);
     }
     return is_good;
+}
+
+void fsm_restore_ahead(struct fsm *fsm, struct fsm_unpacked *snapshot)
+{
+    const char *why;
+    if (restore_state(fsm, &snapshot->header, &snapshot->state, &why)) {
+        fsm->ahead = snapshot->stored;
+        snapshot->stored = BUF_EMPTY;
+    }
+}
+
+static bool restore(struct fsm *fsm, struct span snapshot, const char **why)
+{
+    bool is_done = fsm->ahead.len > 0 && span_equal(buf_span(&fsm->ahead), snapshot);
+    buf_close(&fsm->ahead);
+    if (is_done) {
+        return true;
+    }
+    struct log_snapshot_header header;
+    struct buf state = BUF_EMPTY;
+    if (!log_snapshot_decode(snapshot, &header, &state)) {
+        *why = "it is damaged or of a newer release";
+        buf_close(&state);
+        return false;
+    }
+    return restore_state(fsm, &header, &state, why);
 }
 
 static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
@@ -285,5 +309,6 @@ void fsm_close(struct fsm *fsm)
 {
     free(fsm->trail.sizes);
     buf_close(&fsm->scratch);
+    buf_close(&fsm->ahead);
     buf_close(&fsm->job.out);
 }

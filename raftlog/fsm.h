@@ -36,6 +36,13 @@ struct fsm_job {
     struct buf out;
 };
 
+/* A snapshot as its file has it, and what log_snapshot_decode() has made of that. */
+struct fsm_unpacked {
+    struct buf stored;
+    struct log_snapshot_header header;
+    struct buf state;
+};
+
 struct fsm {
     struct raft_fsm raft;
     struct raft *library;
@@ -63,6 +70,7 @@ struct fsm {
     struct fsm_trail trail;
     struct fsm_job job;
     struct buf scratch; /* for unpacking */
+    struct buf ahead;   /* the snapshot that fsm_restore_ahead() has restored */
     struct divergence divergence;
 };
 
@@ -72,6 +80,9 @@ void fsm_init(struct fsm *fsm);
 
 /* After raft_init(). */
 void fsm_set_thresholds(struct fsm *fsm);
+/* Restores a snapshot before raft_start(), and may take its buffers. If the library then offers the
+ * same bytes, nothing is left to do. A failure shows only then, when it is tried again. */
+void fsm_restore_ahead(struct fsm *fsm, struct fsm_unpacked *snapshot);
 void fsm_close(struct fsm *fsm);
 
 #endif

@@ -9,6 +9,7 @@
  *   closing.c     a leader ends its era
  *   succession.c  a node begins a later era
  *   start.c       starts the library, when the rules of startup.h allow it
+ *   preload.c     restores the snapshot while the library reads the log
  *   origin.c      a cluster that begins with a state
  *   tail.c        the entries that are not applied yet, for a recovery
  *   leadership.c  what follows when this node begins or ceases to lead
@@ -39,6 +40,7 @@
 #include "raftlog/peer/peer_listener.h"
 #include "raftlog/peer/peer_transport.h"
 #include "raftlog/peer/peers.h"
+#include "raftlog/preload.h"
 #include "raftlog/raftlog.h"
 #include "raftlog/startup.h"
 #include "raftlog/submission.h"
@@ -89,6 +91,7 @@ struct raftlog {
     uv_timer_t votes_release; /* rings when votes need not be held back any longer */
 
     struct startup_state startup;
+    struct preload preload;
     struct buf origin; /* as a snapshot, until the library starts */
     bool has_library;  /* raft_init() was called */
     bool has_control;  /* peer_control_start() was called */

@@ -1,6 +1,7 @@
 """Real nodes whose disks are emptied, fail, are full, or have lost something."""
 
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -158,6 +159,25 @@ class DisksTest(Case):
 
     def test_single_node(self):
         self.check_single_node("threshold=100000", "trailing=20000")
+
+    def test_first_snapshot_lacks_its_second_file(self):
+        """A crash has left half a snapshot. The node must start from the log alone."""
+        with self.nodes(1, "acks=1", "threshold=100000", "trailing=100000000") as nodes:
+            nodes.start()
+            nodes.wait_leader()
+            files = pathlib.Path(nodes[1].data, "raft")
+            first = files / "0000000000000001-0000000000000001"
+            bootstrap = first.read_bytes()  # a second snapshot would remove it
+            nodes[1].send("load 10 100")
+            wait_until(lambda: list(files.glob("snapshot-*[0-9]")), "a snapshot")
+            nodes[1].kill()
+            first.write_bytes(bootstrap)
+            for meta in files.glob("*.meta"):
+                meta.unlink()
+            nodes.start()
+            nodes.wait_leader()
+            self.assertNotIn("snapshot_restored", nodes[1].log())
+            self.check_all_there(nodes)
 
     def test_single_node_without_snapshots(self):
         self.check_single_node()

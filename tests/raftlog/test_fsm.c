@@ -144,10 +144,13 @@ Test(fsm, a_start_replays_no_more_than_it_restores)
 
 /* ---- Restoring ---- */
 
+static int restores;
+
 static int on_restore(void *ctx, struct span snapshot)
 {
     (void)ctx;
     (void)snapshot;
+    restores++;
     return 0;
 }
 
@@ -187,6 +190,33 @@ Test(fsm, a_state_with_another_hash_is_refused)
     cr_assert_not_null(strstr(machine.failure, "another hash"));
     cr_assert_eq(restore(0), 0);
     cr_assert_eq(machine.index, 7);
+    fsm_close(&machine);
+}
+
+static void restore_ahead(uint64_t index, uint64_t state_hash)
+{
+    struct fsm_unpacked snapshot = {.header = {.index = index, .state_hash = state_hash}};
+    buf_append(&snapshot.state, "state", 5);
+    log_snapshot_encode(&snapshot.header, buf_span(&snapshot.state), &snapshot.stored);
+    fsm_restore_ahead(&machine, &snapshot);
+    buf_close(&snapshot.stored);
+}
+
+Test(fsm, a_snapshot_restored_ahead_counts_only_if_it_is_sound_and_the_librarys)
+{
+    static const struct raftlog_events events = {
+        .restore = on_restore, .state_hash = on_state_hash, .log = on_log};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    machine = (struct fsm){.library = &library, .report = &report, .remedy = "REMEDY"};
+    fsm_init(&machine);
+    restore_ahead(7, 0);
+    cr_assert(restore(0) == 0 && restores == 1 && machine.index == 7);
+    cr_assert(restore(0) == 0 && restores == 2, "a leader may send the same one later");
+    restore_ahead(8, 0);
+    cr_assert(restore(0) == 0 && restores == 4 && machine.index == 7);
+    restore_ahead(7, 1);
+    cr_assert_eq(restore(1), RAFT_CORRUPT);
     fsm_close(&machine);
 }
 

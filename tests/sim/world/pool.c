@@ -106,6 +106,20 @@ void pool_run_done(struct loop *loop)
     }
 }
 
+/* There are no other threads, so a start does one thing after the other (raftlog/preload.h). */
+int uv_thread_create(uv_thread_t *thread, uv_thread_cb run, void *arg)
+{
+    (void)thread;
+    run(arg);
+    return 0;
+}
+
+int uv_thread_join(uv_thread_t *thread)
+{
+    (void)thread;
+    return 0;
+}
+
 /* ---- Names ---- */
 
 /* The result and its address, in one piece of the node's memory. */
