@@ -7,6 +7,7 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/schema.h"
+#include "server/core/call/internal.h"
 #include "server/core/consumer/loads.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state.h"
@@ -147,6 +148,12 @@ static bool measure(const char *what,
     return bytes > 0 && bytes <= most && bytes <= weight + weight / 8;
 }
 
+static void add_guarded(struct span name, int32_t count)
+{
+    rig.core->limits.access.is_on = true;
+    add_resting(name, count);
+}
+
 static bool is_resting(const char *name)
 {
     return state_group(coordinator_state(rig.core), span_from_cstr(name))->rest != 0;
@@ -245,6 +252,7 @@ int main(void)
     is_good &= measure("members at rest", add_resting, MEMBERS, 10, 245);
     is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 245);
     is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 295);
+    is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 253);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);

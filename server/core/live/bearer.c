@@ -2,13 +2,41 @@
 
 #include "rpc/api.h"
 #include "server/core/call/permit.h"
+#include "server/core/live/rest.h"
+
+static void replace(struct principal **bearer, struct principal *principal)
+{
+    if (principal != NULL && principal != *bearer) {
+        principal_release(*bearer);
+        *bearer = principal_hold(principal);
+    }
+}
 
 void bearer_set(const struct coordinator *c, struct seat *seat, struct principal *principal)
 {
-    if (access_is_on(&c->access) && principal != NULL && principal != seat->bearer) {
-        principal_release(seat->bearer);
-        seat->bearer = principal_hold(principal);
+    if (access_is_on(&c->access)) {
+        replace(&seat->bearer, principal);
     }
+}
+
+/* Where the bearer of this member id is kept; NULL: nowhere. */
+static struct principal **find(const struct coordinator *c,
+                               const struct group_slot *slot,
+                               struct span member_id)
+{
+    if (rest_is_on(slot)) {
+        const struct member *member = group_find_member(slot->facts, member_id);
+        return member == NULL ? NULL : rest_bearer(c, slot, member);
+    }
+    struct seat *seat = slot->live == NULL ? NULL : seat_find(slot->live, member_id);
+    return seat == NULL ? NULL : &seat->bearer;
+}
+
+static bool is_worker(const struct group_slot *slot, struct span member_id)
+{
+    const struct seat *seat = slot->live == NULL ? NULL : seat_find(slot->live, member_id);
+    const struct member *member = seat == NULL ? NULL : seat_member(seat);
+    return member != NULL && member->consumer != NULL && consumer_is_worker(member);
 }
 
 static void hear(struct coordinator *c,
@@ -17,13 +45,10 @@ static void hear(struct coordinator *c,
                  struct span member_id)
 {
     const struct group_slot *slot = state_group(c->state, group_id);
-    struct seat *seat =
-        slot == NULL || slot->live == NULL ? NULL : seat_find(slot->live, member_id);
-    if (seat != NULL && seat->bearer != call->principal && permit_row_is_given(c, call)) {
-        const struct member *member = seat_member(seat);
-        if (member == NULL || member->consumer == NULL || !consumer_is_worker(member)) {
-            bearer_set(c, seat, call->principal);
-        }
+    struct principal **bearer = slot == NULL ? NULL : find(c, slot, member_id);
+    if (bearer != NULL && *bearer != call->principal && permit_row_is_given(c, call) &&
+        !is_worker(slot, member_id)) {
+        replace(bearer, call->principal);
     }
 }
 
@@ -51,20 +76,29 @@ void bearer_hear(struct coordinator *c, const struct call *call)
     }
 }
 
+static bool is_barred(const struct coordinator *c,
+                      const struct group_slot *slot,
+                      const struct member *member,
+                      const struct topic *topic,
+                      int64_t *steps)
+{
+    if (!access_is_on(&c->access)) {
+        return false;
+    }
+    struct principal **bearer = find(c, slot, member->member_id);
+    *steps += ACCESS_STEPS;
+    return bearer != NULL && !access_allows(&c->access, *bearer, ACL_READ, ACL_TOPIC, topic->name);
+}
+
 struct seat *bearer_find_barred(const struct coordinator *c,
                                 const struct group_slot *slot,
                                 const struct member *member,
                                 const struct topic *topic,
                                 int64_t *steps)
 {
-    if (!access_is_on(&c->access) || slot->live == NULL) {
-        return NULL;
-    }
-    struct seat *seat = seat_find(slot->live, member->member_id);
-    *steps += ACCESS_STEPS;
-    return seat == NULL || access_allows(&c->access, seat->bearer, ACL_READ, ACL_TOPIC, topic->name)
-               ? NULL
-               : seat;
+    return slot->live != NULL && is_barred(c, slot, member, topic, steps)
+               ? seat_find(slot->live, member->member_id)
+               : NULL;
 }
 
 bool bearer_subscribes(const struct coordinator *c,
@@ -76,7 +110,7 @@ bool bearer_subscribes(const struct coordinator *c,
     /* The names of a server-assigned member are searched, and those of a classic one are read. */
     *steps += 1 + (member->consumer != NULL ? 0 : member->bytes / PACE_STEP_BYTES);
     return group_member_subscribes(slot->facts, member, topic) &&
-           bearer_find_barred(c, slot, member, topic, steps) == NULL;
+           !is_barred(c, slot, member, topic, steps);
 }
 
 enum lineage_hold bearer_hold_of(const struct coordinator *c,
@@ -88,7 +122,7 @@ enum lineage_hold bearer_hold_of(const struct coordinator *c,
     const struct group *group = slot->facts;
     const struct member *owner =
         group->consumer == NULL ? NULL : consumer_owner(group, topic->id, partition);
-    bool is_owned = owner != NULL && bearer_find_barred(c, slot, owner, topic, steps) == NULL;
+    bool is_owned = owner != NULL && !is_barred(c, slot, owner, topic, steps);
     ++*steps;
     return lineage_hold_of(group, topic, partition, is_owned);
 }

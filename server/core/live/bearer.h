@@ -14,14 +14,14 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/live/live.h"
 
-/* Notes the bearer of the seat that a new call names, if the call may renew its session. */
+/* Notes the bearer of the member that a new call names, if the call may renew its session. */
 void bearer_hear(struct coordinator *c, const struct call *call);
 /* The same for a seat that a join has made. */
 void bearer_set(const struct coordinator *c, struct seat *seat, struct principal *principal);
 
 /* These three add their work to [*steps] (rpc/pace.h). */
 
-/* The member's seat if the member is barred from the topic, or else NULL. */
+/* The seat of a server-assigned group's member if that is barred from the topic, or else NULL. */
 struct seat *bearer_find_barred(const struct coordinator *c,
                                 const struct group_slot *slot,
                                 const struct member *member,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
 #include "server/core/store/editions.h"
 
@@ -20,13 +21,32 @@ struct rest {
     int64_t base_ms;      /* the last look, without the time that the node has stood still */
     uint64_t changer;     /* these two are the live group's */
     bool is_second_round;
-    uint32_t members_changes;     /* the group's, which must stay as it is */
-    struct rest_member members[]; /* by member.place */
+    uint16_t count;           /* of members; the group may be gone when the rest is dropped */
+    bool has_bearers;         /* they stand behind the members, in the same order */
+    uint32_t members_changes; /* the group's, which must stay as it is */
+    _Alignas(struct principal *) struct rest_member members[]; /* by member.place */
 };
+
+_Static_assert(LIMIT_SLICE_MEMBERS <= UINT16_MAX, "rest.count has room for all members");
 
 static struct rest *rest_of(const struct coordinator *c, const struct group_slot *slot)
 {
     return c->live.rests[slot->rest - 1];
+}
+
+/* ---- Bearers ---- */
+
+static struct principal **bearers_of(struct rest *rest)
+{
+    return (struct principal **)(void *)(rest->members + rest->count);
+}
+
+struct principal **rest_bearer(const struct coordinator *c,
+                               const struct group_slot *slot,
+                               const struct member *member)
+{
+    struct rest *rest = rest_of(c, slot);
+    return rest->has_bearers ? &bearers_of(rest)[member->place] : NULL;
 }
 
 /* ---- Sessions ---- */
@@ -91,15 +111,13 @@ static void look_due(void *ctx, struct deadline *deadline)
 /* ---- The beginning ---- */
 
 /* Whether the group is of the kind that rests. One above LIMIT_SLICE_MEMBERS would take too long to
- * get its seats back. While the rules of access are on, the seats are needed: live/bearer.h. The
- * members' places must have no gaps, since they index rest.members. */
-static bool is_stable(const struct coordinator *c, const struct live_group *live)
+ * get its seats back. The members' places must have no gaps, since they index rest.members. */
+static bool is_stable(const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     int32_t count = group->members_count;
     return group->consumer == NULL && live_phase(live->slot) == GROUP_STABLE &&
-           !access_is_on(&c->access) && count <= LIMIT_SLICE_MEMBERS &&
-           group->members[count - 1]->place == (uint32_t)count - 1;
+           count <= LIMIT_SLICE_MEMBERS && group->members[count - 1]->place == (uint32_t)count - 1;
 }
 
 static bool is_calm(const struct coordinator *c, const struct seat *seat)
@@ -125,14 +143,23 @@ static void begin(struct coordinator *c, struct live_group *live)
 {
     struct group_slot *slot = live->slot;
     size_t count = (size_t)slot->facts->members_count;
-    struct rest *rest = memory_new(sizeof *rest + count * sizeof *rest->members);
+    bool has_bearers = access_is_on(&c->access);
+    size_t each = sizeof(struct rest_member) + (has_bearers ? sizeof(struct principal *) : 0);
+    struct rest *rest = memory_new(sizeof *rest + count * each);
+    rest->has_bearers = has_bearers;
+    rest->count = (uint16_t)count;
     rest->slot = slot;
     rest->base_ms = c->now_ms - c->deadlines.shifted_ms;
     rest->changer = live->changer;
     rest->is_second_round = live->is_second_round;
     rest->members_changes = slot->facts->members_changes;
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
-        rest->members[seat_member(seat)->place] =
+        uint32_t place = seat_member(seat)->place;
+        if (has_bearers) {
+            bearers_of(rest)[place] = seat->bearer;
+            seat->bearer = NULL;
+        }
+        rest->members[place] =
             (struct rest_member){since(c->now_ms, seat->session.at_ms), seat->joined_s};
         seat->joined_from = 0; /* the member is not leaving, so the brake must not count it */
     }
@@ -149,7 +176,7 @@ static void rest_due(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct live_group *live = container_of(deadline, struct live_group, rest_due);
-    if (!is_stable(c, live)) {
+    if (!is_stable(live)) {
         return;
     }
     if (c->live.seated < LIMIT_SLICE_MEMBERS && may_rest(c, live)) {
@@ -163,7 +190,7 @@ static void rest_due(void *ctx, struct deadline *deadline)
  * each, and a client that wakes it again and again costs the node little. */
 void rest_consider(struct coordinator *c, struct live_group *live)
 {
-    if (!deadline_is_set(&live->rest_due) && is_stable(c, live)) {
+    if (!deadline_is_set(&live->rest_due) && is_stable(live)) {
         live->rest_due.fire = rest_due;
         deadline_set(&c->deadlines, &live->rest_due, c->now_ms + live->slot->facts->members_count);
     }
@@ -178,6 +205,9 @@ static void drop(struct coordinator *c, struct rest *rest)
     last->slot->rest = rest->slot->rest;
     rest->slot->rest = 0;
     deadline_clear(&c->deadlines, &rest->look);
+    for (int32_t i = 0; rest->has_bearers && i < rest->count; i++) {
+        principal_release(bearers_of(rest)[i]);
+    }
     free(rest);
 }
 
@@ -190,6 +220,7 @@ void rest_end(struct coordinator *c, struct live_group *live)
     for (int32_t i = 0; i < group->members_count; i++, seat = seat->next) {
         const struct rest_member *member = &rest->members[i];
         seat->is_unheard = false;
+        bearer_set(c, seat, rest->has_bearers ? bearers_of(rest)[i] : NULL);
         deadline_set(&c->deadlines, &seat->session, base_of(c, rest) + member->end_ms);
         if (member->joined_s != 0) {
             brake_note_join(c, seat, member_client_host(group->members[i]));

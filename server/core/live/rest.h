@@ -19,6 +19,10 @@ static inline bool rest_is_on(const struct group_slot *slot)
 void rest_consider(struct coordinator *c, struct live_group *live);
 /* The member of a group at rest is alive: its session starts anew. */
 void rest_touch(struct coordinator *c, const struct group_slot *slot, const struct member *member);
+/* Where a group at rest keeps the member's bearer (live/bearer.h); NULL: the rules are off. */
+struct principal **rest_bearer(const struct coordinator *c,
+                               const struct group_slot *slot,
+                               const struct member *member);
 /* live_of() has made the live group of a group at rest. Gives it all that the rest remembers. */
 void rest_end(struct coordinator *c, struct live_group *live);
 /* The node leads no more. */
