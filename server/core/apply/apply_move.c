@@ -104,9 +104,9 @@ static void take_offset(struct offset_value *value, const struct record_offset *
 static void put(const struct item *item, const struct offset_value *value)
 {
     struct group *group = state_edit_group(item->state, item->slot);
-    struct usage more = {0};
-    state_put_offset(item->state, group, item->topic, (int32_t)item->from->partition, value, &more);
-    state_count_usage(item->state, group->creator, more, 1);
+    struct offsets_pen pen = state_open_pen(group, item->topic);
+    state_put_offset(item->state, &pen, (int32_t)item->from->partition, value);
+    state_close_pen(item->state, &pen);
 }
 
 static void drop(const struct item *item)

@@ -75,11 +75,9 @@ static int64_t expiry_of(int64_t commit_ms, int64_t retention_ms)
 }
 
 static void put_row(struct state *state,
-                    struct group *group,
-                    uint64_t topic,
+                    struct offsets_pen *pen,
                     const struct record_offsets *record,
-                    const struct record_offset *from,
-                    struct usage *more)
+                    const struct record_offset *from)
 {
     int64_t epoch = from->leader_epoch;
     int64_t commit_ms = from->commit_ms == -1 ? state->totals.stamp_ms : from->commit_ms;
@@ -91,13 +89,12 @@ static void put_row(struct state *state,
         .version = state->totals.index,
         .metadata = from->metadata,
     };
-    struct offset_before old =
-        state_put_offset(state, group, topic, (int32_t)from->partition, &value, more);
+    struct offset_before old = state_put_offset(state, pen, (int32_t)from->partition, &value);
     if (old.was_there && state->events.offset_replaced != NULL) {
         struct overwrite overwrite = {
-            .group = group,
+            .group = pen->group,
             .member = record->member,
-            .topic = topic,
+            .topic = pen->topic,
             .partition = (int32_t)from->partition,
             .old_offset = old.offset,
             .new_offset = from->offset,
@@ -119,7 +116,7 @@ static void put_topic(struct state *state,
     }
     uint64_t partitions = (uint64_t)topic->partitions_count;
     struct group *group = state_edit_group(state, slot);
-    struct usage more = {0};
+    struct offsets_pen pen = state_open_pen(group, topic->id);
     uint32_t count = (uint32_t)offsets->offsets_count;
     offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
@@ -135,10 +132,10 @@ static void put_topic(struct state *state,
             apply_shard_read(state, slot, topic->id, partition, before, from->offset);
             topic = state_topic_by_id(state, offsets->topic); /* that may have replaced it */
         }
-        put_row(state, group, topic->id, record, from, &more);
+        put_row(state, &pen, record, from);
         topic = raise_high(state, topic, partition, from->offset);
     }
-    state_count_usage(state, group->creator, more, 1);
+    state_close_pen(state, &pen);
 }
 
 void apply_put_offsets(struct state *state,

@@ -1,12 +1,4 @@
-/* What offset_row.stamp and offset_row.rest hold. Most rows have neither metadata, a time of expiry
- * nor another keeper than Roster, and their numbers are of the usual size. Such a row is plain:
- * [stamp] is the time of the commit, and [rest] has, from its highest bit down, the version, the
- * leader epoch + 1, and a set bit. In all other rows [rest] is the address of a struct annex, which
- * is even. */
-#include "server/core/facts/state_internal.h"
-#include "server/core/store/hash.h"
-
-enum { EPOCH_BITS = 16, EPOCH_MASK = (1 << EPOCH_BITS) - 1, VERSION_SHIFT = EPOCH_BITS + 1 };
+#include "server/core/facts/offset_row.h"
 
 /* It never changes, so versions of a group share it. */
 struct annex {
@@ -24,13 +16,13 @@ _Static_assert(sizeof(struct offset_row) == 32, "partition and stamp share a wor
 
 static struct annex *annex_of(const struct offset_row *row)
 {
-    return (row->rest & 1) != 0 ? NULL : (struct annex *)(uintptr_t)row->rest;
+    return offset_row_is_plain(row) ? NULL : (struct annex *)(uintptr_t)row->rest;
 }
 
 int32_t offset_row_leader_epoch(const struct offset_row *row)
 {
     const struct annex *annex = annex_of(row);
-    return annex == NULL ? (int32_t)(row->rest >> 1 & EPOCH_MASK) - 1 : annex->leader_epoch;
+    return annex == NULL ? (int32_t)(row->rest >> 1 & OFFSET_EPOCH_MASK) - 1 : annex->leader_epoch;
 }
 
 int64_t offset_row_commit_ms(const struct offset_row *row)
@@ -66,15 +58,7 @@ uint64_t offset_row_series(const struct offset_row *row)
 uint64_t offset_row_version(const struct offset_row *row)
 {
     const struct annex *annex = annex_of(row);
-    return annex == NULL ? row->rest >> VERSION_SHIFT : annex->version;
-}
-
-static bool is_plain(const struct offset_value *value)
-{
-    return value->metadata.len == 0 && value->expire_ms == -1 && value->keeper == KEEPER_ROSTER &&
-           value->version >> (64 - VERSION_SHIFT) == 0 &&
-           (uint64_t)value->commit_ms >> OFFSET_STAMP_BITS == 0 &&
-           (uint32_t)value->leader_epoch + 1 <= EPOCH_MASK;
+    return annex == NULL ? row->rest >> OFFSET_VERSION_SHIFT : annex->version;
 }
 
 static struct annex *annex_new(const struct editions *editions, const struct offset_value *value)
@@ -100,11 +84,10 @@ void offset_row_set(const struct editions *editions,
                     struct offset_row *row,
                     const struct offset_value *value)
 {
-    row->offset = value->offset;
-    if (is_plain(value)) {
-        row->stamp = (uint64_t)value->commit_ms & ((UINT64_C(1) << OFFSET_STAMP_BITS) - 1);
-        row->rest = value->version << VERSION_SHIFT | (uint64_t)(value->leader_epoch + 1) << 1 | 1;
+    if (offset_row_fits_plainly(value)) {
+        offset_row_set_plainly(row, value);
     } else {
+        row->offset = value->offset;
         row->rest = (uintptr_t)annex_new(editions, value);
     }
 }
@@ -120,17 +103,12 @@ void offset_row_drop(struct editions *editions, const struct offset_row *row)
 uint64_t offset_row_hash(uint64_t group, const struct offset_row *row)
 {
     uint64_t partition = (uint32_t)row->partition;
-    uint64_t hash = hash_begin(1);
-    hash = hash_word(hash, group);
-    hash = hash_word(hash, row->topic);
+    uint64_t hash = offset_row_hash_head(group, row->topic);
     hash = hash_word(hash, partition << 32 | (uint32_t)offset_row_leader_epoch(row));
     hash = hash_word(hash, (uint64_t)row->offset);
     hash = hash_word(hash, (uint64_t)offset_row_commit_ms(row));
     hash = hash_word(hash, (uint64_t)offset_row_expire_ms(row));
     hash = hash_word(hash, offset_row_version(row));
-    /* hash_span() makes the same of empty metadata. */
-    return annex_of(row) == NULL
-               ? hash_end(hash_word(hash, 0))
-               : hash_end(hash_span(hash + offset_row_keeper(row) + (offset_row_series(row) << 2),
-                                    offset_row_metadata(row)));
+    hash += offset_row_keeper(row) + (offset_row_series(row) << 2);
+    return hash_end(hash_span(hash, offset_row_metadata(row)));
 }

@@ -70,15 +70,17 @@ static void add_page(const struct editions *editions, struct offsets *offsets)
     many->pages[count]->made = editions->current;
 }
 
-struct offset_row *offsets_put(struct editions *editions,
+struct offset_row *offsets_edit(struct editions *editions, struct offsets *offsets, uint32_t row)
+{
+    return edit_row(editions, offsets, row);
+}
+
+struct offset_row *offsets_add(struct editions *editions,
                                struct offsets *offsets,
                                uint64_t topic,
                                int32_t partition)
 {
-    uint32_t at = offsets_number_of(offsets, topic, partition);
-    if (at < offsets->count) {
-        return edit_row(editions, offsets, at);
-    }
+    uint32_t at = offsets->count;
     if (begins_page(at)) {
         add_page(editions, offsets);
     }

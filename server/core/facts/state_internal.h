@@ -5,6 +5,7 @@
 
 #include "rpc/arena.h"
 #include "server/core/facts/acls.h"
+#include "server/core/facts/offset_row.h"
 #include "server/core/facts/quotas.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
@@ -71,8 +72,10 @@ struct state {
 
 /* Makes room for [count] rows in all. */
 void offsets_reserve(struct offsets *offsets, uint32_t count);
-/* Returns the row of the partition. A new row is zeroed. */
-struct offset_row *offsets_put(struct editions *editions,
+/* Returns the row with this number, which the caller may then change. */
+struct offset_row *offsets_edit(struct editions *editions, struct offsets *offsets, uint32_t row);
+/* Returns a zeroed row for a partition that has none. */
+struct offset_row *offsets_add(struct editions *editions,
                                struct offsets *offsets,
                                uint64_t topic,
                                int32_t partition);
@@ -89,28 +92,6 @@ uint32_t offsets_drop(struct editions *editions,
                       uint32_t made,
                       uint32_t most);
 
-/* ---- offset_row.c ---- */
-
-/* All that a row says of its partition; offsets.h explains the fields. */
-struct offset_value {
-    int32_t leader_epoch;
-    enum offset_keeper keeper;
-    int64_t offset;
-    int64_t commit_ms;
-    int64_t expire_ms;
-    uint64_t series;
-    uint64_t version;
-    struct span metadata;
-};
-
-/* Fills a row that is new or was dropped. */
-void offset_row_set(const struct editions *editions,
-                    struct offset_row *row,
-                    const struct offset_value *value);
-/* Drops what the row has outside its table. */
-void offset_row_drop(struct editions *editions, const struct offset_row *row);
-uint64_t offset_row_hash(uint64_t group, const struct offset_row *row);
-
 /* ---- state_offsets.c: the caller edits a version of its own (state_edit_group()) ---- */
 
 struct offset_before {
@@ -119,14 +100,27 @@ struct offset_before {
     int64_t commit_ms;
 };
 
-/* Adds an offset, or replaces it, and returns what the partition had before. Adds the change in
- * number and weight to [more], which the caller gives to state_count_usage(). */
+/* Writes offsets of one group and topic. The totals count them when the pen is closed. */
+struct offsets_pen {
+    struct group *group;
+    uint64_t topic;
+    uint64_t head; /* offset_row_hash_head() */
+    uint32_t next; /* clients commit in the same order each time, so this row is tried first */
+    struct usage more;
+};
+
+struct offsets_pen state_open_pen(struct group *group, uint64_t topic);
+/* Adds an offset, or replaces it, and returns what the partition had before. */
 struct offset_before state_put_offset(struct state *state,
-                                      struct group *group,
-                                      uint64_t topic,
+                                      struct offsets_pen *pen,
                                       int32_t partition,
-                                      const struct offset_value *value,
-                                      struct usage *more);
+                                      const struct offset_value *value);
+/* Adds the offset of a partition that has none. */
+void state_add_offset(struct state *state,
+                      struct offsets_pen *pen,
+                      int32_t partition,
+                      const struct offset_value *value);
+void state_close_pen(struct state *state, const struct offsets_pen *pen);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
 /* Removes all offsets of a group that is about to be dropped, however many, in a moment. Their
  * memory is left to state_sweep_offsets(), which frees up to [most] rows. */

@@ -25,48 +25,94 @@ struct offsets_sums state_sum_offsets(const struct group *group)
 
 /* Adds a row to the hashes, or takes it away ([sign] -1). Returns the change in weight. */
 static inline int64_t count_row(struct state *state,
-                                struct group *group,
+                                const struct offsets_pen *pen,
                                 const struct offset_row *row,
                                 int sign)
 {
-    uint64_t hash = (uint64_t)(int64_t)sign * offset_row_hash(group->id, row);
-    int64_t weight = sign * weight_of_row(row);
+    bool is_plain = offset_row_is_plain(row);
+    uint64_t hash =
+        is_plain ? offset_row_hash_plainly(pen->head, row) : offset_row_hash(pen->group->id, row);
+    int64_t weight = sign * (is_plain ? weight_of_offset(SPAN_EMPTY) : weight_of_row(row));
+    struct offsets_many *many = pen->group->offsets.many;
+    hash *= (uint64_t)(int64_t)sign;
     state->rows_hash += hash;
-    if (group->offsets.many != NULL) {
-        group->offsets.many->sums.hash += hash;
-        group->offsets.many->sums.weight += weight;
+    if (many != NULL) {
+        many->sums.hash += hash;
+        many->sums.weight += weight;
     }
     return weight;
 }
 
-struct offset_before state_put_offset(struct state *state,
-                                      struct group *group,
-                                      uint64_t topic,
-                                      int32_t partition,
-                                      const struct offset_value *value,
-                                      struct usage *more)
+struct offsets_pen state_open_pen(struct group *group, uint64_t topic)
 {
-    struct offsets before = group->offsets;
-    struct offset_row *row = offsets_put(&state->editions, &group->offsets, topic, partition);
-    struct offset_before old = {0};
-    if (group->offsets.count == before.count) {
-        old = (struct offset_before){true, row->offset, offset_row_commit_ms(row)};
-        more->stored_weight += count_row(state, group, row, -1);
-        offset_row_drop(&state->editions, row);
+    return (struct offsets_pen){
+        .group = group, .topic = topic, .head = offset_row_hash_head(group->id, topic)};
+}
+
+void state_close_pen(struct state *state, const struct offsets_pen *pen)
+{
+    state_count_usage(state, pen->group->creator, pen->more, 1);
+}
+
+static inline void fill_row(struct state *state,
+                            struct offsets_pen *pen,
+                            struct offset_row *row,
+                            const struct offset_value *value)
+{
+    if (offset_row_fits_plainly(value)) {
+        offset_row_set_plainly(row, value);
     } else {
-        more->offsets++;
+        offset_row_set(&state->editions, row, value);
     }
-    offset_row_set(&state->editions, row, value);
-    more->stored_weight += count_row(state, group, row, 1);
-    if (group->offsets.many != before.many) {
-        group->offsets.many->sums = state_sum_offsets(group);
+    pen->more.stored_weight += count_row(state, pen, row, 1);
+}
+
+void state_add_offset(struct state *state,
+                      struct offsets_pen *pen,
+                      int32_t partition,
+                      const struct offset_value *value)
+{
+    struct offsets *offsets = &pen->group->offsets;
+    const struct offsets_many *many = offsets->many;
+    fill_row(state, pen, offsets_add(&state->editions, offsets, pen->topic, partition), value);
+    pen->more.offsets++;
+    if (offsets->many != many) {
+        offsets->many->sums = state_sum_offsets(pen->group);
     }
+}
+
+struct offset_before state_put_offset(struct state *state,
+                                      struct offsets_pen *pen,
+                                      int32_t partition,
+                                      const struct offset_value *value)
+{
+    struct offsets *offsets = &pen->group->offsets;
+    uint32_t at = pen->next;
+    if (at >= offsets->count || at >= OFFSETS_FIRST_ROWS ||
+        !offsets_is_row(&offsets->rows[at], pen->topic, partition)) {
+        at = offsets_number_of(offsets, pen->topic, partition);
+    }
+    if (at == offsets->count) {
+        state_add_offset(state, pen, partition, value);
+        return (struct offset_before){.was_there = false};
+    }
+    pen->next = at + 1;
+    struct offset_row *row =
+        at < OFFSETS_FIRST_ROWS ? &offsets->rows[at] : offsets_edit(&state->editions, offsets, at);
+    struct offset_before old = {true, row->offset, (int64_t)row->stamp};
+    pen->more.stored_weight += count_row(state, pen, row, -1);
+    if (!offset_row_is_plain(row)) {
+        old.commit_ms = offset_row_commit_ms(row);
+        offset_row_drop(&state->editions, row);
+    }
+    fill_row(state, pen, row, value);
     return old;
 }
 
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row)
 {
-    struct usage less = {.offsets = 1, .stored_weight = -count_row(state, group, row, -1)};
+    struct offsets_pen pen = state_open_pen(group, row->topic);
+    struct usage less = {.offsets = 1, .stored_weight = -count_row(state, &pen, row, -1)};
     state_count_usage(state, group->creator, less, -1);
     offset_row_drop(&state->editions, row);
     offsets_remove(&state->editions, &group->offsets, row);

@@ -161,18 +161,9 @@ bool restore_rebalance(struct restoring *r, const void *body)
 }
 
 static bool restore_offset(struct restoring *r,
-                           uint64_t topic,
-                           const struct snapshot_offset *from,
-                           struct usage *more)
+                           struct offsets_pen *pen,
+                           const struct snapshot_offset *from)
 {
-    struct group *group = r->group;
-    if (group->offsets.count > 0) {
-        const struct offset_row *last = offsets_at(&group->offsets, group->offsets.count - 1);
-        if (topic < last->topic ||
-            (topic == last->topic && from->partition <= (uint64_t)last->partition)) {
-            return false;
-        }
-    }
     if (from->partition >= LIMIT_PARTITIONS || from->leader_epoch < -1 ||
         from->leader_epoch > INT32_MAX || from->expire_ms < -1 || from->keeper > KEEPER_KAFKA) {
         return false;
@@ -187,23 +178,42 @@ static bool restore_offset(struct restoring *r,
         .keeper = (enum offset_keeper)from->keeper,
         .series = from->series,
     };
-    state_put_offset(r->state, group, topic, (int32_t)from->partition, &value, more);
+    state_add_offset(r->state, pen, (int32_t)from->partition, &value);
+    return true;
+}
+
+/* Whether all offsets of the group ascend, so that no partition gets two rows. */
+static bool is_ascending(const struct offsets *offsets, const struct snapshot_offsets *row)
+{
+    if (offsets->count > 0 && row->offsets_count > 0) {
+        const struct offset_row *last = offsets_at(offsets, offsets->count - 1);
+        if (row->topic < last->topic ||
+            (row->topic == last->topic && row->offsets[0].partition <= (uint64_t)last->partition)) {
+            return false;
+        }
+    }
+    for (int32_t i = 1; i < row->offsets_count; i++) {
+        if (row->offsets[i].partition <= row->offsets[i - 1].partition) {
+            return false;
+        }
+    }
     return true;
 }
 
 bool restore_offsets(struct restoring *r, const void *body)
 {
     const struct snapshot_offsets *row = body;
-    if (row->topic == 0 || row->topic >= r->state->next_id) {
+    if (row->topic == 0 || row->topic >= r->state->next_id ||
+        !is_ascending(&r->group->offsets, row)) {
         return false;
     }
     offsets_reserve(&r->group->offsets, r->group->offsets.count + (uint32_t)row->offsets_count);
-    struct usage more = {0};
+    struct offsets_pen pen = state_open_pen(r->group, row->topic);
     for (int32_t i = 0; i < row->offsets_count; i++) {
-        if (!restore_offset(r, row->topic, &row->offsets[i], &more)) {
+        if (!restore_offset(r, &pen, &row->offsets[i])) {
             return false;
         }
     }
-    state_count_usage(r->state, r->group->creator, more, 1);
+    state_close_pen(r->state, &pen);
     return true;
 }

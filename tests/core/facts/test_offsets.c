@@ -16,19 +16,26 @@ static void close_offsets(struct offsets *offsets)
     offsets_drop(&editions, offsets, editions.current, UINT32_MAX);
 }
 
+static struct offset_row *put(struct offsets *offsets, uint64_t topic, int32_t partition)
+{
+    uint32_t at = offsets_number_of(offsets, topic, partition);
+    return at < offsets->count ? offsets_edit(&editions, offsets, at)
+                               : offsets_add(&editions, offsets, topic, partition);
+}
+
 Test(offsets, keeps_rows_by_topic_and_partition)
 {
     enum { TOPICS = 3, PARTITIONS = 300 };
     struct offsets offsets = {0};
     for (int32_t p = 0; p < PARTITIONS; p++) {
         for (uint64_t t = 1; t <= TOPICS; t++) {
-            struct offset_row *row = offsets_put(&editions, &offsets, t, p);
+            struct offset_row *row = put(&offsets, t, p);
             cr_assert_eq(row->offset, 0, "a new row");
             row->offset = (int64_t)t * 1000 + p;
         }
     }
     cr_assert_eq(offsets.count, TOPICS * PARTITIONS);
-    cr_assert_eq(offsets_put(&editions, &offsets, 2, 77)->offset, 2077, "the same row");
+    cr_assert_eq(put(&offsets, 2, 77)->offset, 2077, "the same row");
     cr_assert_eq(offsets.count, TOPICS * PARTITIONS);
     /* Every second offset is deleted, and the others stay. */
     for (int32_t p = 0; p < PARTITIONS; p += 2) {
@@ -50,7 +57,7 @@ Test(offsets, is_empty_again_after_the_last_row)
 {
     struct offsets offsets = {0};
     for (int32_t p = 0; p < 100; p++) {
-        offsets_put(&editions, &offsets, 1, p);
+        put(&offsets, 1, p);
     }
     for (int32_t p = 0; p < 100; p++) {
         offsets_remove(&editions, &offsets, offsets_find(&offsets, 1, p));
@@ -67,7 +74,7 @@ Test(offsets, sorts_by_topic_then_partition)
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     for (int32_t i = 0; i < 64; i++) {
-        offsets_put(&editions, &offsets, (uint64_t)(i * 37 % 8 + 1), i * 11 % 64);
+        put(&offsets, (uint64_t)(i * 37 % 8 + 1), i * 11 % 64);
     }
     const struct offset_row **sorted = offsets_sorted(&offsets, &arena);
     for (uint32_t i = 1; i < offsets.count; i++) {
@@ -91,14 +98,14 @@ Test(offsets, takes_at_most_50_bytes_a_row)
 {
     struct offsets offsets = {0};
     for (int32_t p = 0; p < 1000000; p++) {
-        offsets_put(&editions, &offsets, 1, p);
+        put(&offsets, 1, p);
     }
     double bytes = (double)offsets.count * sizeof *offsets.rows +
                    (double)offsets.many->index->cap * sizeof(uint32_t);
     cr_assert_leq(bytes / offsets.count, 50.0);
     close_offsets(&offsets);
     for (int32_t p = 0; p < 10; p++) {
-        offsets_put(&editions, &offsets, 1, p);
+        put(&offsets, 1, p);
     }
     bytes = (double)offsets.cap * sizeof *offsets.rows;
     cr_assert_leq(bytes / offsets.count, 50.0, "small tables, too");
@@ -110,15 +117,15 @@ Test(offsets, a_new_version_copies_only_the_pages_that_change)
     enum { ROWS = OFFSETS_FIRST_ROWS + 10 * OFFSETS_PAGE_ROWS + 1 };
     struct offsets old = {0};
     for (int32_t p = 0; p < ROWS; p++) {
-        offsets_put(&editions, &old, 1, p)->offset = p;
+        put(&old, 1, p)->offset = p;
     }
     editions_freeze(&editions);
     struct offsets copy = offsets_renew(&editions, &old, 0);
-    offsets_put(&editions, &copy, 1, 3)->offset = 99;
-    offsets_put(&editions, &copy, 1, OFFSETS_FIRST_ROWS)->offset = 99;
+    put(&copy, 1, 3)->offset = 99;
+    put(&copy, 1, OFFSETS_FIRST_ROWS)->offset = 99;
     offsets_remove(&editions, &copy, offsets_find(&copy, 1, 4));
     offsets_remove(&editions, &copy, offsets_find(&copy, 1, ROWS - 100));
-    offsets_put(&editions, &copy, 2, 0);
+    put(&copy, 2, 0);
     cr_assert_null(offsets_find(&copy, 1, 4));
     cr_assert_eq(offsets_find(&copy, 1, ROWS - 1)->offset, ROWS - 1);
     for (int i = 0; i < 10; i++) {
@@ -143,7 +150,7 @@ Test(offsets, rows_come_and_go_while_a_larger_index_is_built)
         cr_assert_eq(row != NULL, has[p]);
         has[p] = step % 4 != 0;
         if (has[p]) {
-            offsets_put(&editions, &offsets, 1, p);
+            put(&offsets, 1, p);
         } else if (row != NULL) {
             removed_meanwhile += offsets.many != NULL && offsets.many->index->larger != NULL;
             offsets_remove(&editions, &offsets, row);
@@ -170,6 +177,9 @@ Test(offsets, a_row_keeps_numbers_of_any_size)
                       offset_row_leader_epoch(&row) == value.leader_epoch &&
                       offset_row_commit_ms(&row) == value.commit_ms,
                   "%d", i);
+        uint64_t head = offset_row_hash_head(7, row.topic);
+        cr_assert(!offset_row_is_plain(&row) ||
+                  offset_row_hash_plainly(head, &row) == offset_row_hash(7, &row));
         offset_row_drop(&editions, &row);
     }
 }
@@ -180,11 +190,11 @@ Test(offsets, a_deleted_group_is_freed_by_and_by)
     struct group *group = group_new(&state->editions, 1, SPAN_LITERAL("g"));
     struct group_slot *slot = state_add_group(state, group);
     struct offset_value value = {.expire_ms = -1, .metadata = SPAN_LITERAL("text")};
-    struct usage more = {0};
+    struct offsets_pen pen = state_open_pen(group, 2);
     for (int32_t p = 0; p < 5000; p++) {
-        state_put_offset(state, group, 2, p % 3000, &value, &more);
+        state_put_offset(state, &pen, p % 3000, &value);
     }
-    state_count_usage(state, 0, more, 1);
+    state_close_pen(state, &pen);
     state_remove_group(state, slot);
     state_check(state);
     for (uint64_t index = 1; index <= 12; index++) {
