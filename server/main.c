@@ -1,6 +1,5 @@
 /* rosterd: reads the configuration, then runs a node until it is told to end. */
 #include <errno.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -20,6 +19,7 @@
 #include "server/service/throwaway.h"
 #include "server/system/audit_log.h"
 #include "server/system/entropy.h"
+#include "server/system/heap.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
 #include "server/workers/workers.h"
@@ -29,8 +29,6 @@ enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
 
 /* The log's files, snapshots, jobs and name lookups share libuv's thread pool. */
 enum { THREADS_MIN = 8 };
-/* Blocks of this size get a mapping of their own. Large arenas consist of such (rpc/arena.c). */
-enum { MAPPED_BYTES = 2 << 20 };
 
 static void size_thread_pool(void)
 {
@@ -40,17 +38,6 @@ static void size_thread_pool(void)
         snprintf(size, sizeof size, "%d", THREADS_MIN);
         setenv("UV_THREADPOOL_SIZE", size, 1);
     }
-}
-
-/* The kernel grows a block that has a mapping of its own without copying it. Left alone, glibc
- * would soon keep blocks of up to 32 MB in its heap, where realloc() copies them within one turn.
- *
- * The heap of smaller blocks never shrinks. glibc would give its whole free top back within one
- * free(), however large that is, and the next large call would wait for fresh pages. */
-static void map_large_memory(void)
-{
-    mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    mallopt(M_TRIM_THRESHOLD, -1);
 }
 
 static void draw_secret_of_tables(void)
@@ -151,6 +138,7 @@ static int run(struct config *config, struct throwaway *throwaway)
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
+    heap_begin_start();
     if (!open_audit_log(config, message, sizeof message) ||
         !tokens_try(config->http_tokens_file, message, sizeof message) ||
         !restore_make_way(config, message, sizeof message) ||
@@ -164,6 +152,7 @@ static int run(struct config *config, struct throwaway *throwaway)
         /* Parts of the node may run already. Nothing needs to be closed in order. */
         _exit(EXIT_FAILURE);
     }
+    heap_end_start();
     workers_open(&workers, &server);
     if (throwaway != NULL) {
         workers.is_throwaway = true;
@@ -198,7 +187,7 @@ int main(int argc, char **argv)
     static struct throwaway throwaway;
     struct buf errors = BUF_EMPTY;
     size_thread_pool();
-    map_large_memory();
+    heap_init();
     log_detect_journal();
     draw_secret_of_tables();
     ensure_set_hook(on_broken_invariant);

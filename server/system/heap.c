@@ -1,0 +1,47 @@
+#include "server/system/heap.h"
+
+#include <malloc.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum {
+    MAPPED_BYTES = 2 << 20,
+    TOP_PAD_BYTES = 128 << 10, /* glibc's default */
+    /* A node with a small state touches no huge page, since these begin behind that many bytes. */
+    SMALL_BYTES = 2 << 20,
+    START_BYTES = 96 << 20 /* only what a start touches of this becomes memory */
+};
+
+static uintptr_t huge_from;
+
+void heap_init(void)
+{
+    mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
+    mallopt(M_TRIM_THRESHOLD, -1);
+}
+
+static void advise(int advice)
+{
+    uintptr_t end = (uintptr_t)sbrk(0);
+    if (end > huge_from) {
+        madvise((void *)huge_from, end - huge_from, advice);
+    }
+}
+
+void heap_begin_start(void)
+{
+    huge_from = ((uintptr_t)sbrk(0) / SMALL_BYTES + 2) * SMALL_BYTES;
+    mallopt(M_TOP_PAD, START_BYTES);
+    void *volatile block = malloc(MAPPED_BYTES / 2); /* the heap grows for it, and by the pad */
+    mallopt(M_TOP_PAD, TOP_PAD_BYTES);
+    free(block);
+    advise(MADV_HUGEPAGE);
+}
+
+void heap_end_start(void)
+{
+    advise(MADV_NOHUGEPAGE);
+    malloc_trim(0);
+}

@@ -1,0 +1,20 @@
+/* How the process uses glibc's heap. With another allocator these functions do nothing. */
+#ifndef SERVER_HEAP_H
+#define SERVER_HEAP_H
+
+/* Blocks of 2 MiB get a mapping of their own, which the kernel grows without copying it. Left
+ * alone, glibc would soon keep blocks of up to 32 MB in its heap, where realloc() copies them
+ * within one turn. Large arenas consist of such blocks (rpc/arena.c).
+ *
+ * The heap of smaller blocks never shrinks. glibc would give its whole free top back within one
+ * free(), however large that is, and the next large call would wait for fresh pages. */
+void heap_init(void);
+
+/* Between these two calls the heap grows in huge pages, if the kernel has them. A start builds the
+ * whole state at once, and would spend a fifth of its time on faults of small pages. A running node
+ * must not ask for huge ones, since the kernel may keep it waiting while it makes one. The second
+ * call gives back all that is free. */
+void heap_begin_start(void);
+void heap_end_start(void);
+
+#endif
