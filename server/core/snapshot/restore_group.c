@@ -2,6 +2,7 @@
 #include "server/core/limits.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/restore.h"
+#include "server/core/store/key.h"
 
 bool restore_has_new_id(struct restoring *r, uint64_t id)
 {
@@ -52,10 +53,10 @@ bool restore_group(struct restoring *r, const void *body)
 {
     const struct snapshot_group *row = body;
     struct state *state = r->state;
-    if (!restore_has_new_id(r, row->id) || row->generation < 0 || row->move_stage > MOVE_TAKEN ||
-        state_group(state, row->name) != NULL) {
+    if (!restore_has_new_id(r, row->id) || row->generation < 0 || row->move_stage > MOVE_TAKEN) {
         return false;
     }
+    table_expect_one(&state->groups_by_name, key_hash(row->name)); /* it is searched below */
     struct group *group = group_new(&state->editions, row->id, row->name);
     group->creator = row->creator;
     group->version = row->version;
@@ -79,6 +80,10 @@ bool restore_group(struct restoring *r, const void *body)
                               });
     }
     bool is_sound = restore_shards(state, group, row);
+    if (state_group(state, row->name) != NULL) {
+        group_drop(&state->editions, group);
+        return false;
+    }
     state_add_group(state, group);
     r->group = group;
     return is_sound;
