@@ -7,18 +7,8 @@
 struct member_facts member_facts_of(const struct member *member)
 {
     return (struct member_facts){
-        .id = member->id,
-        .member_id = member->member_id,
-        .instance_id = member_instance_id(member),
-        .client_id = member_client_id(member),
-        .client_host = member_client_host(member),
-        .session_timeout_ms = member->session_timeout_ms,
-        .rebalance_timeout_ms = member->rebalance_timeout_ms,
-        .joined_without_id = member->joined_without_id,
-        .late_ms = member->late_ms,
+        MEMBER_FIELDS_OF(member),
         .protocols = member->protocols->at,
-        .protocols_count = member->protocols->count,
-        .place = member->place,
         .assignment = member_assignment(member),
         .consumer = member->consumer,
     };

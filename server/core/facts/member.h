@@ -97,6 +97,15 @@ struct member_facts {
     const struct consumer_member *consumer;
 };
 
+/* Initializes the fields that struct member_facts has in common with a snapshot's row. */
+#define MEMBER_FIELDS_OF(member)                                                                   \
+    .id = (member)->id, .place = (member)->place, .member_id = (member)->member_id,                \
+    .instance_id = member_instance_id(member), .client_id = member_client_id(member),              \
+    .client_host = member_client_host(member), .session_timeout_ms = (member)->session_timeout_ms, \
+    .rebalance_timeout_ms = (member)->rebalance_timeout_ms,                                        \
+    .joined_without_id = (member)->joined_without_id, .late_ms = (member)->late_ms,                \
+    .protocols_count = (member)->protocols->count
+
 /* The result borrows from the member. */
 struct member_facts member_facts_of(const struct member *member);
 

@@ -130,18 +130,8 @@ static void put_topic(struct encoding *e, const struct topic *topic)
 static void put_member(struct encoding *e, const struct group *group, const struct member *member)
 {
     struct snapshot_member row = {
-        .id = member->id,
-        .place = member->place,
-        .member_id = member->member_id,
-        .instance_id = member_instance_id(member),
-        .client_id = member_client_id(member),
-        .client_host = member_client_host(member),
-        .session_timeout_ms = member->session_timeout_ms,
-        .rebalance_timeout_ms = member->rebalance_timeout_ms,
-        .joined_without_id = member->joined_without_id,
-        .late_ms = member->late_ms,
+        MEMBER_FIELDS_OF(member),
         .protocols = (struct record_member_protocol *)(uintptr_t)member->protocols->at,
-        .protocols_count = member->protocols->count,
         .assignment = group->has_assignment ? member_assignment(member) : SPAN_NULL,
     };
     put(e, SNAPSHOT_MEMBER, &row);
