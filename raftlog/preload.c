@@ -27,7 +27,7 @@ static void wait_for_thread(struct preload *preload)
 
 /* A snapshot that is too large for raft_files_read() is left to the library, so that it is not in
  * memory twice. */
-static void unpack(void *ctx)
+static void unpack_ahead(void *ctx)
 {
     struct raftlog *log = ctx;
     struct fsm_unpacked *snapshot = &log->preload.snapshot;
@@ -44,7 +44,7 @@ void raftlog_preload_begin(struct raftlog *log)
     struct raft_files files;
     if (raft_files_list(log->data.raft_dir, &files) == 0 && files.snapshot_index > 0) {
         memcpy(log->preload.name, files.snapshot, sizeof files.snapshot);
-        run_beside(log, unpack);
+        run_beside(log, unpack_ahead);
     }
     raft_files_close(&files);
 }
@@ -62,7 +62,7 @@ static bool is_complete(const struct raftlog *log)
 
 /* ---- The log ---- */
 
-static void load(void *ctx)
+static void load_ahead(void *ctx)
 {
     struct raftlog *log = ctx;
     struct preload_log *to = &log->preload.log;
@@ -82,7 +82,7 @@ static int hand_over(struct raft_io *io,
     struct raftlog *log = (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
     const struct preload_log *from = &log->preload.log;
     if (!log->preload.has_log) {
-        load(log); /* the second attempt of a start */
+        load_ahead(log); /* the second attempt of a start */
     }
     log->preload.has_log = false;
     /* Else the log would be applied from its first entry to a state that is not empty. */
@@ -104,7 +104,7 @@ void raftlog_preload_finish(struct raftlog *log)
         preload->load = log->io.load;
         log->io.load = hand_over;
         preload->has_log = true;
-        run_beside(log, load);
+        run_beside(log, load_ahead);
         fsm_restore_ahead(&log->fsm, &preload->snapshot);
     }
     raftlog_preload_close(log);
