@@ -208,6 +208,7 @@ struct board *board_use(struct boards *all, struct span group)
         *board = (struct board){.all = all, .group = span_of(board + 1, group.len)};
         memcpy(board + 1, group.data, group.len);
         TAILQ_INIT(&board->waiting);
+        STAILQ_INIT(&board->queued);
         table_put(&all->by_group, key_hash(group), board);
         begin_anew(board);
     } else if (board->users == 0) {

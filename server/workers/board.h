@@ -33,6 +33,8 @@ struct board {
     int64_t newer_count;    /* of the changes behind these */
 
     struct watchers waiting;
+    STAILQ_HEAD(, listing) queued; /* its listings that have no chore yet, ... */
+    STAILQ_ENTRY(board) turn_link; /* ... for which it is in listings.turns */
     int64_t users;
     int64_t idle_since_ms;
     TAILQ_ENTRY(board) link;

@@ -15,6 +15,8 @@ enum {
      * A watcher that is further behind gets the whole list. */
     WORKERS_CHANGES = 10000,
     WORKERS_CHANGES_BYTES = 32 << 20,
+    /* Lists of owners that are written at once. For further ones the groups take turns. */
+    WORKERS_LISTINGS = 8,
     /* After the deletion of a topic, a node looks through so many topics of a group. The watchers
      * of a group that has more get the whole list, whichever topic it was. */
     WORKERS_SEARCHED_TOPICS = 200,

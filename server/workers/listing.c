@@ -12,6 +12,7 @@
 #include "server/http/writer.h"
 #include "server/server.h"
 #include "server/system/disposal.h"
+#include "server/workers/limits.h"
 #include "server/workers/owner.h"
 
 enum { LINE_STEPS = 16, ATTEMPTS = 5, KEPT = 64 };
@@ -207,6 +208,24 @@ static void keep_only(struct listings *all, size_t count)
     }
 }
 
+static void worked(void *data, bool is_whole);
+
+static void begin_chores(struct listings *all)
+{
+    static const struct chore_kind making = {work, charge, worked};
+    for (; all->chores_count < WORKERS_LISTINGS && !STAILQ_EMPTY(&all->turns);
+         all->chores_count++) {
+        struct board *board = STAILQ_FIRST(&all->turns);
+        struct listing *listing = STAILQ_FIRST(&board->queued);
+        STAILQ_REMOVE_HEAD(&all->turns, turn_link);
+        STAILQ_REMOVE_HEAD(&board->queued, link);
+        if (!STAILQ_EMPTY(&board->queued)) {
+            STAILQ_INSERT_TAIL(&all->turns, board, turn_link);
+        }
+        slicer_add(&all->port->server->dispatch.slicer, &making, listing);
+    }
+}
+
 /* The list of those that are kept takes over the chore's use. */
 static void worked(void *data, bool is_whole)
 {
@@ -222,11 +241,12 @@ static void worked(void *data, bool is_whole)
     keep_only(all, KEPT - 1);
     STAILQ_INSERT_TAIL(&all->kept, listing, link);
     all->kept_count++;
+    all->chores_count--;
+    begin_chores(all);
 }
 
 struct listing *listing_use(struct listings *all, struct board *board, uint64_t since)
 {
-    static const struct chore_kind making = {work, charge, worked};
     struct listing wanted = {.all = all, .board = board, .since = since < board->floor ? 0 : since};
     struct listing *listing = table_find(&all->offered, hash_of(&wanted), is_like, &wanted);
     if (listing != NULL &&
@@ -247,7 +267,11 @@ struct listing *listing_use(struct listings *all, struct board *board, uint64_t 
     TAILQ_INIT(&listing->waiting);
     STAILQ_INIT(&listing->lines);
     table_put(&all->offered, hash_of(listing), listing);
-    slicer_add(&all->port->server->dispatch.slicer, &making, listing);
+    if (STAILQ_EMPTY(&board->queued)) {
+        STAILQ_INSERT_TAIL(&all->turns, board, turn_link);
+    }
+    STAILQ_INSERT_TAIL(&board->queued, listing, link);
+    begin_chores(all);
     all->port->counters.listings++;
     return listing;
 }
@@ -270,6 +294,7 @@ void listing_init_all(struct listings *all,
                       void (*done)(struct listing *listing))
 {
     *all = (struct listings){.port = port, .done = done};
+    STAILQ_INIT(&all->turns);
     STAILQ_INIT(&all->kept);
 }
 

@@ -2,7 +2,10 @@
  * writes the text once, and all who ask for the same share it.
  *
  * Owners change while the chore pauses. So it ends by looking again at each shard that the board
- * has noted meanwhile, until none is left. The text shows exactly that moment. */
+ * has noted meanwhile, until none is left. The text shows exactly that moment.
+ *
+ * Each version that somebody asks from needs a listing of its own, and beats need chores, too. So
+ * only a few listings have a chore at a time, and the others wait with their boards. */
 #ifndef SERVER_WORKERS_LISTING_H
 #define SERVER_WORKERS_LISTING_H
 
@@ -32,7 +35,7 @@ struct listing {
     int64_t users;
     bool is_offered; /* further users can find it */
     size_t charged_bytes;
-    STAILQ_ENTRY(listing) link;
+    STAILQ_ENTRY(listing) link; /* in board.queued before its chore, in listings.kept after it */
 
     /* The chore's memory. */
     struct arena arena;
@@ -44,6 +47,8 @@ struct listings {
     struct port *port;
     void (*done)(struct listing *listing);
     struct table offered;
+    STAILQ_HEAD(, board) turns; /* those with queued listings */
+    int chores_count;
     STAILQ_HEAD(, listing) kept; /* the newest ones, for those who ask a moment later */
     size_t kept_count;
     size_t bytes;

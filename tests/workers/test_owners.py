@@ -2,11 +2,12 @@
 
 import random
 import re
+import select
 import signal
 import time
 
 import door
-from door import Figures, ask, base
+from door import Figures, ask, base, timing
 
 OWNERS = "/v1/groups/g/owners"
 CHANGES = 10_000  # WORKERS_CHANGES
@@ -150,6 +151,45 @@ class Alone(door.Case):
                 other.answer()
             other.request("GET", f"{path}?version={version}")
             self.assertEqual("since" in other.answer().json, others == 999)
+
+    def test_a_member_that_loses_its_name_is_news(self):
+        self.begin(shards=1)
+        router, one = Router(), door.Member(self.cluster, name="a")
+        self.settle([one], [1])
+        router.look(self.port)
+        door.Member(self.cluster, name="a").beat()
+        self.assertEqual(router.look(self.port)["owners"],
+                         {"jobs/0": {**owners_of([one])["jobs/0"], "name": None}})
+
+    def test_many_lists_keep_neither_beats_nor_other_groups_waiting(self):
+        self.begin(shards=1000)
+        self.cluster.create_topic("few", 1)
+        other, one = door.Member(self.cluster, "other", topics=["few"]), door.Member(self.cluster)
+        self.settle([other], [1])
+        first = Router().look(self.port)["version"]
+        for offset in range(200):  # Each version from which somebody asks needs another list.
+            other.beat(progress={"few/0": {**other.shards["few/0"], "offset": offset + 1}})
+        self.settle([one], [1000])
+        one.leave()
+        self.cluster.kill(1, signal.SIGSTOP)
+        lists = [door.Held(self.port, "GET", f"{OWNERS}?version={first + n}")
+                 for n in range(200)]
+        # A chore reads a long beat. This one is refused, so no disk can delay its answer.
+        others = [other.hold(unknown="x" * 2000),
+                  door.Held(self.port, "GET", "/v1/groups/other/owners")]
+        with select.epoll() as poll:  # It tells sockets in the order in which they got data.
+            for held in lists + others:
+                poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
+            self.cluster.kill(1, signal.SIGCONT)
+            order = []
+            while any(held.sock.fileno() not in order for held in others):
+                ready = poll.poll(timing.REPLY_S)
+                self.assertTrue(ready)
+                order += [fd for fd, _ in ready]
+        self.assertLess(max(order.index(held.sock.fileno()) for held in others), 100)
+        self.assertEqual([held.answer().status for held in others], [400, 200])
+        for held in lists:
+            self.assertEqual(held.answer().json["owners"], dict.fromkeys(one.shards))
 
     def test_a_long_list_shows_one_moment(self):
         self.begin(shards=20_000)
