@@ -238,6 +238,10 @@ static void begin_chore(const struct errand *errand, const struct chore_kind *ki
 {
     struct errand *kept = arena_alloc(errand->call->arena, sizeof *kept);
     *kept = *errand;
+    if (errand->request == NULL && errand->call->principal != NULL) {
+        slicer_add_for(&errand->dispatch->slicer, errand->call->principal->address, kind, kept);
+        return;
+    }
     struct chore *chore = slicer_add(&errand->dispatch->slicer, kind, kept);
     if (errand->request != NULL) {
         errand->request->chore = chore;

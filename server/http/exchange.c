@@ -132,6 +132,13 @@ static void charge(void *data)
     exchange_charge(data);
 }
 
+static void add_chore(struct exchange *exchange, const struct chore_kind *kind)
+{
+    exchange->is_suspended = true;
+    slicer_add_for(&exchange->server->dispatch.slicer, exchange->principal->address, kind,
+                   exchange);
+}
+
 static void go_on_after_chore(struct exchange *exchange)
 {
     if (exchange->has_backup) {
@@ -155,8 +162,7 @@ void exchange_show_in_slices(struct exchange *exchange,
 {
     static const struct chore_kind showing = {show, charge, shown};
     exchange->view = view;
-    exchange->is_suspended = true;
-    slicer_add(&exchange->server->dispatch.slicer, &showing, exchange);
+    add_chore(exchange, &showing);
 }
 
 static void prepared(void *data, bool is_whole)
@@ -181,8 +187,7 @@ void exchange_defer(struct exchange *exchange,
     static const struct chore_kind waiting = {show, charge, prepared};
     exchange->view = prepare;
     exchange->deferred = go_on;
-    exchange->is_suspended = true;
-    slicer_add(&exchange->server->dispatch.slicer, &waiting, exchange);
+    add_chore(exchange, &waiting);
 }
 
 static void on_answered(struct call *call, const void *response)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/store/hash.h"
 #include "server/system/coroutine.h"
 
 enum lane { LANE_NEW, LANE_SHORT, LANE_LONG };
@@ -14,6 +15,7 @@ struct chore {
     struct pace pace; /* must be the first field: pause_chore() */
     TAILQ_ENTRY(chore) link;
     enum lane lane;
+    struct slicer_party *party; /* NULL: it counts for none */
     bool is_cancelled;
     int64_t used_us;
     const struct chore_kind *kind;
@@ -56,8 +58,23 @@ static void move(struct slicer *slicer, struct chore *chore, enum lane lane)
     TAILQ_INSERT_TAIL(&slicer->lanes[lane], chore, link);
 }
 
+/* The next one of its party takes its place. */
+static void leave_party(struct slicer *slicer, struct chore *chore)
+{
+    struct slicer_party *party = chore->party;
+    chore->party = NULL;
+    if (party != NULL && !TAILQ_EMPTY(&party->queued)) {
+        struct chore *next = TAILQ_FIRST(&party->queued);
+        TAILQ_REMOVE(&party->queued, next, link);
+        TAILQ_INSERT_TAIL(&slicer->lanes[LANE_NEW], next, link);
+    } else if (party != NULL) {
+        party->count--;
+    }
+}
+
 static void end(struct slicer *slicer, struct chore *chore)
 {
+    leave_party(slicer, chore);
     TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
     slicer->count--;
     slicer->short_count -= chore->lane == LANE_SHORT;
@@ -79,6 +96,9 @@ static bool advance(struct slicer *slicer, struct chore *chore)
     }
     slicer->pauses++;
     enum lane lane = chore->pace.steps < SLICER_SHORT_STEPS ? LANE_SHORT : LANE_LONG;
+    if (lane == LANE_LONG) {
+        leave_party(slicer, chore);
+    }
     if (lane != chore->lane) {
         move(slicer, chore, lane);
         chore->kind->waits(chore->data);
@@ -103,6 +123,9 @@ void slicer_init(struct slicer *slicer, uv_loop_t *loop, int64_t (*monotonic_us)
     *slicer = (struct slicer){.monotonic_us = monotonic_us};
     for (int i = 0; i < SLICER_LANES; i++) {
         TAILQ_INIT(&slicer->lanes[i]);
+    }
+    for (int i = 0; i < SLICER_PARTIES; i++) {
+        TAILQ_INIT(&slicer->parties[i].queued);
     }
     ensure(uv_idle_init(loop, &slicer->idle) == 0);
 }
@@ -131,6 +154,24 @@ struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, v
         ensure(uv_idle_start(&slicer->idle, stay_awake) == 0);
     }
     return chore;
+}
+
+void slicer_add_for(struct slicer *slicer,
+                    const uint8_t address[NETWORK_BYTES],
+                    const struct chore_kind *kind,
+                    void *data)
+{
+    uint8_t network[NETWORK_BYTES];
+    network_from_address(memcpy(network, address, sizeof network));
+    uint64_t hash = hash_of_span(span_of(network, sizeof network));
+    struct chore *chore = slicer_add(slicer, kind, data);
+    chore->party = &slicer->parties[hash % SLICER_PARTIES];
+    if (chore->party->count < SLICER_PARTY_CHORES) {
+        chore->party->count++;
+    } else {
+        TAILQ_REMOVE(&slicer->lanes[LANE_NEW], chore, link);
+        TAILQ_INSERT_TAIL(&chore->party->queued, chore, link);
+    }
 }
 
 void slicer_cancel(struct slicer *slicer, struct chore *chore)

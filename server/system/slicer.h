@@ -3,13 +3,17 @@
  * A piece of such work is a chore. It is a plain function that counts its steps (rpc/pace.h), and
  * runs as a coroutine that pauses after each slice. Chores wait in three lanes, by the steps that
  * they have taken: new, short and long. The lanes take turns, and in each lane only the first chore
- * runs. So a chore never waits for much longer ones, and only one at a time fills much memory. */
+ * runs. So a chore never waits for much longer ones, and only one at a time fills much memory.
+ *
+ * One client can bring thousands of chores at once. So clients are divided into parties by their
+ * addresses, and only a few chores of each party are in the first two lanes. */
 #ifndef SERVER_SLICER_H
 #define SERVER_SLICER_H
 
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "rpc/network.h"
 #include "rpc/pace.h"
 
 enum {
@@ -17,6 +21,8 @@ enum {
     SLICER_SHORT_STEPS = 128 << 10, /* after so many it is long */
     SLICER_TURN_US = 500,           /* after this time a turn begins no further slice */
     SLICER_SHORT_CHORES = 64,       /* while so many wait with their memory, no new one begins */
+    SLICER_PARTY_CHORES = 16,       /* new or short ones of a party; its further ones queue */
+    SLICER_PARTIES = 256,           /* a hash of the client's network chooses one */
     SLICER_LANES = 3
 };
 
@@ -31,6 +37,11 @@ struct chore_kind {
 
 struct chore;
 
+struct slicer_party {
+    TAILQ_HEAD(, chore) queued;
+    int count; /* of its chores in the first two lanes */
+};
+
 struct slicer {
     TAILQ_HEAD(, chore) lanes[SLICER_LANES];
     int lane; /* the one whose chore ran last */
@@ -41,6 +52,7 @@ struct slicer {
     void *spare_stack; /* of a chore that is over; NULL: none */
     int64_t began_us;  /* when the running chore would have begun, had it never paused */
     uint64_t pauses;   /* of all chores so far */
+    struct slicer_party parties[SLICER_PARTIES];
 };
 
 void slicer_init(struct slicer *slicer, uv_loop_t *loop, int64_t (*monotonic_us)(void));
@@ -51,6 +63,11 @@ void slicer_close(struct slicer *slicer);
  * called. */
 struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, void *data);
 void slicer_cancel(struct slicer *slicer, struct chore *chore);
+/* Like slicer_add(), for the client at [address]. Such a chore cannot be cancelled. */
+void slicer_add_for(struct slicer *slicer,
+                    const uint8_t address[NETWORK_BYTES],
+                    const struct chore_kind *kind,
+                    void *data);
 
 /* The time that a chore has taken in all its slices. Only its done() may ask. */
 int64_t slicer_used_us(const struct slicer *slicer);

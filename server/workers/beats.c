@@ -170,7 +170,8 @@ static void go_on(struct exchange *exchange)
         finish(round);
     } else if (round->sent < round->count || (is_due && round->hurried < round->count)) {
         round->is_stepping = true;
-        slicer_add(&exchange->server->dispatch.slicer, &stepping, round);
+        slicer_add_for(&exchange->server->dispatch.slicer, exchange->principal->address, &stepping,
+                       round);
     }
 }
 

@@ -101,6 +101,41 @@ Test(slicer, lanes_begin_at_so_many_steps)
     finish();
 }
 
+static void add_for(uint8_t host, struct work *work, int64_t steps)
+{
+    static const struct chore_kind kind = {run, waits, done};
+    const uint8_t address[NETWORK_BYTES] = {[10] = 0xff, 0xff, 10, 0, 0, host};
+    *work = (struct work){.steps = steps};
+    slicer_add_for(&slicer, address, &kind, work);
+}
+
+Test(slicer, a_chore_waits_for_only_a_few_of_another_client)
+{
+    struct work crowd[200], other;
+    for (int i = 0; i < 200; i++) {
+        add_for(1, &crowd[i], 1);
+    }
+    add_for(2, &other, 1);
+    await(&other);
+    cr_assert_eq(other.place, SLICER_PARTY_CHORES + 1);
+    finish();
+    for (int i = 0; i < 200; i++) {
+        cr_assert_eq(crowd[i].place, i + 1 + (i >= SLICER_PARTY_CHORES));
+    }
+}
+
+Test(slicer, long_chores_leave_their_places_in_the_party)
+{
+    struct work crowd[SLICER_PARTY_CHORES], small;
+    for (int i = 0; i < SLICER_PARTY_CHORES; i++) {
+        add_for(1, &crowd[i], 10 * SLICER_SHORT_STEPS);
+    }
+    add_for(1, &small, 1);
+    await(&small);
+    cr_assert_eq(small.place, 1);
+    finish();
+}
+
 Test(slicer, long_chores_wait_for_each_other_and_others_pass_them)
 {
     struct work first, second, middle, small;

@@ -11,6 +11,8 @@ import http.client
 import itertools
 import json
 import pathlib
+import select
+import signal
 import subprocess
 import sys
 import time
@@ -117,6 +119,20 @@ class Case(ask.AdminTest):
     def wait_held(self, count, node=1):
         self.wait(lambda: Figures(self.cluster, node)("roster_workers_held_requests") == count, 2,
                   f"the node does not hold {count} requests")
+
+    def wake_and_count(self, crowd, others):
+        """Lets the stopped node go on. Returns how many of [crowd] it answers before the last one
+        of [others]. No stall changes that, since epoll tells sockets as they became ready."""
+        missing, count = {held.sock.fileno() for held in others}, 0
+        with select.epoll() as poll:
+            for held in crowd + others:
+                poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
+            self.cluster.kill(1, signal.SIGCONT)
+            while missing:
+                (fd, _), = poll.poll(timing.REPLY_S, 1)
+                count += fd not in missing
+                missing.discard(fd)
+        return count
 
     def assert_refused(self, answer, status, phrase):
         self.assertEqual(answer.status, status, answer)

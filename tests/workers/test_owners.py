@@ -2,12 +2,11 @@
 
 import random
 import re
-import select
 import signal
 import time
 
 import door
-from door import Figures, ask, base, timing
+from door import Figures, ask, base
 
 OWNERS = "/v1/groups/g/owners"
 CHANGES = 10_000  # WORKERS_CHANGES
@@ -177,16 +176,7 @@ class Alone(door.Case):
         # A chore reads a long beat. This one is refused, so no disk can delay its answer.
         others = [other.hold(unknown="x" * 2000),
                   door.Held(self.port, "GET", "/v1/groups/other/owners")]
-        with select.epoll() as poll:  # It tells sockets in the order in which they got data.
-            for held in lists + others:
-                poll.register(held.sock, select.EPOLLIN | select.EPOLLONESHOT)
-            self.cluster.kill(1, signal.SIGCONT)
-            order = []
-            while any(held.sock.fileno() not in order for held in others):
-                ready = poll.poll(timing.REPLY_S)
-                self.assertTrue(ready)
-                order += [fd for fd, _ in ready]
-        self.assertLess(max(order.index(held.sock.fileno()) for held in others), 100)
+        self.assertLess(self.wake_and_count(lists, others), 100)
         self.assertEqual([held.answer().status for held in others], [400, 200])
         for held in lists:
             self.assertEqual(held.answer().json["owners"], dict.fromkeys(one.shards))

@@ -153,6 +153,15 @@ class Port(door.Case):
         self.cluster.kill(1, signal.SIGCONT)
         self.assertIn(b"429", [client.recv(100).split()[1] for client in clients])
 
+    def test_long_bodies_of_one_address_keep_no_other_waiting(self):
+        self.begin()
+        self.cluster.kill(1, signal.SIGSTOP)
+        *crowd, other = (door.Held(self.port, "PUT", "/v1/beats", {"unknown": [0] * 2400}, source)
+                         for source in ["127.0.0.2"] * 200 + ["127.0.0.1"])
+        self.assertLess(self.wake_and_count(crowd, [other]), 120)
+        for held in *crowd, other:
+            self.assert_refused(held.answer(), 400, "unknown")
+
     def test_one_silent_address_does_not_fill_the_port(self):
         self.begin(settings={"workers.max.connections": 16, "workers.request.timeout.ms": 3600_000})
         clients = [self.connect() for _ in range(16)]
