@@ -6,7 +6,7 @@
 #include "server/net/conn.h"
 #include "server/net/conn_pipeline.h"
 #include "server/net/conn_reply.h"
-#include "server/net/conn_strangers.h"
+#include "server/net/conn_user.h"
 #include "server/system/audit_log.h"
 #include "server/system/clock.h"
 
@@ -107,7 +107,7 @@ void session_end_well(struct session *session,
         conn->principal = principal_new(result->name, conn->address.bytes);
         conn->principal->door = span_from_cstr(conn->door->name);
         conn->has_logged_in = session->has_logged_in = true;
-        conn_strangers_leave(conn);
+        conn_user_welcome(conn);
     }
     int64_t lifetime_ms = lifetime_of(session, &result->grant);
     TAILQ_INSERT_TAIL(&logins->sessions, session, link);

@@ -4,7 +4,6 @@
 #include "server/net/conn_queue.h"
 #include "server/net/conn_reply.h"
 #include "server/net/conn_requests.h"
-#include "server/net/conn_user.h"
 
 /* R12 (order on a connection): commits do not wait for each other. All other requests wait for
  * those before them. */
@@ -57,8 +56,7 @@ static void begin(struct conn *conn)
     conn->begun++;
     conn->todo = request->next;
     request->state = REQUEST_RUNNING;
-    bool may_be_user = conn->door->has_tls || conn->door->has_sasl;
-    if (!may_be_user || conn_user_admits(conn)) {
+    if (!conn->is_excess) {
         conns->events.request(conns->events_ctx, request);
     } else {
         conn_reply_refuse(request);

@@ -218,7 +218,8 @@ struct conn {
     bool has_spoken;    /* a byte has come */
     bool is_members;    /* has carried a call for the coordinator, so it probably is a member's */
     bool has_logged_in; /* by SASL */
-    bool is_counted;    /* in conns->users */
+    bool is_counted;    /* by conn_user.h */
+    bool is_excess;     /* its user may not have it */
     bool is_reading;
     bool is_paused;    /* the budget prevents reading from it */
     bool is_beginning; /* conn_pipeline_run() is beginning its requests */

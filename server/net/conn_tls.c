@@ -6,6 +6,7 @@
 #include "server/net/conn_account.h"
 #include "server/net/conn_queue.h"
 #include "server/net/conn_strangers.h"
+#include "server/net/conn_user.h"
 #include "server/system/audit_log.h"
 
 static struct tls_door *door_of(const struct conn *conn)
@@ -78,13 +79,13 @@ static void greet(struct conn *conn)
     if (conn->door->has_sasl) {
         return;
     }
-    conn_strangers_leave(conn);
     if (!span_is_null(user)) {
         principal_release(conn->principal);
         conn->principal = principal_new(user, conn->address.bytes);
         conn->principal->door = span_from_cstr(conn->door->name);
         audit(conn, AUDIT_DONE, "");
     }
+    conn_user_welcome(conn);
 }
 
 static void note_broken(struct conn *conn)

@@ -1,6 +1,7 @@
 #include "server/net/conn_user.h"
 
 #include "server/core/store/key.h"
+#include "server/net/conn_strangers.h"
 #include "server/system/ip_text.h"
 
 enum { BURST_MS = 1000 }; /* a user may open the connections of this time at once */
@@ -53,13 +54,13 @@ void conn_user_remove(struct conns *conns, const struct principal *who)
     }
 }
 
-bool conn_user_admits(struct conn *conn)
+void conn_user_welcome(struct conn *conn)
 {
-    if (conn->is_counted || !principal_is_user(conn->principal)) {
-        return true;
-    }
     conn->is_counted = conn_user_add(conn->conns, conn->principal, true) == NULL;
-    return conn->is_counted;
+    conn->is_excess = !conn->is_counted;
+    if (conn->is_counted) {
+        conn_strangers_leave(conn);
+    }
 }
 
 void conn_user_forget(struct conn *conn)

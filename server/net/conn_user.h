@@ -14,8 +14,10 @@ const char *conn_user_add(struct conns *conns, const struct principal *who, bool
 /* A connection closes that conn_user_add() has let in. */
 void conn_user_remove(struct conns *conns, const struct principal *who);
 
-/* On Kafka's port, call this before each request. Returns false if the connection must close. */
-bool conn_user_admits(struct conn *conn);
+/* A client of Kafka's port has authenticated, and [conn] has its principal. If the user may not
+ * have the connection, its next request closes it. Until then it stays a stranger
+ * (conn_strangers.h), so silence does not keep it open. */
+void conn_user_welcome(struct conn *conn);
 /* The connection closes. */
 void conn_user_forget(struct conn *conn);
 

@@ -86,6 +86,11 @@ class Limits(sasl.SaslTest):
     def test_connections_of_the_user(self):
         self.recovers("max.connections.per.user", "conn_limit_per_user")
 
+    def test_connections_count_from_their_login(self):
+        self.open({"max.connections.per.user": 1})
+        self.logged_in()
+        self.assertEqual(self.outcome_of(lambda: self.logged_in().metadata([])), "closed")
+
     def test_connections_of_the_address(self):
         self.recovers("max.connections.per.ip", "conn_limit_per_ip")
 
