@@ -30,10 +30,10 @@ struct errand {
 };
 
 /* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */
-static inline void bill(struct dispatch *dispatch, struct quotas_share share, int64_t began_us)
+static inline void bill(struct dispatch *dispatch, const struct shares *shares, int64_t began_us)
 {
-    if (share.value > 0) {
-        meter_charge(&dispatch->meter, share, clock_monotonic_us() - began_us,
+    if (shares_are_on(shares)) {
+        meter_charge(&dispatch->meter, shares, clock_monotonic_us() - began_us,
                      driver_now_ms(dispatch->driver));
     }
 }
@@ -55,10 +55,10 @@ static void decide(void *ctx, struct call *call)
         return;
     }
     conn_pipeline_hold(request->conn, request->portions != NULL);
-    struct quotas_share share = request->share;
-    int64_t began_us = share.value > 0 ? clock_monotonic_us() : 0;
+    struct shares shares = request->shares;
+    int64_t began_us = shares_are_on(&shares) ? clock_monotonic_us() : 0;
     driver_request(dispatch->driver, call);
-    bill(dispatch, share, began_us);
+    bill(dispatch, &shares, began_us);
 }
 
 static uint64_t open_batch(void *ctx)
@@ -135,7 +135,7 @@ static void set_up_call(struct request *request, const struct request_header *he
     const struct conn *conn = request->conn;
     memcpy(request->client_host, conn->client_host, conn->client_host_len);
     request->portions = NULL;
-    request->share = (struct quotas_share){0};
+    request->shares = (struct shares){0};
     request->correlation_id = header->correlation_id;
     request->call = (struct call){
         .api_key = header->api_key,
@@ -215,7 +215,7 @@ bool dispatch_admits(void *ctx, const struct conn *conn)
 static void throttle(struct dispatch *dispatch, struct request *request)
 {
     struct call *call = &request->call;
-    call->throttle_ms = meter_throttle_ms(&dispatch->meter, request->share, call->principal,
+    call->throttle_ms = meter_throttle_ms(&dispatch->meter, &request->shares, call->principal,
                                           call->client_id, driver_now_ms(dispatch->driver));
     if (call->throttle_ms > 0) {
         conn_pipeline_mute(request->conn, call->throttle_ms);
@@ -226,8 +226,8 @@ static void throttle(struct dispatch *dispatch, struct request *request)
 static void bill_chore(const struct errand *errand)
 {
     struct dispatch *dispatch = errand->dispatch;
-    if (errand->request != NULL && errand->request->share.value > 0) {
-        meter_charge(&dispatch->meter, errand->request->share, slicer_used_us(&dispatch->slicer),
+    if (errand->request != NULL && shares_are_on(&errand->request->shares)) {
+        meter_charge(&dispatch->meter, &errand->request->shares, slicer_used_us(&dispatch->slicer),
                      driver_now_ms(dispatch->driver));
     }
 }
@@ -411,12 +411,12 @@ static void begin(struct errand *errand)
     static const struct chore_kind taking_in = {take_in_slices, charge, taken_in};
     struct dispatch *dispatch = errand->dispatch;
     struct request *request = errand->request;
-    struct quotas_share share = meter_share(&dispatch->meter, driver_state(dispatch->driver),
-                                            errand->call->principal, errand->call->client_id);
+    struct shares shares = meter_shares(&dispatch->meter, driver_state(dispatch->driver),
+                                        errand->call->principal, errand->call->client_id);
     int64_t began_us = 0;
-    if (share.value > 0) {
+    if (shares_are_on(&shares)) {
         began_us = clock_monotonic_us() - METER_REQUEST_US;
-        request->share = share;
+        request->shares = shares;
         throttle(dispatch, request);
     }
     if (request->call.is_large || request->api->key == API_Metadata ||
@@ -429,7 +429,7 @@ static void begin(struct errand *errand)
         take_in(errand, NULL);
         hand_over(errand);
     }
-    bill(dispatch, share, began_us);
+    bill(dispatch, &shares, began_us);
 }
 
 void dispatch_request(void *ctx, struct request *request)

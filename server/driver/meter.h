@@ -9,6 +9,7 @@
 #include "server/core/store/buckets.h"
 #include "server/core/store/key.h"
 #include "server/system/log.h"
+#include "server/system/shares.h"
 
 enum {
     /* A client may take its part of this time at once. As in Kafka, it is also the longest
@@ -40,32 +41,33 @@ struct meter {
 
 void meter_close(struct meter *meter);
 
-/* The request_percentage of a client. Without a login it is that of its address, if that is lower.
- */
-static inline struct quotas_share meter_share(const struct meter *meter,
-                                              const struct state *state,
-                                              const struct principal *who,
-                                              struct span client_id)
+/* The limit of an address holds only for clients that have not logged in. */
+static inline struct shares meter_shares(const struct meter *meter,
+                                         const struct state *state,
+                                         const struct principal *who,
+                                         struct span client_id)
 {
-    struct quotas_share share =
-        quotas_of_client(state, QUOTA_REQUEST_PERCENTAGE, who->name, client_id);
-    if (meter->percent_per_ip == 0 || principal_is_user(who) ||
-        (share.value > 0 && share.value < meter->percent_per_ip)) {
-        return share;
+    struct shares shares = {
+        .client = quotas_of_client(state, QUOTA_REQUEST_PERCENTAGE, who->name, client_id)};
+    if (meter->percent_per_ip > 0 && !principal_is_user(who)) {
+        shares.address = (struct quotas_share){
+            meter->percent_per_ip, key_hash(span_of(who->address, sizeof who->address))};
     }
-    return (struct quotas_share){meter->percent_per_ip,
-                                 key_hash(span_of(who->address, sizeof who->address))};
+    return shares;
 }
 
-/* The time for which a client with this share of request_percentage has to rest; 0: it need not.
- * A throttle is counted and logged. */
+/* The time for which a client with these shares has to rest; 0: it need not. A throttle is counted
+ * and logged. */
 int32_t meter_throttle_ms(struct meter *meter,
-                          struct quotas_share share,
+                          const struct shares *shares,
                           const struct principal *who,
                           struct span client_id,
                           int64_t now_ms);
 /* The client has taken so much of the loop's time. */
-void meter_charge(struct meter *meter, struct quotas_share share, int64_t used_us, int64_t now_ms);
+void meter_charge(struct meter *meter,
+                  const struct shares *shares,
+                  int64_t used_us,
+                  int64_t now_ms);
 
 /* Counts a new connection. Returns false if its address has had too many; that is logged. */
 bool meter_admits(struct meter *meter,

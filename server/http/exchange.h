@@ -19,11 +19,11 @@
 #include "rpc/arena.h"
 #include "rpc/buf.h"
 #include "server/core/call/call.h"
-#include "server/core/facts/quotas.h"
 #include "server/http/query.h"
 #include "server/http/route.h"
 #include "server/http/scanner.h"
 #include "server/login/login.h"
+#include "server/system/shares.h"
 
 struct caller;
 struct port;
@@ -63,8 +63,8 @@ struct exchange {
     struct login *login; /* NULL: it waits for none */
     LIST_ENTRY(exchange) login_link;
 
-    struct quotas_share share; /* its client's request_percentage (ration.h) */
-    size_t charged_bytes;      /* its part of port.queued_bytes */
+    struct shares shares; /* ration.h */
+    size_t charged_bytes; /* its part of port.queued_bytes */
 
     /* For a view that waits for news. Each may be NULL. */
     void *context;

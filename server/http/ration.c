@@ -66,29 +66,30 @@ void ration_serve(struct exchange *exchange, void (*serve)(struct exchange *exch
     int64_t now_ms = driver_now_ms(&exchange->server->driver);
     struct span agent = span_from_cstr(exchange->agent);
     if (is_rationed(exchange->route)) {
-        exchange->share = meter_share(meter, exchange_state(exchange), exchange->principal, agent);
+        exchange->shares =
+            meter_shares(meter, exchange_state(exchange), exchange->principal, agent);
     }
-    struct quotas_share share = exchange->share;
+    const struct shares *shares = &exchange->shares;
     exchange->caller->is_too_soon &= !keeps_session(exchange->route);
     if (exchange->caller->is_too_soon && is_rationed(exchange->route)) {
         refuse(exchange, "Your address opens more connections", QUOTA_CONNECTION_RATE);
-    } else if (share.value <= 0) {
+    } else if (!shares_are_on(shares)) {
         serve(exchange);
     } else if (!keeps_session(exchange->route) &&
-               meter_throttle_ms(meter, share, exchange->principal, agent, now_ms) > 0) {
+               meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms) > 0) {
         refuse(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
     } else {
         int64_t began_us = clock_monotonic_us();
         serve(exchange);
-        meter_charge(meter, share, METER_REQUEST_US + clock_monotonic_us() - began_us, now_ms);
+        meter_charge(meter, shares, METER_REQUEST_US + clock_monotonic_us() - began_us, now_ms);
     }
 }
 
 void ration_charge_chore(const struct exchange *exchange)
 {
     struct server *server = exchange->server;
-    if (exchange->share.value > 0) {
-        meter_charge(&server->dispatch.meter, exchange->share,
+    if (shares_are_on(&exchange->shares)) {
+        meter_charge(&server->dispatch.meter, &exchange->shares,
                      slicer_used_us(&server->dispatch.slicer), driver_now_ms(&server->driver));
     }
 }

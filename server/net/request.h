@@ -18,8 +18,8 @@
 #include "rpc/arena.h"
 #include "rpc/buf.h"
 #include "server/core/call/call.h"
-#include "server/core/facts/quotas.h"
 #include "server/core/store/deadline.h"
+#include "server/system/shares.h"
 
 struct chore;
 struct conn;
@@ -46,9 +46,9 @@ struct request {
     bool is_refused;      /* DONE: the connection is closed after the replies to earlier requests */
     struct outbuf *reply; /* HELD and DONE; NULL: the request gets no reply */
     struct deadline hold; /* HELD: when the reply leaves */
-    struct quotas_share share; /* its client's request_percentage (driver/meter.h) */
-    size_t charged;            /* bytes that the request holds of the budget */
-    char client_host[48];      /* the text of call.client_host, which must outlive the connection */
+    struct shares shares;
+    size_t charged;       /* bytes that the request holds of the budget */
+    char client_host[48]; /* the text of call.client_host, which must outlive the connection */
 };
 
 enum {

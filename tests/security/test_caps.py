@@ -7,7 +7,15 @@ import time
 from tls_node import TlsTest, timing
 from wire import FIND_COORDINATOR
 
+import quotas
+
 COORDINATOR_NOT_AVAILABLE, POLICY_VIOLATION, MEMBER_ID_REQUIRED = 15, 44, 79
+
+
+def is_throttled(client):
+    """Asks for many topics, and then for a coordinator, whose reply has a throttle time."""
+    client.metadata([f"t{i}" for i in range(500)])
+    return client.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32() > 0
 
 
 class Caps(TlsTest):
@@ -96,16 +104,22 @@ class Caps(TlsTest):
 
     def test_requests_of_an_address(self):
         alice, _ = self.begin({"max.request.percentage.per.ip": 1})
-
-        def is_throttled(client):
-            """Asks for many topics, and then for a coordinator, whose reply has a throttle time."""
-            client.metadata([f"t{i}" for i in range(500)])
-            return client.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32() > 0
         greedy, neighbour = self.plain(), self.plain_from("127.0.0.5")
         rounds = next(i for i in range(1, 2000) if is_throttled(greedy))
         self.assertEqual(neighbour.call(FIND_COORDINATOR, 1, b"\0\1g\0").int32(), 0)
         self.assertFalse(any(is_throttled(alice) for _ in range(2 * rounds)))
         self.node.wait_for("limit key=max.request.percentage.per.ip effect=throttled quota=1 ")
+
+    def test_new_client_ids_are_no_way_round_the_cap_of_an_address(self):
+        alice, _ = self.begin({"max.request.percentage.per.ip": 2})
+        self.assertEqual(quotas.alter(alice, [({"client-id": None}, {"request_percentage": 1.9})]),
+                         [0])
+        greedy = self.plain()
+        for i in range(2000):
+            greedy.client_id = f"id-{i}"
+            if is_throttled(greedy):
+                break
+        self.node.wait_for("limit key=max.request.percentage.per.ip effect=throttled quota=2 ")
 
     def test_connections(self):
         alice, bob = self.begin({"max.connections.per.user": 2})

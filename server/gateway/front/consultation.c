@@ -162,14 +162,15 @@ static void bill(const struct consultation *c)
     struct principal *principal = c->client.principal;
     struct span client_id = c->amendment.header.client_id;
     int64_t now_ms = driver_now_ms(dispatch->driver);
-    struct quotas_share share =
-        meter_share(&dispatch->meter, driver_state(dispatch->driver), principal, client_id);
-    if (share.value <= 0) {
+    struct shares shares =
+        meter_shares(&dispatch->meter, driver_state(dispatch->driver), principal, client_id);
+    if (!shares_are_on(&shares)) {
         return;
     }
-    meter_charge(&dispatch->meter, share, METER_REQUEST_US + slicer_used_us(&dispatch->slicer),
+    meter_charge(&dispatch->meter, &shares, METER_REQUEST_US + slicer_used_us(&dispatch->slicer),
                  now_ms);
-    int32_t throttle_ms = meter_throttle_ms(&dispatch->meter, share, principal, client_id, now_ms);
+    int32_t throttle_ms =
+        meter_throttle_ms(&dispatch->meter, &shares, principal, client_id, now_ms);
     if (throttle_ms > 0 && c->client.conn != NULL) {
         conn_pipeline_mute(c->client.conn, throttle_ms);
     }
