@@ -17,6 +17,7 @@ add_library(http STATIC
     outgoing.c
     page.c
     percent.c
+    places.c
     port.c
     query.c
     quota.c

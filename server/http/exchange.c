@@ -7,6 +7,7 @@
 #include "server/http/caller.h"
 #include "server/http/clearance.h"
 #include "server/http/limits.h"
+#include "server/http/places.h"
 #include "server/http/quota.h"
 #include "server/http/ration.h"
 #include "server/http/refusal.h"
@@ -66,8 +67,7 @@ void exchange_free(struct exchange *exchange)
     if (exchange->ended != NULL) {
         exchange->ended(exchange);
     }
-    exchange->port->served_count -= exchange->is_served;
-    exchange->caller->quota->crowd->served_count -= exchange->is_served;
+    places_give_back(exchange);
     exchange_drop_body(exchange);
     set_charge(exchange, 0);
     buf_close(&exchange->scratch);

@@ -46,7 +46,7 @@ struct exchange {
     json_t *json; /* the parsed body; nobody may change it */
     struct arena json_arena;
     int64_t began_ms;
-    bool is_served;     /* it counts in port.served_count */
+    bool is_served;     /* it has a place (places.h) */
     bool is_held;       /* it counts in port.held_count */
     bool is_suspended;  /* the coordinator works on the call, or a chore on the answer */
     bool was_suspended; /* the call may be in the log, even if it failed */

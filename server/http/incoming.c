@@ -14,12 +14,11 @@
 #include "server/http/identity.h"
 #include "server/http/limits.h"
 #include "server/http/percent.h"
-#include "server/http/quota.h"
+#include "server/http/places.h"
 #include "server/http/ration.h"
 #include "server/http/refusal.h"
 #include "server/http/route.h"
 #include "server/http/sender.h"
-#include "server/http/silence.h"
 #include "server/server.h"
 #include "server/system/backup_file.h"
 
@@ -200,17 +199,12 @@ static void serve(struct exchange *exchange)
 
 void incoming_run(struct exchange *exchange)
 {
-    struct port *port = exchange->port;
-    struct quota *quota = exchange->caller->quota;
     bool is_probe = exchange->route->needs.scope == ROUTE_ANYBODY;
     if (exchange->server->driver.log == NULL) {
         refusal_by_stop(exchange);
-    } else if (!is_probe && !quota_has_place(port, quota) && !silence_end_unread(port, quota)) {
+    } else if (!is_probe && !places_take(exchange)) {
         refusal_by_requests(exchange);
     } else {
-        exchange->is_served = !is_probe;
-        port->served_count += exchange->is_served;
-        quota->crowd->served_count += exchange->is_served;
         ration_serve(exchange, serve);
     }
 }

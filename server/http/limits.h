@@ -32,7 +32,7 @@ enum {
      * address gets half of that. Further such requests are answered with status 503, unless they
      * can take the place of one from an address that has more. */
     HTTP_LOGINS_PERCENT = 50,
-    /* An address gets a place of admin.max.requests only while it has fewer than so many times the
+    /* A holder (places.h) gets a place only while it has fewer than so many times the
      * free ones. So it can take three quarters, and a second one three quarters of the rest. */
     HTTP_PLACES_PER_FREE = 3,
     /* The size of http.tokens.file. Of a longer one, no token counts. */

@@ -227,6 +227,7 @@ void port_close(struct port *port)
     ensure(port->conns_count == 0);
     table_close(&port->quotas);
     table_close(&port->crowds);
+    addresses_close(&port->holders);
     uv_close((uv_handle_t *)&port->poll, NULL);
     uv_close((uv_handle_t *)&port->idle, NULL);
     uv_close((uv_handle_t *)&port->gathering, NULL);

@@ -76,7 +76,7 @@ struct port_options {
     struct port_address (*of_node)(const struct node *node);
     size_t connections_max;
     size_t connections_per_ip_max;
-    size_t requests_max; /* of port.served_count */
+    size_t requests_max; /* of places; SIZE_MAX: they are not counted */
     size_t head_bytes;   /* of the request line and the headers together */
     size_t body_bytes_max;
     size_t queued_bytes_max;
@@ -114,8 +114,9 @@ struct port {
     TAILQ_HEAD(, caller) timed; /* in the order in which their time ends */
     struct table quotas;        /* by address */
     struct table crowds;        /* by network */
+    struct addresses holders;   /* of places (places.h) */
     size_t conns_count;
-    size_t served_count; /* requests but probes, from their route until their answer has left */
+    size_t served_count; /* all places that are taken */
     size_t held_count;   /* requests that had to wait, until their answer has left */
     size_t queued_bytes; /* of large requests and answers */
     struct port_counters counters;

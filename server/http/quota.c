@@ -51,12 +51,6 @@ bool quota_admits(const struct port *port, struct address address)
                (port->options.connections_max - quota->conns_count) * HTTP_EXCESS_PERCENT;
 }
 
-bool quota_has_place(const struct port *port, const struct quota *quota)
-{
-    size_t free_count = port->options.requests_max - port->served_count;
-    return quota->crowd->served_count / HTTP_PLACES_PER_FREE < free_count;
-}
-
 struct quota *quota_add(struct port *port, struct address address, bool *is_excess)
 {
     struct quota *quota = find(port, &address);

@@ -10,7 +10,6 @@ struct quota_crowd {
     size_t conns_count;
     size_t shaking_count; /* handshakes of TLS that have begun and not ended */
     size_t logins_count;  /* its part of port.logins_count */
-    size_t served_count;  /* and of port.served_count */
 };
 
 struct quota {
@@ -24,9 +23,6 @@ struct quota {
 
 /* Whether the port may keep one more connection of the address, if only to refuse its request. */
 bool quota_admits(const struct port *port, struct address address);
-
-/* Whether the port may work on one more request of the address. */
-bool quota_has_place(const struct port *port, const struct quota *quota);
 
 /* Counts a connection. The result lives until all its connections are removed. */
 struct quota *quota_add(struct port *port, struct address address, bool *is_excess);

@@ -8,8 +8,8 @@
 #include "server/http/answer.h"
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
+#include "server/http/places.h"
 #include "server/http/port.h"
-#include "server/http/quota.h"
 #include "server/server.h"
 #include "server/system/disposal.h"
 
@@ -139,12 +139,11 @@ void refusal_by_requests(struct exchange *exchange)
     port_note_limit(port, &port->counters.limit_requests, "max.requests",
                     port->options.requests_max);
     exchange->retry_later = true;
-    answer_error(
-        exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
-        "This node works on %zu requests, and %zu of them are from your address. Try again "
-        "later, or raise %s.max.requests, which is %zu.",
-        port->served_count, exchange->caller->quota->crowd->served_count, port->options.name,
-        port->options.requests_max);
+    answer_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_POLICY_VIOLATION,
+                 "This node works on %zu requests, and %zu of them are yours. Try again "
+                 "later, or raise %s.max.requests, which is %zu.",
+                 port->served_count, places_count(exchange), port->options.name,
+                 port->options.requests_max);
 }
 
 void refusal_by_memory(struct exchange *exchange)

@@ -6,6 +6,7 @@
 #include "server/http/caller.h"
 #include "server/http/exchange.h"
 #include "server/http/limits.h"
+#include "server/http/places.h"
 #include "server/http/quota.h"
 #include "server/server.h"
 
@@ -96,14 +97,13 @@ int64_t silence_end_late(struct port *port)
     return port->options.timeout_ms;
 }
 
-bool silence_end_unread(struct port *port, const struct quota *quota)
+bool silence_end_unread(struct port *port, size_t own)
 {
     for (struct caller *caller = TAILQ_FIRST(&port->timed);
          caller != NULL && age_of(caller) >= HTTP_SILENT_MS; caller = TAILQ_NEXT(caller, link)) {
         const struct exchange *exchange = caller->dialog.exchange;
-        bool has_more = caller->quota->crowd->served_count >= quota->crowd->served_count + 2;
         if (caller->channel.unsent.len > 0 && exchange != NULL && exchange->is_served &&
-            (is_silent(caller) || has_more)) {
+            (is_silent(caller) || places_count(exchange) >= own + 2)) {
             port->counters.limit_silent++;
             caller_free(caller);
             return true;

@@ -6,19 +6,19 @@
 #define SERVER_HTTP_SILENCE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct port;
-struct quota;
 
 /* How long any connection may be silent while the port is full. */
 int64_t silence_least_ms(const struct port *port);
 /* Closes only some, so that the turn stays short. Returns the milliseconds after which further ones
  * may be due. */
 int64_t silence_end_late(struct port *port);
-/* Frees a place of port.served_count for the address of [quota], by closing a connection that does
- * not read its answer. That must be a silent one, or one of an address that has two more places.
- * Returns false if there is none. */
-bool silence_end_unread(struct port *port, const struct quota *quota);
+/* Frees a place (places.h) for a holder that has [own] of them, by closing a connection that does
+ * not read its answer. That must be a silent one, or one whose holder has two more places. Returns
+ * false if there is none. */
+bool silence_end_unread(struct port *port, size_t own);
 
 #endif

@@ -6,8 +6,7 @@
 
 enum { BURST_MS = 1000 }; /* a user may open the connections of this time at once */
 
-/* The user's hash takes the place of an address. */
-static struct address key_of(const struct principal *who)
+struct address conn_user_key(const struct principal *who)
 {
     struct address key = {0};
     uint64_t hash = key_hash(who->name);
@@ -29,7 +28,7 @@ const char *conn_user_add(struct conns *conns, const struct principal *who, bool
     if (!principal_is_user(who)) {
         return NULL;
     }
-    struct address key = key_of(who);
+    struct address key = conn_user_key(who);
     size_t most = conns->limits.connections_per_user_max;
     size_t rate = conns->limits.connection_rate_per_user_max;
     if (most > 0 && addresses_count(&conns->users, &key) >= most) {
@@ -49,7 +48,7 @@ const char *conn_user_add(struct conns *conns, const struct principal *who, bool
 void conn_user_remove(struct conns *conns, const struct principal *who)
 {
     if (principal_is_user(who)) {
-        struct address key = key_of(who);
+        struct address key = conn_user_key(who);
         addresses_remove(&conns->users, &key);
     }
 }

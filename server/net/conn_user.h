@@ -8,6 +8,9 @@
 
 #include "server/net/conn_state.h"
 
+/* A hash of the user, which takes the place of an address in tables (addresses.h). */
+struct address conn_user_key(const struct principal *who);
+
 /* Counts a connection of [who], also for the rate if it [is_new], and returns NULL. Or it logs the
  * limit that forbids this, and returns its key. ANONYMOUS has no limits. */
 const char *conn_user_add(struct conns *conns, const struct principal *who, bool is_new);

@@ -258,20 +258,31 @@ class Connections(doors.Case):
             sock.sendall(f"GET /node HTTP/1.1\r\nHost: x\r\n{login}\r\n".encode())
             return int(sock.recv(12)[9:])
 
-    def test_one_address_cannot_take_all_places(self):
+    def assert_shares_places(self, greedy, second, third):
+        """Each of them is an address and a header for its login. There are four places."""
         def ended():
             return int(base.status(self.cluster, 1)["admin_limit_silent"])
 
-        login = f"Authorization: {bearer('root')}\r\n"
-        self.begin(settings={"admin.max.requests": 4, "admin.request.timeout.ms": 600_000})
-        for _ in range(3):
-            self.assertEqual(self.status_for("127.0.0.2", login), 200)
-            self.occupy("/metrics", login, "127.0.0.2")
-        self.wait(lambda: self.status_for("127.0.0.2", login) == 503, 20, "it gets a fourth place")
-        self.assertEqual((self.status_for("127.0.0.1", login), ended()), (200, 0))
-        self.occupy("/metrics", login, "127.0.0.3")
-        self.wait(lambda: self.status_for("127.0.0.3", login) == 200 and ended() == 1, 20,
-                  "three unread answers keep out an address that has one")
+        for source, login in greedy:
+            self.assertEqual(self.status_for(source, login), 200)
+            self.occupy("/metrics", login, source)
+        self.wait(lambda: self.status_for(*greedy[0]) == 503, 20, "it gets a fourth place")
+        self.assertEqual((self.status_for(*second), ended()), (200, 0))
+        self.occupy("/metrics", third[1], third[0])
+        self.wait(lambda: self.status_for(*third) == 200 and ended() == 1, 20,
+                  "three unread answers keep out somebody who has one")
+
+    def test_one_user_cannot_take_all_places(self):
+        self.begin(tokens=["ann", "eve"], settings={
+            "admin.max.requests": 4, "allow.everyone.if.no.acl.found": "true"})
+        root, ann, eve = (f"Authorization: {bearer(user)}\r\n" for user in ("root", "ann", "eve"))
+        self.assert_shares_places([(f"127.0.0.{i}", eve) for i in (2, 3, 4)],
+                                  ("127.0.0.2", root), ("127.0.0.2", ann))
+
+    def test_one_address_cannot_take_all_places(self):
+        self.begin(settings={"admin.max.requests": 4, "admin.security.protocol": "SSL",
+                             "allow.everyone.if.no.acl.found": "true"})
+        self.assert_shares_places([("127.0.0.2", "")] * 3, ("127.0.0.1", ""), ("127.0.0.3", ""))
 
     def test_who_does_not_read_public_answers_keeps_no_place(self):
         def has_given_way(count):
