@@ -102,7 +102,7 @@ class Sight(doors.Case):
                    ("monitor", "describe", "cluster", "kafka-cluster"))
         self.join("mixed", ["open", "hidden-topic"])
         self.join("hidden-group", ["open"])
-        self.join("own", ["open"], "ann")
+        own = self.join("own", ["open"], "ann")
         self.join("large", [*many, "hidden-topic"])
         self.as_root("POST", "/v1/topics/open/shards/seal", {"shards": [{"name": "a", "end": 9}]})
         for user, *paths in (
@@ -134,6 +134,11 @@ class Sight(doors.Case):
             refused = self.send(method, path, body, ann, door=door)
             self.assertEqual(refused.status, 403, path)
         self.assertIn('"read" on the topic "hidden-topic"', refused.json["message"])
+        guesses = {f"{topic}/a": {"owner_epoch": 1, "offset": 1}
+                   for topic in ("hidden-topic", "no-topic", many[0])}
+        why = self.send("PUT", own, {**beat, "progress": guesses}, ann, door="workers").json
+        self.assertEqual(["no such shard" in why["refused"][shard] for shard in guesses],
+                         [True, True, False])
         listed = {"beats": [{**beat, "group": group, "member": str(uuid.uuid4())}
                             for group in ("own", "hidden-group")]}
         answers = self.send("PUT", "/v1/beats", listed, ann, door="workers").json["answers"]

@@ -1,5 +1,6 @@
 /* The progress that a beat reports. To finish a sealed shard is progress up to its end. */
 #include "rpc/errors.h"
+#include "server/core/call/permit.h"
 #include "server/core/call/room.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/weight.h"
@@ -43,6 +44,13 @@ static const char *take_room(struct tally *tally,
     return NULL;
 }
 
+/* A beat can name any shard. Its answer must not tell which names exist in others' topics. */
+static bool is_visible(const struct beat *beat, const struct topic *topic)
+{
+    return topic != NULL &&
+           permit_is_given(beat->c, beat->call, ACL_DESCRIBE, ACL_TOPIC, topic->name);
+}
+
 /* Adds progress to the record, unless it is stored already. [position] NULL: the shard is finished.
  * Returns why it does not count; NULL: it does. */
 static const char *add(struct tally *tally,
@@ -53,8 +61,9 @@ static const char *add(struct tally *tally,
     struct shard_id id = shard_id_read(beat->c->state, shard.shard);
     const struct held_run *run = shard_id_held(id, beat->group, beat->member, shard.owner_epoch);
     if (run == NULL) {
-        return id.topic == NULL ? "There is no such shard."
-                                : "The member does not hold the shard under this owner epoch.";
+        return is_visible(beat, id.topic)
+                   ? "The member does not hold the shard under this owner epoch."
+                   : "There is no such shard.";
     }
     if (run->is_sought) {
         return "An operator has set the shard's offset.";
