@@ -423,8 +423,11 @@ class FewFiles(Case):
     def test_without_open_files_newcomers_wait_and_records_are_copied(self):
         def is_refused():  # the node may just have closed a connection of its own
             self.allow_files(1)
-            client = self.connect()
-            apis.send(client, "ListOffsets", 1)
+            try:
+                client = self.connect()
+                apis.send(client, "ListOffsets", 1)
+            except ConnectionResetError:  # the node was quicker than this thread
+                return True
             return select.select([client.socket], [], [], 2)[0] and is_closed(client)
 
         def is_kept_waiting():
