@@ -2,7 +2,7 @@
  * connection, which waits in splice() and looks at no byte. The gateway's costs are compared with
  * this.
  *
- *     floor_relay PORT TO_ADDRESS TO_PORT */
+ *     floor_relay ADDRESS PORT TO_ADDRESS TO_PORT */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -68,12 +68,12 @@ static struct sockaddr_in address_of(const char *host, const char *port)
 
 int main(int argc, char **argv)
 {
-    if (argc != 4) {
-        fprintf(stderr, "usage: floor_relay PORT TO_ADDRESS TO_PORT\n");
+    if (argc != 5) {
+        fprintf(stderr, "usage: floor_relay ADDRESS PORT TO_ADDRESS TO_PORT\n");
         return 2;
     }
-    struct sockaddr_in own = address_of("127.0.0.1", argv[1]);
-    struct sockaddr_in other = address_of(argv[2], argv[3]);
+    struct sockaddr_in own = address_of(argv[1], argv[2]);
+    struct sockaddr_in other = address_of(argv[3], argv[4]);
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     signal(SIGPIPE, SIG_IGN);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
