@@ -22,6 +22,7 @@
 #include "server/system/heap.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
+#include "server/system/threads.h"
 #include "server/workers/workers.h"
 
 /* config_help_print() documents them. */
@@ -139,6 +140,9 @@ static int run(struct config *config, struct throwaway *throwaway)
               ROSTER_VERSION, (long long)config->node_id, config->cluster_id, config->peers_count,
               config->data_dir);
     heap_begin_start();
+    if (config->gateway.is_on) { /* before libuv's pool begins, for which the loop may spin */
+        threads_step_forward();
+    }
     if (!open_audit_log(config, message, sizeof message) ||
         !tokens_try(config->http_tokens_file, message, sizeof message) ||
         !restore_make_way(config, message, sizeof message) ||

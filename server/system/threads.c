@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "rpc/ensure.h"
@@ -13,6 +14,7 @@ enum {
     /* The loop gets three times as much of a processor as such a thread. With much less, other
      * processes on a busy machine would keep all clients out. */
     NICER = 5,
+    SHORT_SLICE_NS = 300 * 1000, /* the usual one has 700 us or more */
     YIELD_EVERY = 4,
     DONE_PER_TURN = 32
 };
@@ -64,8 +66,32 @@ static void work(struct threads *threads)
     pthread_mutex_unlock(&threads->lock);
 }
 
+/* 0 stands for the usual slice. A policy that the operator has chosen is left alone. */
+static void ask_for_slice(uint64_t ns)
+{
+    struct { /* sched_setattr(2), which glibc declares only since 2.41 */
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice;
+        uint32_t priority;
+        uint64_t runtime_ns, deadline_ns, period_ns;
+    } wish = {.size = sizeof wish,
+              .policy = SCHED_OTHER,
+              .nice = getpriority(PRIO_PROCESS, (id_t)gettid()),
+              .runtime_ns = ns};
+    if (sched_getscheduler(0) == SCHED_OTHER) {
+        syscall(SYS_sched_setattr, 0, &wish, 0);
+    }
+}
+
+void threads_step_forward(void)
+{
+    ask_for_slice(SHORT_SLICE_NS);
+}
+
 void threads_step_back(void)
 {
+    ask_for_slice(0);
     id_t self = (id_t)gettid();
     setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICER);
 }

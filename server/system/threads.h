@@ -68,7 +68,11 @@ bool threads_cancel(struct threads *threads, struct threads_job *job);
 
 /* For other threads of the node. Starts one that gets no signals. */
 pthread_t threads_spawn(void *(*run)(void *ctx), void *ctx, const char *name);
-/* Lowers the calling thread's priority. */
+/* Asks for short time slices, for the calling thread and those that it starts. Since Linux 6.12
+ * such a thread takes the processor from others when it wakes. Its share stays the same, so this
+ * needs no privilege. Older kernels ignore it. */
+void threads_step_forward(void);
+/* Lowers the calling thread's priority, and gives it the usual time slices. */
 void threads_step_back(void);
 
 #endif

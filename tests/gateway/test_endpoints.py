@@ -15,6 +15,7 @@ import struct
 import sys
 import tempfile
 import threading
+import time
 import unittest
 import urllib.request
 
@@ -29,6 +30,7 @@ from stand_in_logins import token
 
 # server/gateway/endpoint/limits.h
 AWAITED, FETCH_HELD, PRODUCE_HELD, TAIL_MAX, PIPES = 64, 1 << 16, 1 << 20, 1 << 20, 24
+GATHER_S = 0.1
 DELETE_RECORDS = 21  # passes unread
 FLOOD = 96 << 20  # more than the kernel's buffers take
 NOISE = os.urandom(5 << 20)
@@ -107,6 +109,11 @@ class Case(unittest.TestCase):
                 apis.call(client, "Produce", produce, **self.produce(NOISE[:size]))
                 self.assertTrue(self.records(client, fetch, offset) == NOISE[:size], size)
 
+    def thread(self, name):
+        """The folder in /proc of the node's first thread with this name."""
+        return next(task for task in pathlib.Path(f"/proc/{self.node.pid(1)}/task").iterdir()
+                    if (task / "comm").read_text().strip() == name)
+
     def hold(self, clients):
         """Lets the broker stand still at a request of each client. Returns its calls, and the event
         at which it goes on."""
@@ -161,6 +168,41 @@ class Plain(Case):
             reader.socket.close()
         wait(lambda: len(self.pipes() - self.other_pipes) < PIPES, "full pipes are kept")
         self.assert_carries(self.connect(), [1 << 20])  # and nobody gets what was left in a pipe
+
+    def test_a_long_frame_is_gathered_but_not_for_ever(self):
+        def sleeps():
+            status = (self.thread("records") / "status").read_text()
+            return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.M)[1])
+
+        def take(sock, size):
+            while size > 0:
+                size -= len(sock.recv(size) or self.fail("the connection has ended"))
+
+        client = self.connect()
+        (call,), _ = self.hold([client])
+        call.socket.settimeout(client.socket.gettimeout())
+        request = wire.int32(32 << 20) + client.frame(0, 7, b"\xff\xff\0\1")[4:]
+        reply = wire.int32(32 << 20) + wire.int32(call.correlation_id)
+        for head, sender, reader in ((request, client.socket, call.socket),
+                                     (reply, call.socket, client.socket)):
+            sender.sendall(head)
+            take(reader, len(head))
+            before, began = sleeps(), time.monotonic()
+            for _ in range(100):
+                sender.sendall(bytes(1000))
+                time.sleep(0.0005)  # the thread would have time to fall asleep
+            take(reader, 100 * 1000)
+            self.assertLess(sleeps() - before, 20 + 4 * (time.monotonic() - began) / GATHER_S)
+
+    def test_the_loop_comes_before_the_records(self):
+        def figure(name, key):
+            found = re.search(rf"^{key} *: *(\d+)", (self.thread(name) / "sched").read_text(), re.M)
+            return int(found[1]) if found else self.skipTest(f"the kernel does not show {key}")
+
+        self.assert_carries(self.connect(), [10])  # the thread has begun
+        self.assertLess(figure("rosterd", "prio"), figure("records", "prio"))
+        if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 12):
+            self.assertLess(figure("rosterd", "se.slice"), figure("records", "se.slice"))
 
     def test_a_broker_that_stands_still_holds_up_the_producer(self):
         client = self.connect()

@@ -24,8 +24,17 @@ enum {
      * others copy. */
     RELAY_PIPES = 24,
 
+    /* To wake a thread for each packet costs more than to move it. So the kernel gathers the bytes
+     * of a long frame: between these amounts, and for this time at most. */
+    RELAY_GATHER_BYTES_MIN = 64 << 10,
+    RELAY_GATHER_BYTES_MAX = 512 << 10,
+    RELAY_GATHER_MS = 100,
+    /* The gathered bytes come late, and a client with one request under way waits for them. Its
+     * frame is therefore gathered in at least so many parts. */
+    RELAY_GATHER_PARTS = 8,
+
     RELAY_THREADS_DEFAULT_MAX = 8,
-    RELAY_DESCRIPTORS_OF_THREAD = 8, /* beside its pipes */
+    RELAY_DESCRIPTORS_OF_THREAD = 9, /* beside its pipes */
     /* Endpoints refuse connections while the listeners still have so many open files. */
     RELAY_DESCRIPTORS_LEFT = 64,
     RELAY_LETTERS_PER_TURN = 16,

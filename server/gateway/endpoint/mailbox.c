@@ -1,6 +1,8 @@
 #include "server/gateway/endpoint/mailbox.h"
 
 #include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "rpc/ensure.h"
 #include "server/gateway/endpoint/limits.h"
@@ -22,14 +24,19 @@ static bool read_one(struct mailbox *box)
     return true;
 }
 
-static void on_bell(uv_async_t *bell)
+static void on_bell(uv_poll_t *poll, int status, int events)
 {
+    struct mailbox *box = poll->data;
+    eventfd_t rings;
+    (void)events;
+    ensure(status == 0);
+    eventfd_read(box->bell, &rings);
     for (int i = 0; i < RELAY_LETTERS_PER_TURN; i++) {
-        if (!read_one(bell->data)) {
+        if (!read_one(box)) {
             return;
         }
     }
-    ensure(uv_async_send(bell) == 0);
+    ensure(eventfd_write(box->bell, 1) == 0);
 }
 
 void mailbox_init(struct mailbox *box,
@@ -39,15 +46,18 @@ void mailbox_init(struct mailbox *box,
 {
     *box = (struct mailbox){.read = read, .ctx = ctx, .lock = PTHREAD_MUTEX_INITIALIZER};
     STAILQ_INIT(&box->letters);
-    ensure(uv_async_init(loop, &box->bell, on_bell) == 0);
-    box->bell.data = box;
+    box->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    ensure(box->bell >= 0 && uv_poll_init(loop, &box->poll, box->bell) == 0);
+    box->poll.data = box;
+    ensure(uv_poll_start(&box->poll, UV_READABLE, on_bell) == 0);
 }
 
 void mailbox_close(struct mailbox *box)
 {
     while (read_one(box)) {
     }
-    uv_close((uv_handle_t *)&box->bell, NULL);
+    uv_close((uv_handle_t *)&box->poll, NULL);
+    close(box->bell);
 }
 
 void mailbox_post(struct mailbox *box, struct letter letter)
@@ -58,5 +68,5 @@ void mailbox_post(struct mailbox *box, struct letter letter)
     pthread_mutex_lock(&box->lock);
     STAILQ_INSERT_TAIL(&box->letters, posted, link);
     pthread_mutex_unlock(&box->lock);
-    ensure(uv_async_send(&box->bell) == 0);
+    ensure(eventfd_write(box->bell, 1) == 0);
 }

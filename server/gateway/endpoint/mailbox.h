@@ -37,7 +37,10 @@ struct letter {
 };
 
 struct mailbox {
-    uv_async_t bell;
+    /* The bell is an eventfd. With a uv_async_t, libuv 1.44 makes the reader spin until the sender
+     * has run again, so the main loop would wait for a thread of lower priority. */
+    int bell;
+    uv_poll_t poll;
     void (*read)(void *ctx, struct letter *letter); /* it may take the letter's bytes */
     void *ctx;
     pthread_mutex_t lock;

@@ -228,6 +228,18 @@ static void move(struct pair *pair)
     end_if_over(pair);
 }
 
+/* When the time is over, the bytes of a slow sender pass, so it does not count as idle. */
+static void gather(struct pair *pair)
+{
+    int64_t due_ms = pair->stirred_ms + RELAY_GATHER_MS;
+    bool has_time = now_of(pair) < due_ms;
+    side_gather(&pair->client, has_time ? pair->request_left : 0);
+    side_gather(&pair->broker, has_time ? pair->reply_left : 0);
+    if (pair->client.low_water > 0 || pair->broker.low_water > 0) {
+        alarm_ask(&pair->alarm, due_ms);
+    }
+}
+
 /* Does all that can be done now, and says what to wait for. */
 static void stir(void *ctx)
 {
@@ -244,6 +256,7 @@ static void stir(void *ctx)
         return;
     }
     bool is_open = pair->phase == PAIR_OPEN;
+    gather(pair);
     side_watch(&pair->client, is_open ? requests_may_read(pair) : pair->phase == PAIR_GREETING,
                false);
     side_watch(&pair->broker, is_open ? replies_may_read(pair) : pair->broker.tls != NULL,

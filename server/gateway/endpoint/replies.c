@@ -153,6 +153,7 @@ static size_t begin(struct pair *pair, struct span bytes)
         return rewrite(pair, span_of(bytes.data, frame_len));
     }
     side_put(&pair->client, span_of(bytes.data, FRAME_PREFIX_BYTES));
+    side_expect(&pair->broker, len, pair->awaited_count == 0);
     pair->reply_left = len;
     pair->is_walking = has_tail;
     return FRAME_PREFIX_BYTES;

@@ -20,6 +20,7 @@ static size_t consult(struct pair *pair, struct span bytes, size_t frame_len)
 
 static void let_pass(struct pair *pair, const struct head *head, size_t frame_len)
 {
+    side_expect(&pair->client, frame_len, head->has_reply && replies_are_in(pair));
     pair->is_stalled = head->has_reply && !replies_await(pair, head);
     pair->request_left = pair->is_stalled ? 0 : frame_len;
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "rpc/ensure.h"
@@ -183,6 +184,34 @@ bool side_splice(struct side *from, struct side *to, size_t *len)
     }
     from->room = RELAY_READ_BYTES_MIN; /* what follows is likely another head */
     return true;
+}
+
+void side_expect(struct side *side, size_t len, bool is_alone)
+{
+    size_t part = is_alone ? len / RELAY_GATHER_PARTS : len;
+    side->part = part < RELAY_GATHER_BYTES_MAX ? part : RELAY_GATHER_BYTES_MAX;
+}
+
+/* Never more than must still come. TLS may hold the beginning of a record. */
+static int bytes_to_gather(const struct side *side, size_t left)
+{
+    size_t here = side->in.len + (side->tls == NULL ? 0 : TLS_READ_BYTES);
+    size_t coming = left > here ? left - here : 0;
+    size_t len = coming < side->part ? coming : side->part;
+    int unread = 0;
+    if (len < RELAY_GATHER_BYTES_MIN || ioctl(side->fd, FIONREAD, &unread) != 0) {
+        return 0;
+    }
+    return unread < RELAY_GATHER_BYTES_MIN ? (int)len : 0; /* a part takes several reads */
+}
+
+void side_gather(struct side *side, size_t left)
+{
+    int len = bytes_to_gather(side, left);
+    if (len != side->low_water) {
+        side->low_water = len;
+        setsockopt(side->fd, SOL_SOCKET, SO_RCVLOWAT, &len, sizeof len);
+    }
 }
 
 /* ---- Out ---- */

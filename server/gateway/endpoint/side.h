@@ -31,6 +31,8 @@ struct side {
 
     struct buf in;    /* plain bytes that have come; side_consume() takes them away */
     size_t room;      /* for the next read. It grows while reads fill it. */
+    size_t part;      /* so much of the present frame is worth waking for */
+    int low_water;    /* the socket's SO_RCVLOWAT; 0: any byte makes it readable */
     struct pipe pipe; /* its bytes leave first */
     struct buf out;   /* for the socket, from [sent] on */
     size_t sent;
@@ -60,6 +62,11 @@ void side_consume(struct side *side, size_t len);
 /* Moves up to [*len] bytes that nobody needs to see, and sets [*len] to their number. Returns false
  * if they have to be read instead. [to] must not be behind. */
 bool side_splice(struct side *from, struct side *to, size_t *len);
+/* A frame of [len] bytes begins. [is_alone]: the client has no other request under way. */
+void side_expect(struct side *side, size_t len, bool is_alone);
+/* Lets the socket become readable only when a part of the frame has come, or the other side has
+ * hung up. [left] bytes of the frame are not consumed yet; with 0, any byte will do. */
+void side_gather(struct side *side, size_t left);
 
 void side_put(struct side *side, struct span plain);
 /* Sends as much as the socket takes, and returns how much that was. */
