@@ -254,6 +254,25 @@ class Mechanisms(sasl.SaslTest):
         self.assertLess(self.figure("roster_login_checks_total"), 150)
         # The node ends in order while the others wait.
 
+    def test_guessers_in_a_loop_delay_no_heartbeat(self):
+        def guess():
+            client = self.connect()
+            handshake(client, PLAIN)
+            logins.step_begin(client, "\0alice\0guess")
+            return client
+
+        self.begin()
+        honest, longest_s = self.logged_in(), 0
+        guessers = [guess() for _ in range(200)]
+        for _ in range(400):
+            with guessers.pop(0) as refused:
+                self.assertEqual(self.outcome_of(lambda: logins.step_end(refused)), FAILED)
+            guessers.append(guess())
+            began = time.monotonic()
+            honest.heartbeat("g", 1, "m")
+            longest_s = max(longest_s, time.monotonic() - began)
+        timing.at_most(self, "the longest heartbeat among guessers", longest_s, 0.05)
+
     def test_a_password_is_checked_once_until_it_changes(self):
         self.begin()
         for _ in range(3):
