@@ -20,6 +20,7 @@
 #include "server/system/audit_log.h"
 #include "server/system/entropy.h"
 #include "server/system/heap.h"
+#include "server/system/heap_sweep.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
 #include "server/system/threads.h"
@@ -134,6 +135,7 @@ static int run(struct config *config, struct throwaway *throwaway)
     static struct workers workers;
     static struct service service;
     static struct schedule schedule;
+    static struct heap_sweep sweep;
     char message[2048];
     log_set_level(config->level);
     log_event(LOG_LEVEL_INFO, "starting version=%s node=%lld cluster=%s nodes=%zu data_dir=%s",
@@ -165,6 +167,8 @@ static int run(struct config *config, struct throwaway *throwaway)
         service_init(&service, &server, config);
     }
     schedule_open(&schedule, &server);
+    heap_sweep_open(&sweep, &server.loop);
+    server.sweep_alarm = &sweep.alarm;
     signals_release();
     server_run(&server);
     close_audit_log(NULL);

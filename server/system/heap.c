@@ -22,6 +22,21 @@ void heap_init(void)
     mallopt(M_TRIM_THRESHOLD, -1);
 }
 
+void *heap_take_spare(size_t bytes)
+{
+    uintptr_t end = (uintptr_t)sbrk(0);
+    void *block = malloc(bytes);
+    /* The heap lies behind the program's variables. */
+    if ((uintptr_t)block > (uintptr_t)&huge_from && (uintptr_t)block + bytes <= end &&
+        (uintptr_t)sbrk(0) == end) {
+        return block;
+    }
+    mallopt(M_TRIM_THRESHOLD, 0); /* the free top is little more than what the heap has grown by */
+    free(block);
+    mallopt(M_TRIM_THRESHOLD, -1);
+    return NULL;
+}
+
 static void advise(int advice)
 {
     uintptr_t end = (uintptr_t)sbrk(0);

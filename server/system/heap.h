@@ -2,13 +2,19 @@
 #ifndef SERVER_HEAP_H
 #define SERVER_HEAP_H
 
+#include <stddef.h>
+
 /* Blocks of 2 MiB get a mapping of their own, which the kernel grows without copying it. Left
  * alone, glibc would soon keep blocks of up to 32 MB in its heap, where realloc() copies them
  * within one turn. Large arenas consist of such blocks (rpc/arena.c).
  *
- * The heap of smaller blocks never shrinks. glibc would give its whole free top back within one
- * free(), however large that is, and the next large call would wait for fresh pages. */
+ * free() gives nothing of the heap back. It would give the whole free top at once, however large
+ * that is, and the next large call would wait for fresh pages. heap_sweep.h does it in steps. */
 void heap_init(void);
+
+/* Like malloc(), but returns NULL if the heap would have to grow. [bytes] is between 64 KiB and
+ * 1 MiB. */
+void *heap_take_spare(size_t bytes);
 
 /* Between these two calls the heap grows in huge pages, if the kernel has them. A start builds the
  * whole state at once, and would spend a fifth of its time on faults of small pages. A running node

@@ -28,6 +28,11 @@ target_link_libraries(test_shell PRIVATE shell PkgConfig::CRITERION)
 target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raftlog_close,--wrap=raftlog_open)
 add_test(NAME server.unit COMMAND test_shell)
 
+add_executable(check_heap_sweep check_heap_sweep.c
+    ${PROJECT_SOURCE_DIR}/server/system/heap.c ${PROJECT_SOURCE_DIR}/server/system/heap_sweep.c)
+target_link_libraries(check_heap_sweep PRIVATE shell)
+add_test(NAME server.heap_sweep COMMAND check_heap_sweep)
+
 # One live node each, by its command line, its sockets and its signals.
 foreach(name daemon hostile limits protocol service)
     add_test(NAME server.${name}
