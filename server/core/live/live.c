@@ -99,7 +99,6 @@ bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most
 
 static void finish(struct coordinator *c, struct live_group *live)
 {
-    live_add_seats(c, live, INT32_MAX);
     deadline_clear(&c->deadlines, &live->pause);
     unlist(live);
     enlist(&c->live.first, live);
@@ -114,7 +113,9 @@ static void finish(struct coordinator *c, struct live_group *live)
 struct live_group *live_of(struct coordinator *c, struct group_slot *slot)
 {
     if (slot->live == NULL) {
-        finish(c, live_begin(c, slot));
+        struct live_group *live = live_begin(c, slot);
+        live_add_seats(c, live, INT32_MAX);
+        finish(c, live);
     }
     return slot->live;
 }
@@ -199,7 +200,7 @@ static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t er
 
 void live_orphan(struct coordinator *c, struct group_slot *slot)
 {
-    struct live_group *live = find_unfinished(c, slot) == NULL ? slot->live : live_of(c, slot);
+    struct live_group *live = slot->live;
     if (live == NULL) {
         return;
     }
@@ -215,7 +216,7 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
 void live_drop_all(struct coordinator *c)
 {
     while (c->live.unfinished != NULL) {
-        finish(c, c->live.unfinished);
+        finish(c, c->live.unfinished); /* without the seats that are missing */
     }
     while (c->live.first != NULL) {
         live_drop(c, c->live.first->slot, KAFKA_NOT_COORDINATOR);

@@ -89,6 +89,10 @@ static void member_due(struct coordinator *c, struct seat *seat)
         deadline_set(&c->deadlines, &seat->session, c->now_ms + AGAIN_MS);
         return;
     }
+    if (seat->live->slot->live == NULL) { /* its heartbeat may wait for seats: live/seating.h */
+        deadline_set(&c->deadlines, &seat->session, c->now_ms + AGAIN_MS);
+        return;
+    }
     if (waits_here(seat->join) || waits_here(seat->sync)) { /* so the client is alive */
         deadline_set(&c->deadlines, &seat->session, c->now_ms + member->session_timeout_ms);
         return;

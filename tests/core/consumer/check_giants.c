@@ -513,6 +513,20 @@ static void check_seating_without_calls(void)
     end();
 }
 
+/* A session does not end while the member's heartbeat waits for the seats of others. */
+static void check_slow_seating(void)
+{
+    begin(0);
+    add_classic(LIMIT_SLICE_MEMBERS + 1, 10, true);
+    tick();
+    tick();
+    now_ms += 45000 - 1;
+    struct heartbeat_request request = {SPAN_LITERAL("g"), 1, names[0], SPAN_NULL};
+    const struct heartbeat_response *response = ask(API_Heartbeat, 3, &request);
+    ensure(response->error_code == KAFKA_NONE);
+    end();
+}
+
 /* ---- Classic members among others ---- */
 
 /* A classic client names so many topics in a server-assigned group, and gets them all. */
@@ -672,8 +686,10 @@ int main(void)
     check_seating(LIMIT_SLICE_MEMBERS + 1, LIMIT_SLICE_MEMBERS / LIMIT_SLICE_SEATS + 1, false);
     check_seating(LIMIT_SLICE_MEMBERS + 1, 1, true);
     check_seating_without_calls();
+    check_slow_seating();
     check_deposed(LIMIT_SLICE_SEATS, 1);
     check_deposed(LIMIT_SLICE_SEATS + 1, 2);
+    check_deposed(LIMIT_SLICE_MEMBERS + 1, 0); /* it makes none of the seats that are missing */
     check_classic_giant();
     check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);
