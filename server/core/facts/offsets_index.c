@@ -9,6 +9,9 @@
 /* A larger index gets so many rows with each new one. It is begun when three quarters of the places
  * are taken, and so it is complete at four fifths. */
 enum { BUILT_ROWS = 16 };
+/* Its rows land all over its places. If their memory were fresh, each of the first thousands would
+ * make the kernel find a page. So each new row before that clears so many places, in order. */
+enum { CLEARED_PLACES = 64 };
 
 static uint32_t home_of(const struct offsets_index *index, uint64_t topic, int32_t partition)
 {
@@ -45,6 +48,19 @@ static uint32_t place_of(const struct offsets_index *index,
     return at;
 }
 
+/* Clears up to [most] further places. If [index] is NULL, it makes one of [cap] places. */
+static struct offsets_index *clear(struct offsets_index *index, uint32_t cap, uint32_t most)
+{
+    if (index == NULL) {
+        index = memory_resize(NULL, sizeof *index + cap * sizeof *index->places);
+        *index = (struct offsets_index){.cap = cap};
+    }
+    most = most < index->cap - index->cleared ? most : index->cap - index->cleared;
+    memset(index->places + index->cleared, 0, most * sizeof *index->places);
+    index->cleared += most;
+    return index;
+}
+
 /* Adds up to [most] of the rows that the index lacks. If [index] is NULL, it makes one of [cap]
  * places. */
 static struct offsets_index *build(struct offsets_index *index,
@@ -52,10 +68,9 @@ static struct offsets_index *build(struct offsets_index *index,
                                    const struct offsets *offsets,
                                    uint32_t most)
 {
-    if (index == NULL) {
+    if (index == NULL || index->count == 0) {
         ensure(cap > offsets->count);
-        index = memory_new(sizeof *index + cap * sizeof *index->places);
-        index->cap = cap;
+        index = clear(index, cap, cap);
     }
     for (; most > 0 && index->count < offsets->count; most--, index->count++) {
         index->places[place_of(index, offsets, index->count)] = index->count + 1;
@@ -70,6 +85,10 @@ void offsets_index_add(struct offsets *offsets)
     struct offsets_index *index = build(many->index, 4 * OFFSETS_SEARCHED_MAX, offsets, count);
     many->index = index;
     if (count <= index->cap / 4 * 3) {
+        if (count > OFFSETS_FIRST_ROWS &&
+            count > index->cap / 4 * 3 - 2 * index->cap / CLEARED_PLACES) {
+            index->larger = clear(index->larger, 2 * index->cap, CLEARED_PLACES);
+        }
         return;
     }
     uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : BUILT_ROWS;

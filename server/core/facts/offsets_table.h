@@ -24,6 +24,7 @@ struct offsets_index {
     struct offsets_index *larger; /* NULL: none is being built */
     uint32_t count;               /* it has the rows with lower numbers than this */
     uint32_t cap;                 /* a power of two */
+    uint32_t cleared;             /* so many places are written; all, before it gets a row */
     uint32_t places[];            /* the number of a row + 1; 0: free */
 };
 

@@ -152,11 +152,30 @@ Test(offsets, rows_come_and_go_while_a_larger_index_is_built)
         if (has[p]) {
             put(&offsets, 1, p);
         } else if (row != NULL) {
-            removed_meanwhile += offsets.many != NULL && offsets.many->index->larger != NULL;
+            const struct offsets_index *larger =
+                offsets.many == NULL ? NULL : offsets.many->index->larger;
+            removed_meanwhile += larger != NULL && larger->count > 0;
             offsets_remove(&editions, &offsets, row);
         }
     }
     cr_assert_gt(removed_meanwhile, 100);
+    close_offsets(&offsets);
+}
+
+Test(offsets, a_larger_index_is_written_in_order_before_it_gets_rows)
+{
+    enum { CAP = 8192 };
+    struct offsets offsets = {0};
+    uint32_t cleared = 0;
+    for (int32_t p = 0; p < CAP / 4 * 3; p++) {
+        put(&offsets, 1, p);
+        const struct offsets_index *index = offsets.many == NULL ? NULL : offsets.many->index;
+        if (index != NULL && index->cap == CAP && index->larger != NULL) {
+            cr_assert(index->larger->count == 0 && index->larger->cleared <= cleared + 64);
+            cleared = index->larger->cleared;
+        }
+    }
+    cr_assert_eq(cleared, 2 * CAP);
     close_offsets(&offsets);
 }
 
