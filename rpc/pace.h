@@ -13,7 +13,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { PACE_STEP_BYTES = 64 };
+enum {
+    PACE_STEP_BYTES = 64,
+    /* After so many steps work is long. It then waits until all long work before it has ended. */
+    PACE_LONG_STEPS = 128 << 10
+};
 
 struct pace {
     int64_t steps;    /* so far */

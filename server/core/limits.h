@@ -96,6 +96,8 @@ enum {
     /* OffsetFetch reads so many offsets of a group at one moment. It reads more in slices, and may
      * then show only a part of a commit that is applied meanwhile. */
     LIMIT_FETCHED_AT_ONCE = 1000,
+    /* A group of up to this size is described at once if it changes (groups/reading.h). */
+    LIMIT_READ_AT_ONCE_BYTES = 256 << 10,
 
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,

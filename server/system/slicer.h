@@ -17,12 +17,11 @@
 #include "rpc/pace.h"
 
 enum {
-    SLICER_SLICE_STEPS = 2048,      /* after its first slice a chore is not new any more */
-    SLICER_SHORT_STEPS = 128 << 10, /* after so many it is long */
-    SLICER_TURN_US = 500,           /* after this time a turn begins no further slice */
-    SLICER_SHORT_CHORES = 64,       /* while so many wait with their memory, no new one begins */
-    SLICER_PARTY_CHORES = 16,       /* new or short ones of a party; its further ones queue */
-    SLICER_PARTIES = 256,           /* a hash of the client's network chooses one */
+    SLICER_SLICE_STEPS = 2048, /* after its first slice a chore is not new any more */
+    SLICER_TURN_US = 500,      /* after this time a turn begins no further slice */
+    SLICER_SHORT_CHORES = 64,  /* while so many wait with their memory, no new one begins */
+    SLICER_PARTY_CHORES = 16,  /* new or short ones of a party; its further ones queue */
+    SLICER_PARTIES = 256,      /* a hash of the client's network chooses one */
     SLICER_LANES = 3
 };
 

@@ -1,4 +1,5 @@
 /* Reads that pause, while the facts change or move to other memory. */
+#include <setjmp.h>
 #include <stdio.h>
 
 #include "rpc/api.h"
@@ -202,6 +203,143 @@ static void check_groups(void)
     ensure(span_equal(described->groups->members[0].member_id, SPAN_LITERAL("b")));
 }
 
+/* ---- A group that changes in every pause ---- */
+
+static struct span churned;
+static int32_t removed_at_pin; /* -1: there was no pin */
+static int32_t removed;
+static jmp_buf *give_up; /* NULL: the reading goes on to its end */
+
+static void churn(struct pace *pace)
+{
+    const struct group *facts = group(churned);
+    uint64_t id = facts->members[0]->id;
+    if (removed_at_pin >= 0 && give_up != NULL) {
+        longjmp(*give_up, 1);
+    }
+    if (facts->consumer == NULL) {
+        apply(RECORD_MEMBERS_REMOVED, &(struct record_members_removed){
+                                          .group = facts->id, .members = &id, .members_count = 1});
+    } else {
+        apply(RECORD_CONSUMER_REMOVED,
+              &(struct record_consumer_removed){.group = facts->id,
+                                                .epoch = facts->generation + 1,
+                                                .members = &id,
+                                                .members_count = 1});
+    }
+    removed++;
+    if (pace->steps >= PACE_LONG_STEPS && removed_at_pin < 0) {
+        removed_at_pin = removed;
+    } else if (removed_at_pin >= 0 && removed == removed_at_pin + 2) {
+        move_facts(pace);
+    }
+    pace->pause_at = pace->steps + 100;
+}
+
+/* Makes a group whose members have about 1 KiB each, and their numbers as their ids. */
+static void add_churned(const char *name, int32_t count, bool is_classic)
+{
+    static const uint8_t filler[1024];
+    static int32_t ids[1000];
+    struct span host = span_of(filler, sizeof filler);
+    struct record_member *members = arena_alloc(&arena, (size_t)count * sizeof *members);
+    struct record_member_protocol protocol = {topic, topic};
+    churned = span_from_cstr(name);
+    removed = 0;
+    removed_at_pin = -1;
+    apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = churned});
+    uint64_t id = group(churned)->id;
+    if (!is_classic) {
+        apply(RECORD_CONSUMER_BEGUN, &(struct record_consumer_begun){.group = id, .epoch = 1});
+    }
+    for (int32_t i = 0; i < count; i++) {
+        ids[i] = i;
+        members[i] = (struct record_member){.member_id = span_of(&ids[i], sizeof *ids),
+                                            .client_id = topic,
+                                            .client_host = host,
+                                            .protocols = &protocol,
+                                            .protocols_count = 1};
+        if (!is_classic) {
+            apply(RECORD_CONSUMER_MEMBER,
+                  &(struct record_consumer_member){.group = id,
+                                                   .epoch = i + 2,
+                                                   .member_id = members[i].member_id,
+                                                   .client_id = topic,
+                                                   .client_host = host,
+                                                   .topics = &topic,
+                                                   .topics_count = 1});
+        }
+    }
+    if (is_classic) {
+        apply(RECORD_GENERATION, &(struct record_generation){.group = id,
+                                                             .generation = 1,
+                                                             .protocol_type = topic,
+                                                             .protocol_name = topic,
+                                                             .members = members,
+                                                             .members_count = count});
+    }
+}
+
+static bool is_number(struct span member_id, int32_t number)
+{
+    return span_equal(member_id, span_of(&number, sizeof number));
+}
+
+/* A large group is still read with pauses, and shown as it was when it was pinned. */
+static void check_churn(void)
+{
+    enum { LARGE = LIMIT_READ_AT_ONCE_BYTES / 1024 + 10, SMALL = LARGE * 2 / 3 };
+    struct describe_groups_request request = {.groups = &churned, .groups_count = 1};
+    add_churned("small", SMALL, true);
+    ask(API_DescribeGroups, 5, &request, churn);
+    ensure(removed_at_pin < 0 && removed > 0 && removed < 20);
+
+    add_churned("large", LARGE, true);
+    const struct describe_groups_response *described = ask(API_DescribeGroups, 5, &request, churn);
+    ensure(removed_at_pin > 0 && removed > removed_at_pin + 20);
+    ensure(described->groups->members_count == LARGE - removed_at_pin);
+    for (int32_t i = 0; i < described->groups->members_count; i++) {
+        ensure(is_number(described->groups->members[i].member_id, removed_at_pin + i));
+    }
+
+    add_churned("assigned", LARGE, false);
+    struct consumer_group_describe_request of_consumer = {.group_ids = &churned,
+                                                          .group_ids_count = 1};
+    const struct consumer_group_describe_response *shown =
+        ask(API_ConsumerGroupDescribe, 1, &of_consumer, churn);
+    ensure(removed_at_pin > 0 && removed > removed_at_pin + 20);
+    ensure(shown->groups->members_count == LARGE - removed_at_pin);
+    for (int32_t i = 0; i < shown->groups->members_count; i++) {
+        ensure(is_number(shown->groups->members[i].member_id, removed_at_pin + i));
+        ensure(span_equal(shown->groups->members[i].subscribed_topic_names[0], topic));
+    }
+}
+
+/* The server gives the reading up. A pin that stayed would abort rig_close(). */
+static void check_abandoned_pin(void)
+{
+    static jmp_buf back;
+    static struct describe_groups_request request = {.groups = &churned, .groups_count = 1};
+    static struct call call = {.api_key = API_DescribeGroups,
+                               .api_version = 5,
+                               .request = &request,
+                               .arena = &arena,
+                               .is_sliced = true};
+    add_churned("abandoned", 1000, true);
+    rig_request(&rig, &call);
+    rig_commit(&rig);
+    give_up = &back;
+    if (setjmp(back) == 0) {
+        coordinator_make(rig.core, &call, &(struct pace){.pause = churn});
+    }
+    give_up = NULL;
+    ensure(call.has_pin);
+    coordinator_made(rig.core, &call, NULL, rig.now_ms);
+    ensure(effects_next(coordinator_effects(rig.core))->call == &call);
+}
+
+/* ---- Shares ---- */
+
 /* The facts are gone from their memory before the answer's first step. */
 static void check_large_share(void)
 {
@@ -324,6 +462,8 @@ int main(void)
     check_offsets();
     add_members();
     check_groups();
+    check_churn();
+    check_abandoned_pin();
     check_large_share();
     check_acl_search();
     ensure(fetch_all(install_snapshot)->error_code == KAFKA_NOT_COORDINATOR);

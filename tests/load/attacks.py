@@ -8,6 +8,7 @@ those of the full form.
 """
 
 import collections
+import concurrent.futures
 import contextlib
 import functools
 import http.client
@@ -233,6 +234,14 @@ def _(e, measured):
     e.add_groups(names)
     with measured():
         e.send(groups.DELETE_GROUPS, 0, [array(map(string, some)) for some in batches(e, names)])
+
+
+@attack("OffsetCommit", "a new group gets 800,000 offsets", is_long=True)
+def _(e, measured):
+    group = e.new_name()
+    with measured():
+        e.add_rich_group(group)
+    e.send(groups.DELETE_GROUPS, 0, array([string(group)]))
 
 
 @attack("DeleteGroups", "a group with 800,000 offsets")
@@ -466,6 +475,20 @@ def _(e, measured):
         e.send(groups.OFFSET_COMMIT, 2, [commit("rich", [(topic, offsets(e.width))])])
     if lacking or len(epochs) != 18:
         raise RuntimeError("not all members have got their shares")
+
+
+@attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while others come and go",
+        is_sliced=True, is_long=True)
+def _(e, measured):
+    group = e.new_name()
+    members = e.subscribe(group, [{"names": e.topics[:40_000]}] * 8)
+    body = compact_array([compact_string(group)]) + b"\0" + tags()
+    with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
+        described = pool.submit(e.send, consumers.DESCRIBE, 1, body, True)
+        while not described.done():
+            e.dismiss(group, e.subscribe(group, [{"names": []}]))
+        described.result()
+    e.dismiss(group, members)
 
 
 def life_of_subscribers(make_wishes, e, measured):

@@ -73,7 +73,7 @@ TestSuite(slicer, .init = set_up);
 Test(slicer, a_turn_takes_slices_until_its_time_is_up)
 {
     struct work work;
-    add(&work, SLICER_SHORT_STEPS);
+    add(&work, PACE_LONG_STEPS);
     slicer_turn(&slicer);
     cr_assert_eq(work.taken, SLICER_SLICE_STEPS);
     slice_us--;
@@ -90,8 +90,8 @@ Test(slicer, a_turn_takes_slices_until_its_time_is_up)
 
 Test(slicer, lanes_begin_at_so_many_steps)
 {
-    const int64_t steps[] = {SLICER_SLICE_STEPS - 1, SLICER_SLICE_STEPS, SLICER_SHORT_STEPS - 1,
-                             SLICER_SHORT_STEPS};
+    const int64_t steps[] = {SLICER_SLICE_STEPS - 1, SLICER_SLICE_STEPS, PACE_LONG_STEPS - 1,
+                             PACE_LONG_STEPS};
     for (int i = 0; i < 4; i++) {
         struct work work;
         add(&work, steps[i]);
@@ -128,7 +128,7 @@ Test(slicer, long_chores_leave_their_places_in_the_party)
 {
     struct work crowd[SLICER_PARTY_CHORES], small;
     for (int i = 0; i < SLICER_PARTY_CHORES; i++) {
-        add_for(1, &crowd[i], 10 * SLICER_SHORT_STEPS);
+        add_for(1, &crowd[i], 10 * PACE_LONG_STEPS);
     }
     add_for(1, &small, 1);
     await(&small);
@@ -139,13 +139,13 @@ Test(slicer, long_chores_leave_their_places_in_the_party)
 Test(slicer, long_chores_wait_for_each_other_and_others_pass_them)
 {
     struct work first, second, middle, small;
-    add(&first, 10 * SLICER_SHORT_STEPS);
-    add(&second, 2 * SLICER_SHORT_STEPS);
-    add(&middle, SLICER_SHORT_STEPS / 2);
+    add(&first, 10 * PACE_LONG_STEPS);
+    add(&second, 2 * PACE_LONG_STEPS);
+    add(&middle, PACE_LONG_STEPS / 2);
     add(&small, 1);
     await(&first);
     cr_assert(small.place == 1 && middle.place == 2);
-    cr_assert_eq(second.taken, SLICER_SHORT_STEPS);
+    cr_assert_eq(second.taken, PACE_LONG_STEPS);
     finish();
     cr_assert(second.place == 4 && !second.is_whole);
 }
@@ -153,8 +153,8 @@ Test(slicer, long_chores_wait_for_each_other_and_others_pass_them)
 Test(slicer, a_cancelled_chore_ends_soon_and_takes_no_further_step)
 {
     struct work first, begun, fresh;
-    add(&first, SLICER_SHORT_STEPS / 2);
-    struct chore *chore = add(&begun, SLICER_SHORT_STEPS);
+    add(&first, PACE_LONG_STEPS / 2);
+    struct chore *chore = add(&begun, PACE_LONG_STEPS);
     while (begun.taken == 0) {
         slicer_turn(&slicer);
     }

@@ -6,6 +6,14 @@
 #include "server/core/call/permit.h"
 #include "server/core/call/reply.h"
 
+void call_unpin(struct coordinator *c, struct call *call)
+{
+    if (call->has_pin) {
+        state_unpin(c->state);
+        call->has_pin = false;
+    }
+}
+
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind)
 {
     ensure(kind != NULL);
@@ -25,6 +33,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->is_unanswered = false;
     call->is_hurried = false;
     call->is_studying = false;
+    call->has_pin = false;
     call->study = NULL;
     call->hold = NULL;
     call->moved = 0;

@@ -72,6 +72,7 @@ struct call {
     int32_t epoch;           /* the group epoch that its join made */
     call_maker *make;        /* since EFFECT_MAKE */
     bool is_studying;        /* [make] makes no response: reply_after_study() */
+    bool has_pin;            /* [make] has called state_pin(), and may never go on */
     const void *response;    /* what [make] answers, if that is ready; or what it has found */
     int16_t error;           /* what [make] answers, if it refuses the call */
     struct pace *pace;       /* while the response is made; NULL: the work does not pause */
@@ -102,6 +103,8 @@ struct call_kind {
 
 /* Takes in a new call. [kind] is its row of the table. */
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind);
+/* Gives up the call's pin of the facts, if it has one. */
+void call_unpin(struct coordinator *c, struct call *call);
 
 /* Decides a call: when it comes, and again each time when what it waited for has happened. If this
  * node is LEADING, the call's handler runs. If it is SETTLING, the call waits. Otherwise it is

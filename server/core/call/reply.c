@@ -90,6 +90,7 @@ void reply_made(struct coordinator *c, struct call *call, const void *made)
     bool goes_on = call->is_studying && made != NULL;
     call->is_studying = false;
     call->pace = NULL;
+    call_unpin(c, call);
     if (goes_on) {
         call->response = made;
         call_decide(c, call);

@@ -150,6 +150,10 @@ void *state_freeze(struct state *state);
 /* Appends the snapshot. This may run in any thread. Equal facts give equal bytes. */
 void state_encode(void *frozen, struct buf *out);
 void state_release(struct state *state, void *frozen);
+/* Does that for a reader in this thread, and copies nothing: until state_unpin(), the facts of a
+ * group that it has now stay valid and as they are. False: no edition is left for a pin. */
+bool state_pin(struct state *state);
+void state_unpin(struct state *state);
 /* Replaces all facts by those of a snapshot, and returns 0. If the bytes are damaged or no
  * snapshot, the facts stay as they are, and the result is -1. */
 int state_restore(struct state *state, struct span snapshot);

@@ -1,7 +1,8 @@
 /* Reads a group with pauses (rpc/pace.h), and still shows it as it was at one moment. Otherwise a
  * description could miss a member, or show a partition with two owners.
  *
- * If the group changes during a pause, it is read once more, without pauses. */
+ * If the group changes during a pause, it is read once more. A small group is then read without
+ * pauses. A large one is pinned first, so that apply leaves its version as it is. */
 #ifndef SERVER_CORE_GROUPS_READING_H
 #define SERVER_CORE_GROUPS_READING_H
 
@@ -18,6 +19,7 @@ struct reading {
     uint64_t group;
     uint64_t hash; /* of the group, when the reading began */
     bool is_spoiled;
+    struct group_slot pinned; /* has only that version; its facts are NULL if there is no pin */
 };
 
 /* Fills [out] anew. [slot] is NULL if there is no such group, and valid until the first step. */

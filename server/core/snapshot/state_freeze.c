@@ -67,3 +67,17 @@ void state_release(struct state *state, void *frozen)
     free(held->quotas);
     free(held);
 }
+
+bool state_pin(struct state *state)
+{
+    if (state->editions.current >= INT32_MAX) {
+        return false; /* clients cause pins, and must not make the numbers of editions wrap */
+    }
+    editions_freeze(&state->editions);
+    return true;
+}
+
+void state_unpin(struct state *state)
+{
+    editions_release(&state->editions);
+}
