@@ -12,6 +12,8 @@ enum { BUILT_ROWS = 16 };
 /* Its rows land all over its places. If their memory were fresh, each of the first thousands would
  * make the kernel find a page. So each new row before that clears so many places, in order. */
 enum { CLEARED_PLACES = 64 };
+/* From this size on, an index seldom lies in the processor's cache. */
+enum { UNCACHED_PLACES = 128 << 10 };
 
 static uint32_t home_of(const struct offsets_index *index, uint64_t topic, int32_t partition)
 {
@@ -78,6 +80,16 @@ static struct offsets_index *build(struct offsets_index *index,
     return index;
 }
 
+/* Asks for the places of the rows that build() adds next, so that it waits for all at once. */
+static void expect_rows(const struct offsets_index *index, const struct offsets *offsets)
+{
+    for (uint32_t row = index->count; row < index->count + BUILT_ROWS && row < offsets->count;
+         row++) {
+        const struct offset_row *key = offsets_at(offsets, row);
+        __builtin_prefetch(&index->places[home_of(index, key->topic, key->partition)]);
+    }
+}
+
 void offsets_index_add(struct offsets *offsets)
 {
     struct offsets_many *many = offsets->many;
@@ -90,6 +102,9 @@ void offsets_index_add(struct offsets *offsets)
             index->larger = clear(index->larger, 2 * index->cap, CLEARED_PLACES);
         }
         return;
+    }
+    if (index->larger != NULL && index->cap >= UNCACHED_PLACES) {
+        expect_rows(index->larger, offsets);
     }
     uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : BUILT_ROWS;
     index->larger = build(index->larger, 2 * index->cap, offsets, most);
