@@ -108,7 +108,8 @@ enum {
     LIMIT_STEP_RUNS = 5000,         /* that a member gains in one step (consumer/reconcile.h) */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
-    LIMIT_REMOVED_MEMBERS = 4000,   /* that one record removes; its apply takes 2.5 ms */
+    LIMIT_REMOVED_MEMBERS = 1500,   /* that one record removes; each takes the leader 2 µs */
+    LIMIT_UPGRADE_RUNS = 5000,      /* or topics, of a member of a classic group that is upgraded */
     LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
     LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
     LIMIT_BATCH_BYTES = 128 << 10,  /* of their records; a batch of this size is closed */

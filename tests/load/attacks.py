@@ -343,7 +343,7 @@ def _(e, measured):
         client.leave(group, [(member, None) for member in joined.members])
 
 
-@attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members")
+@attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members, who leave")
 def _(e, measured):
     group = e.new_name()
     joined = e.gather(group, e.part(9000), groups.subscription(e.topics[:8] + e.wide[:2]))
@@ -356,8 +356,29 @@ def _(e, measured):
         if not (members := e.subscribe(group, [{"names": e.topics[:10]}])):
             raise RuntimeError("the group has not taken the member")
         e.dismiss(group, members)
-    with e.connect() as client:
-        client.leave(group, [(member, None) for member in joined.members])
+        with e.connect() as client:
+            client.leave(group, [(member, None) for member in joined.members])
+
+
+def upgrade_of_one(make_partitions, is_taken, e, measured):
+    group, partitions = e.new_name(), make_partitions(e)
+    joined = e.gather(group, 1, groups.subscription(sorted({topic for topic, _ in partitions})))
+    e.assign(group, joined, groups.assignment(partitions))
+    with measured(), e.connect() as client:
+        members = e.subscribe(group, [{"names": []}])
+        client.leave(group, [(joined.member, None)])
+    e.dismiss(group, members)
+    if bool(members) != is_taken:
+        raise RuntimeError("the group stays classic" if is_taken else "the group was upgraded")
+
+
+for what, make, is_taken in (
+        ("5,000 topics", lambda e: [(t, 0) for t in random.sample(e.topics, 5000)], True),
+        ("180,000 partitions", lambda e: [(t, p) for t in e.wide[:2] for p in range(90_000)], True),
+        ("180,000 scattered partitions, and is refused",
+         lambda e: [(t, p) for t in e.wide[:4] for p in range(0, 90_000, 2)], False)):
+    attack("ConsumerGroupHeartbeat", f"the first one beside a classic member with {what}",
+           is_long=True)(functools.partial(upgrade_of_one, make, is_taken))
 
 
 @attack("JoinGroup", "9,000 members of a server-assigned group make it classic", is_long=True)

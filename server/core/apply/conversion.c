@@ -21,19 +21,23 @@ static int compare_partitions(const void *a, const void *b)
     return left->first < right->first ? -1 : left->first > right->first;
 }
 
-/* Returns those of the named partitions that exist, as sorted runs of one partition each. */
-static struct held_run *find_partitions(const struct state *state,
-                                        const struct consumer_protocol_topic_partition *all,
-                                        int32_t all_count,
-                                        struct arena *arena,
-                                        int32_t *count)
+static void push(struct buf *runs, struct held_run run)
 {
-    size_t most = 0;
-    for (int32_t i = 0; i < all_count; i++) {
-        most += (size_t)all[i].partitions_count;
+    struct held_run *last =
+        runs->len == 0 ? NULL : (struct held_run *)(void *)(runs->data + runs->len) - 1;
+    if (last != NULL && last->topic == run.topic && last->first + last->count == run.first) {
+        last->count += run.count;
+    } else {
+        buf_append(runs, &run, sizeof run);
     }
-    struct held_run *runs = arena_alloc(arena, most * sizeof *runs);
-    *count = 0;
+}
+
+/* Returns those of the named partitions that exist, as sorted runs. These may overlap. */
+static struct buf find_partitions(const struct state *state,
+                                  const struct consumer_protocol_topic_partition *all,
+                                  int32_t all_count)
+{
+    struct buf runs = BUF_EMPTY;
     for (int32_t i = 0; i < all_count; i++) {
         const struct consumer_protocol_topic_partition *named = &all[i];
         const struct topic *topic = state_topic(state, named->topic);
@@ -41,43 +45,49 @@ static struct held_run *find_partitions(const struct state *state,
             int32_t partition = named->partitions[p];
             if (partition >= 0 && partition < topic->partitions_count &&
                 shard_names_phase(topic, partition) == SHARD_LIVE) {
-                runs[(*count)++] =
-                    (struct held_run){.topic = topic->id, .first = partition, .count = 1};
+                push(&runs, (struct held_run){.topic = topic->id, .first = partition, .count = 1});
             }
         }
     }
-    if (*count > 1) {
-        qsort(runs, (size_t)*count, sizeof *runs, compare_partitions);
+    if (runs.len > 0) {
+        qsort(runs.data, runs.len / sizeof(struct held_run), sizeof(struct held_run),
+              compare_partitions);
     }
     return runs;
 }
 
-/* Keeps what no member holds yet, and joins runs that touch. Returns how many runs are left. */
-static int32_t join_runs(const struct group *group,
-                         struct held_run *runs,
-                         int32_t count,
-                         uint64_t position)
+/* Returns those of the named partitions that exist, and that no member of [next] holds yet. */
+static struct held_runs find_free(const struct state *state,
+                                  const struct group *next,
+                                  const struct consumer_protocol_topic_partition *all,
+                                  int32_t all_count,
+                                  struct arena *arena)
 {
-    int32_t kept = 0;
-    for (int32_t i = 0; i < count; i++) {
-        struct held_run *last = kept == 0 ? NULL : &runs[kept - 1];
-        struct held_run run = runs[i];
-        bool is_same_topic = last != NULL && last->topic == run.topic;
-        if (is_same_topic && run.first < last->first + last->count) {
-            continue; /* named twice */
+    const struct consumer_group *consumer = next->consumer;
+    struct buf named = find_partitions(state, all, all_count);
+    struct buf kept = BUF_EMPTY;
+    struct consumer_owners_place place = {0};
+    struct held_run at = {.epoch = consumer->assignment_epoch, .position = consumer->last_position};
+    for (size_t i = 0; i < named.len / sizeof at; i++) {
+        struct held_run run = ((const struct held_run *)(const void *)named.data)[i];
+        if (at.topic != run.topic || at.first < run.first) { /* else its beginning is named twice */
+            at.topic = run.topic;
+            at.first = run.first;
         }
-        if (consumer_owners_find(group->consumer->owners, run.topic, run.first) != 0) {
-            continue;
+        for (int32_t end = run.first + run.count; at.first < end; at.first += at.count) {
+            struct consumer_owners_stretch owner =
+                consumer_owners_from(consumer->owners, at.topic, at.first, &place);
+            at.count = (owner.end < end ? owner.end : end) - at.first;
+            if (owner.member == 0) {
+                push(&kept, at);
+            }
         }
-        if (is_same_topic && run.first == last->first + last->count) {
-            last->count++;
-            continue;
-        }
-        run.epoch = group->consumer->assignment_epoch;
-        run.position = position;
-        runs[kept++] = run;
     }
-    return kept;
+    struct held_runs runs = {(const void *)arena_copy(arena, buf_span(&kept)).data,
+                             (int32_t)(kept.len / sizeof at)};
+    buf_close(&named);
+    buf_close(&kept);
+    return runs;
 }
 
 static struct runs targets_of(const struct held_run *held, int32_t count, struct arena *arena)
@@ -117,14 +127,12 @@ static bool convert_member(struct state *state,
     facts.consumer = &consumer;
     struct member *member = member_new(editions, next, &facts);
     consumer_add_member(editions, next, member);
-    int32_t count;
-    struct held_run *held = find_partitions(state, assignment.assigned_partitions,
-                                            assignment.assigned_partitions_count, arena, &count);
-    count = join_runs(next, held, count, next->consumer->last_position);
-    struct consumer_step step = {.epoch = epoch, .owned = held, .owned_count = count};
+    struct held_runs held = find_free(state, next, assignment.assigned_partitions,
+                                      assignment.assigned_partitions_count, arena);
+    struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
     consumer_step_compare(&step, member, arena);
     consumer_step_member(editions, next, member, &step);
-    struct runs target = targets_of(held, count, arena);
+    struct runs target = targets_of(held.at, held.count, arena);
     consumer_stage(editions, next, member, epoch, target.at, target.count);
     return true;
 }
@@ -139,11 +147,9 @@ static void keep_revoked(struct state *state,
 {
     struct consumer_protocol_subscription subscription;
     ensure(consumer_protocol_read_subscription(metadata, arena, &subscription));
-    int32_t count;
-    struct held_run *left = find_partitions(state, subscription.owned_partitions,
-                                            subscription.owned_partitions_count, arena, &count);
-    count = join_runs(next, left, count, next->consumer->last_position);
-    if (count == 0) {
+    struct held_runs left = find_free(state, next, subscription.owned_partitions,
+                                      subscription.owned_partitions_count, arena);
+    if (left.count == 0) {
         return;
     }
     struct held_runs owned = consumer_owned(member);
@@ -152,8 +158,8 @@ static void keep_revoked(struct state *state,
         .state = CONSUMER_UNREVOKED,
         .owned = owned.at,
         .owned_count = owned.count,
-        .revoking = left,
-        .revoking_count = count,
+        .revoking = left.at,
+        .revoking_count = left.count,
     };
     consumer_step_compare(&step, member, arena);
     consumer_step_member(&state->editions, next, member, &step);

@@ -39,6 +39,29 @@ static int64_t gain_of(const struct consumer_protocol_subscription *subscription
            most_of(subscription->owned_partitions, subscription->owned_partitions_count);
 }
 
+/* Counts the runs of partitions that follow each other in the list, and one for an empty topic. */
+static int64_t count_runs(const struct consumer_protocol_topic_partition *topics, int32_t count)
+{
+    int64_t runs = count;
+    for (const struct consumer_protocol_topic_partition *at = topics; count > 0; at++, count--) {
+        for (int32_t i = 1; i < at->partitions_count; i++) {
+            runs += at->partitions[i] != (int64_t)at->partitions[i - 1] + 1;
+        }
+    }
+    return runs;
+}
+
+/* Each node sorts and looks up the lists of a member in one turn. */
+static bool is_too_long(const struct consumer_protocol_subscription *subscription,
+                        const struct consumer_protocol_assignment *assignment)
+{
+    return subscription->topics_count > LIMIT_UPGRADE_RUNS ||
+           count_runs(subscription->owned_partitions, subscription->owned_partitions_count) >
+               LIMIT_UPGRADE_RUNS ||
+           count_runs(assignment->assigned_partitions, assignment->assigned_partitions_count) >
+               LIMIT_UPGRADE_RUNS;
+}
+
 /* Why the group cannot become server-assigned; NULL: it can, if its members can. */
 static const char *what_forbids(const struct coordinator *c, const struct live_group *live)
 {
@@ -79,6 +102,10 @@ static const char *what_members_forbid(struct coordinator *c,
             assignment.assigned_partitions_count > c->limits.member_topics_max) {
             return "The group is a classic one, and a member has more topics than "
                    "group.consumer.max.member.topics allows.";
+        }
+        if (is_too_long(&subscription, &assignment)) {
+            return "The group is a classic one, and a member has too many topics or scattered "
+                   "partitions for an upgrade. Add classic members, or stop all of them first.";
         }
         *gain += gain_of(&subscription, &assignment);
     }

@@ -341,7 +341,7 @@ static void check_target(enum mishap mishap, int chunks)
 /* ---- A large classic group ---- */
 
 /* Each member subscribes to nothing, with [bytes] of metadata. The last one may be unreadable. */
-static void add_classic_facts(int count, size_t bytes, bool is_readable)
+static void add_generation(int count, size_t bytes, bool is_readable)
 {
     static const uint8_t zeros[LIMIT_UPGRADE_BYTES];
     struct record_member_protocol protocols[] = {{SPAN_LITERAL("range"), span_of(zeros, bytes)},
@@ -362,8 +362,12 @@ static void add_classic_facts(int count, size_t bytes, bool is_readable)
                                            .members = members,
                                            .members_count = count};
     apply(RECORD_GENERATION, &generation);
-    apply(RECORD_ASSIGNMENT,
-          &(struct record_assignment){.group = generation.group, .generation = 1});
+}
+
+static void add_classic_facts(int count, size_t bytes, bool is_readable)
+{
+    add_generation(count, bytes, is_readable);
+    apply(RECORD_ASSIGNMENT, &(struct record_assignment){.group = group("g")->id, .generation = 1});
 }
 
 static void add_classic(int count, size_t bytes, bool is_readable)
@@ -391,6 +395,38 @@ static void check_upgrade_refused(void)
     commit_next();
     ensure(committed[RECORD_CONSUMER_UPGRADE] == 1 && group("g")->consumer == NULL);
     ensure(state_totals(coordinator_state(core))->members_weight == weight);
+    end();
+}
+
+/* The only member has every second partition of a topic. */
+static void check_upgrade_scattered(int runs, int16_t error)
+{
+    begin(1);
+    apply(RECORD_TOPIC_CREATED,
+          &(struct record_topic_created){.name = names[1], .uuid = {{2}}, .partitions = 2 * runs});
+    struct consumer_protocol_topic_partition topic = {
+        .topic = names[1],
+        .partitions = arena_alloc(&arena, (size_t)runs * sizeof(int32_t)),
+        .partitions_count = runs};
+    for (int i = 0; i < runs; i++) {
+        topic.partitions[i] = 2 * i;
+    }
+    struct buf share = BUF_EMPTY;
+    consumer_protocol_write_assignment(
+        &share, 0,
+        &(struct consumer_protocol_assignment){.assigned_partitions = &topic,
+                                               .assigned_partitions_count = 1});
+    add_generation(1, 10, true);
+    struct record_member_assignment row = {.member = group("g")->members[0]->id,
+                                           .assignment = buf_span(&share)};
+    apply(
+        RECORD_ASSIGNMENT,
+        &(struct record_assignment){
+            .group = group("g")->id, .generation = 1, .assignments = &row, .assignments_count = 1});
+    buf_close(&share);
+    lead();
+    ensure(beat(first_beat(1))->error_code == error);
+    ensure(error != KAFKA_NONE || consumer_owned(group("g")->members[0]).count == runs);
     end();
 }
 
@@ -678,6 +714,8 @@ int main(void)
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
     check_upgrade_refused();
+    check_upgrade_scattered(LIMIT_UPGRADE_RUNS, KAFKA_NONE);
+    check_upgrade_scattered(LIMIT_UPGRADE_RUNS + 1, KAFKA_GROUP_ID_NOT_FOUND);
     check_downgrade(LIMIT_CHUNK_MEMBERS, NO_MISHAP, 0);
     check_downgrade(LIMIT_CHUNK_MEMBERS + 1, NO_MISHAP, 2 + 1);
     check_downgrade(LIMIT_CHUNK_MEMBERS + 1, REFUSED, 1 + 2 + 1);
