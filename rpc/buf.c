@@ -3,29 +3,14 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
-#include "rpc/sanitizer.h"
+#include "rpc/mapping.h"
 
-enum { CAP_MIN = 64, CAP_MAPPED = 2 << 20, MAPPING_BYTES = 64 << 20 };
+enum { CAP_MIN = 64 };
 
 void buf_close(struct buf *buf)
 {
     free(buf->data);
     *buf = BUF_EMPTY;
-}
-
-/* glibc puts a block of any size into a hole of its heap if it finds one, and copies it from there
- * when it grows: milliseconds for each megabyte. A block that is larger than the holes gets a
- * mapping of its own. It keeps that when it shrinks, and the kernel grows it without a copy. */
-static void move_to_mapping(struct buf *buf)
-{
-    uint8_t *data = malloc(MAPPING_BYTES);
-    if (data != NULL && buf->data != NULL) {
-        memcpy(data, buf->data, buf->cap);
-    }
-    if (data != NULL) {
-        free(buf->data);
-        buf->data = data;
-    }
 }
 
 void buf_grow(struct buf *buf, size_t more)
@@ -35,12 +20,7 @@ void buf_grow(struct buf *buf, size_t more)
     while (cap <= buf->len + more) {
         cap *= 2;
     }
-    if (!HAS_ASAN && buf->cap < CAP_MAPPED && cap >= CAP_MAPPED) {
-        move_to_mapping(buf);
-    }
-    uint8_t *data = realloc(buf->data, cap);
-    ensure(data != NULL);
-    buf->data = data;
+    buf->data = mapping_grow(buf->data, buf->cap, cap);
     buf->cap = cap;
 }
 

@@ -11,7 +11,7 @@ enum {
     TOP_PAD_BYTES = 128 << 10, /* glibc's default */
     /* A node with a small state touches no huge page, since these begin behind that many bytes. */
     SMALL_BYTES = 2 << 20,
-    START_BYTES = 96 << 20 /* only what a start touches of this becomes memory */
+    START_BYTES = 96 << 20 /* only what a start touches becomes memory; see rpc/mapping.c */
 };
 
 static uintptr_t huge_from;

@@ -222,6 +222,20 @@ static bool measure_tables(int32_t last, int64_t most)
     return bytes > 0 && bytes <= most;
 }
 
+/* In the heap, its next growth would copy it. */
+static bool maps_a_large_roll(void)
+{
+    struct roll roll = {0};
+    for (uint64_t id = 1; id <= 100000; id++) {
+        roll_put(&roll, id, &roll);
+    }
+    size_t mappings = mallinfo2().hblks;
+    roll_close(&roll);
+    bool is_mapped = mallinfo2().hblks < mappings;
+    printf("a large roll has %s mapping of its own\n", is_mapped ? "a" : "no");
+    return is_mapped;
+}
+
 /* The heap has a hole that would take the buffer, and from which it would be copied later. */
 static bool maps_large_buffers(void)
 {
@@ -239,6 +253,7 @@ static bool maps_large_buffers(void)
     bool is_mapped = mallinfo2().hblks > mappings;
     printf("a large buffer has %s mapping of its own\n", is_mapped ? "a" : "no");
     buf_close(&buf);
+    is_mapped &= maps_a_large_roll();
     free(blocks[BLOCKS - 1]);
     return is_mapped;
 }
