@@ -117,6 +117,7 @@ int state_apply(struct state *state,
     arena_reset(&state->arena, ARENA_KEPT);
     buf_close(&whole);
     state_sweep_offsets(state, &state->editions, SWEPT_ROWS + (uint32_t)records.len);
+    table_settle(&state->groups_by_name);
     draft_flush(state);
     timeline_trim(state);
     state_seal(state);

@@ -9,7 +9,9 @@ enum {
     CAP_MIN = 8,
     /* table_put() empties so many places. The last are empty before the table grows again. */
     MOVES = 16,
-    /* It also clears so many of the next entries, if the table has at least CAP_LARGE places. */
+    SETTLES = 8 * MOVES, /* table_settle() empties so many */
+    /* table_put() also clears so many of the next entries, if the table has at least CAP_LARGE
+       places. */
     CLEARS = 16,
     CAP_LARGE = 8192
 };
@@ -138,10 +140,10 @@ static bool is_nearly_full(const struct table *table)
 }
 
 /* Stops only at a free place, since a search for the entries behind a new hole would end there. */
-static void move_some(struct table *table)
+static void move_some(struct table *table, size_t places)
 {
     struct table_other *old = table->other;
-    for (size_t end = old->at + MOVES; old->at < old->table.cap; old->at++) {
+    for (size_t end = old->at + places; old->at < old->table.cap; old->at++) {
         struct table_entry *entry = &old->table.entries[old->at];
         if (entry->item != NULL) {
             insert(table, entry->hash, entry->item);
@@ -155,11 +157,18 @@ static void move_some(struct table *table)
     table->other = NULL;
 }
 
+void table_settle(struct table *table)
+{
+    if (is_moving(table)) {
+        move_some(table, SETTLES);
+    }
+}
+
 void table_reserve(struct table *table, uint32_t count)
 {
     while (table->cap / 4 * 3 < count) {
         while (is_moving(table)) {
-            move_some(table);
+            move_some(table, MOVES);
         }
         grow(table);
     }
@@ -173,7 +182,7 @@ void table_put(struct table *table, uint64_t hash, void *item)
         grow(table);
     }
     if (is_moving(table)) {
-        move_some(table);
+        move_some(table, MOVES);
     } else if (is_nearly_full(table)) {
         clear_some(table, CLEARS);
     }

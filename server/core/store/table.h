@@ -41,6 +41,10 @@ void table_expect_one(const struct table *table, uint64_t hash);
 /* Lets the table grow now to the size that it needs for so many items. */
 void table_reserve(struct table *table, uint32_t count);
 
+/* Goes on moving the items of a table that has grown. If no more items come, the table would
+ * otherwise keep its last entries for ever. */
+void table_settle(struct table *table);
+
 /* Adds an item. The table must not have it, nor another one with the same key. */
 void table_put(struct table *table, uint64_t hash, void *item);
 

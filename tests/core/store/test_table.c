@@ -100,6 +100,26 @@ Test(table, is_ready_to_grow_ahead_of_time)
     table_close(&table);
 }
 
+Test(table, settles_without_new_items)
+{
+    enum { CAP = 1024, COUNT = CAP / 4 * 3 + 1 };
+    static struct item items[COUNT];
+    struct table table = {0};
+    for (uint64_t i = 0; i < COUNT; i++) {
+        items[i] = (struct item){i, true};
+        table_put(&table, hash_of_id(i), &items[i]);
+    }
+    cr_assert_not_null(table.other);
+    for (int round = 0; round < 10; round++) {
+        table_settle(&table);
+        for (uint64_t i = 0; i < COUNT; i++) {
+            cr_assert_eq(table_find(&table, hash_of_id(i), has_key, &i), &items[i]);
+        }
+    }
+    cr_assert_null(table.other);
+    table_close(&table);
+}
+
 Test(table, is_never_more_than_three_quarters_full)
 {
     struct item items[100];
