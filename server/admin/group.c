@@ -57,10 +57,10 @@ void group_show(struct exchange *exchange, const void *response)
     }
     const struct group *group = slot->facts;
     json_t *json = group_head(exchange, slot);
-    bool starts_latest = group->shards != NULL && group->shards->starts_latest;
-    shape_set(
-        json, "assignor",
-        shape_text(group->consumer == NULL ? group->protocol_name : group->consumer->assignor));
+    bool starts_latest = group_shards_starts_latest(group);
+    shape_set(json, "assignor",
+              shape_text(group->consumer == NULL ? group_protocol_name(group)
+                                                 : group->consumer->assignor));
     shape_set(json, "start", json_string(starts_latest ? "latest" : "earliest"));
     page_begin_object(exchange, json);
     page_begin_list(exchange, "members");

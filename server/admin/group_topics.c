@@ -112,7 +112,7 @@ static const struct member *previous_member(const struct group_topics *topics, i
     pace_steps(pace, 1);
     const struct group *group = group_of(topics);
     *at = *at < group->members_count ? *at : group->members_count;
-    if (*at == 0 || !span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+    if (*at == 0 || !span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         return NULL;
     }
     const struct member *member = group->members[--*at];

@@ -35,7 +35,7 @@ json_t *group_head(struct exchange *exchange, const struct group_slot *slot)
               json_string(percent_encode(&exchange->arena, "/v1/groups/", group->name)));
     shape_set(json, "type", json_string(group_head_type(group)));
     shape_set(json, "state", shape_text(group_state_name(slot)));
-    shape_set(json, "protocol_type", shape_text(group->protocol_type));
+    shape_set(json, "protocol_type", shape_text(group_protocol_type(group)));
     shape_set(json, "epoch", json_integer(group->generation));
     shape_set(
         json, "assignment_epoch",

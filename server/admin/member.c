@@ -92,12 +92,12 @@ const struct member_copy *member_copy(struct arena *arena,
         .session_timeout_ms = member->session_timeout_ms,
         .rebalance_timeout_ms = member->rebalance_timeout_ms,
         .epoch = group->generation,
-        .is_leader = member->id == group->leader,
+        .is_leader = member->id == group_annex(group)->leader,
         .is_classic = true,
     };
     if (member->consumer != NULL) {
         copy_consumer(arena, group, member, copy);
-    } else if (span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+    } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         if (member->protocols->count > 0) {
             copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);
         }

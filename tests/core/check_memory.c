@@ -260,8 +260,8 @@ static bool maps_large_buffers(void)
 
 int main(void)
 {
-    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 68);
-    is_good &= measure("offsets", add_offsets, OFFSETS, 100, 47);
+    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 60);
+    is_good &= measure("offsets", add_offsets, OFFSETS, 100, 46);
     is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 570);
     is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 515);
     is_good &= measure("members at rest", add_resting, MEMBERS, 10, 245);

@@ -45,12 +45,12 @@ const struct topic *apply_find_topic(struct apply *apply, uint64_t topic)
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before)
 {
     if (members_before > 0) {
-        group->empty_since_ms = apply->state->totals.stamp_ms;
+        group_edit_annex(group)->empty_since_ms = apply->state->totals.stamp_ms;
     }
-    group_set_text(&apply->state->editions, &group->protocol_name, SPAN_NULL);
+    group_set_protocol_name(&apply->state->editions, group, SPAN_NULL);
     group->has_assignment = false;
     group->is_changed = false;
-    group->leader = 0;
+    group_edit_annex(group)->leader = 0;
 }
 
 struct member_facts apply_member_facts(const struct record_member *from, uint64_t id)

@@ -10,15 +10,15 @@ static void begin(struct state *state, struct group *group, struct group *next)
 {
     struct editions *editions = &state->editions;
     while (group->pending_count > 0) {
-        group_remove_pending(editions, group, group->pending[0].member_id);
+        group_remove_pending(editions, group, group_annex(group)->pending[0].member_id);
     }
     group->has_assignment = false;
     group->is_changed = false;
-    group->leader = 0;
+    group_edit_annex(group)->leader = 0;
     group->generation = next->generation;
     group->consumer = next->consumer;
-    group_set_text(editions, &group->protocol_type, SPAN_LITERAL("consumer"));
-    group_set_text(editions, &group->protocol_name, SPAN_NULL);
+    group_set_protocol_type(editions, group, SPAN_LITERAL("consumer"));
+    group_set_protocol_name(editions, group, SPAN_NULL);
     group_adopt_members(editions, group, next);
     /* The client that made the assignment may have known fewer topics than there are now. Its
      * version stays 0, which makes the leader compare them. */
@@ -43,7 +43,7 @@ static struct group_slot *find_classic(struct apply *apply, uint64_t group, int3
     } else if (epoch < 1 || epoch < facts->generation) {
         apply->verdict.error = KAFKA_ILLEGAL_GENERATION;
     } else if (facts->members_count > 0 &&
-               !span_equal(facts->protocol_type, SPAN_LITERAL("consumer"))) {
+               !span_equal(group_protocol_type(facts), SPAN_LITERAL("consumer"))) {
         apply->verdict.error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     return apply->verdict.error == KAFKA_NONE ? slot : NULL;

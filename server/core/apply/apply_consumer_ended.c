@@ -12,7 +12,7 @@ enum { ARENA_KEPT = 64 << 10 };
 
 /* ---- The rehearsal ---- */
 
-static struct rehearsal *begin(const struct state *state,
+static struct rehearsal *begin(struct state *state,
                                const struct group *group,
                                struct span protocol_name)
 {
@@ -20,7 +20,7 @@ static struct rehearsal *begin(const struct state *state,
     /* If this proposal has changed the topics, it may do so again under the same version. */
     rehearsal->topics_version = state->topics_version_before;
     rehearsal->step_parts = group->consumer->step_parts;
-    buf_append(&rehearsal->protocol_name, protocol_name.data, protocol_name.len);
+    group_set_protocol_name(&state->editions, &rehearsal->next, protocol_name);
     return rehearsal;
 }
 
@@ -34,7 +34,7 @@ static bool holds(const struct staged *first,
     return rehearsal_holds(rehearsal, group) && first->type == RECORD_CONSUMER_DOWNGRADE &&
            rehearsal->topics_version == state->totals.topics_version &&
            rehearsal->step_parts == group->consumer->step_parts &&
-           span_compare(buf_span(&rehearsal->protocol_name), protocol_name) == 0;
+           span_equal(group_protocol_name(&rehearsal->next), protocol_name);
 }
 
 /* Returns why the member cannot be in the classic group, or adds it to [next]. */
@@ -46,7 +46,7 @@ static int16_t convert(const struct state *state,
     if (!member->consumer->is_classic) {
         return KAFKA_REBALANCE_IN_PROGRESS;
     }
-    if (!group_member_supports(member, next->protocol_name)) {
+    if (!group_member_supports(member, group_protocol_name(next))) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     struct member_facts facts = member_facts_of(member);
@@ -62,12 +62,10 @@ static int16_t convert(const struct state *state,
 static int16_t go_on(struct rehearsal *rehearsal,
                      const struct state *state,
                      const struct group *group,
-                     struct span protocol_name,
                      uint64_t steps)
 {
     struct group *next = &rehearsal->next;
     int16_t error = KAFKA_NONE;
-    next->protocol_name = protocol_name; /* borrowed for this call */
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     for (; steps > 0 && error == KAFKA_NONE && next->members_count < group->members_count;
@@ -75,7 +73,6 @@ static int16_t go_on(struct rehearsal *rehearsal,
         error = convert(state, next, group->members[next->members_count], &arena);
         arena_reset(&arena, ARENA_KEPT);
     }
-    next->protocol_name = SPAN_NULL;
     arena_close(&arena);
     return error;
 }
@@ -89,7 +86,7 @@ static void end(struct state *state,
 {
     struct editions *editions = &state->editions;
     int32_t count = group->members_count;
-    group_set_text(editions, &group->protocol_name, count == 0 ? SPAN_NULL : record->protocol_name);
+    group_set_protocol_name(editions, group, count == 0 ? SPAN_NULL : record->protocol_name);
     owners_change_tell_all(state, group);
     consumer_drop(editions, group);
     consumer_drop_version(editions, group->consumer, group->made);
@@ -97,7 +94,7 @@ static void end(struct state *state,
     group_adopt_members(editions, group, next);
     const struct member *leader = group_find_member(group, record->leader);
     group->generation = record->generation;
-    group->leader = leader == NULL ? 0 : leader->id;
+    group_edit_annex(group)->leader = leader == NULL ? 0 : leader->id;
     group->has_assignment = count > 0;
     group->is_changed = count > 0 && record->is_changed;
     chronicle_progress(state, group);
@@ -111,7 +108,7 @@ static void finish(struct apply *apply,
                    const struct record_consumer_ended *record)
 {
     struct state *state = apply->state;
-    apply->verdict.error = go_on(rehearsal, state, slot->facts, record->protocol_name, UINT64_MAX);
+    apply->verdict.error = go_on(rehearsal, state, slot->facts, UINT64_MAX);
     if (apply->verdict.error == KAFKA_NONE) {
         end(state, state_edit_group(state, slot), &rehearsal->next, record);
     }
@@ -162,7 +159,7 @@ void apply_consumer_downgrade(struct apply *apply, const void *body)
     struct rehearsal *rehearsal = holds(first, state, group, name) ? first->rehearsal : NULL;
     if (record->steps > 0) {
         if (rehearsal != NULL) { /* other nodes may have none, so its errors do not count yet */
-            go_on(rehearsal, state, group, name, record->steps);
+            go_on(rehearsal, state, group, record->steps);
         }
         return;
     }

@@ -103,7 +103,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(state, slot);
-    group->empty_since_ms = -1;
+    group_edit_annex(group)->empty_since_ms = -1;
     group->consumer->had_workers |= record->capacity > 0;
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
@@ -170,7 +170,7 @@ void apply_consumer_removed(struct apply *apply, const void *body)
     chronicle_removal(state, group, record->cause, record->members, record->members_count);
     consumer_remove_members(&state->editions, group, record->members, record->members_count);
     if (group->members_count == 0) {
-        group->empty_since_ms = state->totals.stamp_ms;
+        group_edit_annex(group)->empty_since_ms = state->totals.stamp_ms;
     }
     apply_consumer_raise(apply, group, record->epoch);
     chronicle_progress(state, group);

@@ -102,11 +102,11 @@ static void begin_generation(struct apply *apply,
         return;
     }
     const struct member *leader = group_find_member(group, record->leader);
-    group->leader = leader == NULL ? 0 : leader->id;
-    group->empty_since_ms = -1;
+    group_edit_annex(group)->leader = leader == NULL ? 0 : leader->id;
+    group_edit_annex(group)->empty_since_ms = -1;
     struct span name = record->protocol_name;
-    group_set_text(editions, &group->protocol_type, record->protocol_type);
-    group_set_text(editions, &group->protocol_name, span_is_null(name) ? SPAN_EMPTY : name);
+    group_set_protocol_type(editions, group, record->protocol_type);
+    group_set_protocol_name(editions, group, span_is_null(name) ? SPAN_EMPTY : name);
 }
 
 void apply_generation(struct apply *apply, const void *body)

@@ -84,8 +84,8 @@ void apply_members_removed(struct apply *apply, const void *body)
         apply_empty(apply, group, before);
     } else {
         group->is_changed = true;
-        if (group_member_by_id(group, group->leader) == NULL) {
-            group->leader = 0;
+        if (group_member_by_id(group, group_annex(group)->leader) == NULL) {
+            group_edit_annex(group)->leader = 0;
         }
     }
     chronicle_progress(state, group);
@@ -152,8 +152,8 @@ void apply_member_replaced(struct apply *apply, const void *body)
     facts.assignment = member_assignment(old);
     group_remove_pending(&state->editions, group, facts.member_id);
     struct member *member = member_new(&state->editions, group, &facts);
-    if (group->leader == old->id) {
-        group->leader = member->id;
+    if (group_annex(group)->leader == old->id) {
+        group_edit_annex(group)->leader = member->id;
     }
     group_replace_member(&state->editions, group, old, member);
     if (!group->has_assignment) { /* the leader is making an assignment for the old id, which is
@@ -175,7 +175,7 @@ void apply_group_deleted(struct apply *apply, const void *body)
     bool is_in_use = group->members_count > 0 || group->pending_count > 0 ||
                      (record->only_without_offsets &&
                       (group->offsets.count > 0 || group_move_owes(group, NULL) ||
-                       (group->shards != NULL && group->shards->starts_latest)));
+                       group_shards_starts_latest(group)));
     if (is_in_use) {
         apply->verdict.error = KAFKA_NON_EMPTY_GROUP;
         return;

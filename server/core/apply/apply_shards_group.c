@@ -130,8 +130,7 @@ void apply_shards_handed_out(struct apply *apply, const void *body)
     struct run_set none = {0};
     struct group *group = state_edit_group(state, slot);
     apply_consumer_raise(apply, group, record->epoch);
-    put_shards(apply, group, group->shards != NULL && group->shards->starts_latest, &ready, &none,
-               &none);
+    put_shards(apply, group, group_shards_starts_latest(group), &ready, &none, &none);
 }
 
 /* ---- 28, 29 ---- */

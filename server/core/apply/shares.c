@@ -20,7 +20,7 @@ struct places {
 static struct rebalance_share *list_shares(struct draft *draft)
 {
     const struct group *group = draft->group;
-    if (!span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+    if (!span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         return NULL;
     }
     struct rebalance_share *shares =

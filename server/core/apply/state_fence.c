@@ -37,7 +37,7 @@ static void fence_group(struct state *state, struct group *group, int32_t leap)
     }
     while (group->pending_count > 0) {
         group_remove_pending(&state->editions, group,
-                             group->pending[group->pending_count - 1].member_id);
+                             group_annex(group)->pending[group->pending_count - 1].member_id);
     }
     if (group->members_count == 0) {
         apply_empty(&(struct apply){.state = state}, group, before);

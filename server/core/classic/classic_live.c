@@ -17,10 +17,10 @@ void classic_live_arm(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     for (int32_t i = 0; i < group->pending_count; i++) {
-        struct seat *seat = seat_add(live, group->pending[i].member_id, SEAT_PENDING);
+        struct seat *seat = seat_add(live, group_annex(group)->pending[i].member_id, SEAT_PENDING);
         seat->is_inherited = true;
         deadline_set(&c->deadlines, &seat->session,
-                     c->now_ms + group->pending[i].session_timeout_ms);
+                     c->now_ms + group_annex(group)->pending[i].session_timeout_ms);
     }
     if (group_phase(group) == GROUP_COMPLETING) {
         rebalance_arm_sync(c, live);

@@ -82,7 +82,7 @@ static void rejoin(struct coordinator *c,
             }
             break;
         case GROUP_STABLE: /* a leader that joins again wants to assign anew */
-            if (is_unchanged && member->id != group->leader) {
+            if (is_unchanged && member->id != group_annex(group)->leader) {
                 seat_touch(c, seat, member->session_timeout_ms);
                 join_answer_current(c, slot, member, call);
                 return;

@@ -40,11 +40,11 @@ void join_answer_current(struct coordinator *c,
                          struct call *call)
 {
     const struct group *group = slot->facts;
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     struct join_answer answer = {
         .generation = group->generation,
-        .protocol_type = group->protocol_type,
-        .protocol_name = group->protocol_name,
+        .protocol_type = group_protocol_type(group),
+        .protocol_name = group_protocol_name(group),
         .leader = leader == NULL ? SPAN_EMPTY : leader->member_id,
         .member_id = member->member_id,
     };
@@ -62,8 +62,8 @@ static void answer_follower(struct coordinator *c,
 {
     struct join_answer answer = {
         .generation = slot->facts->generation,
-        .protocol_type = slot->facts->protocol_type,
-        .protocol_name = slot->facts->protocol_name,
+        .protocol_type = group_protocol_type(slot->facts),
+        .protocol_name = group_protocol_name(slot->facts),
         .leader = arena_copy(call->arena, leader),
         .member_id = member->member_id,
     };
@@ -88,7 +88,7 @@ static const struct group *find_unchanged(const struct coordinator *c,
     const struct group_slot *slot = state_group_by_id(c->state, id);
     const struct group *group = slot == NULL ? NULL : slot->facts;
     bool is_unchanged = group != NULL && group->generation == generation && !group->is_changed &&
-                        group->consumer == NULL && group->leader != 0;
+                        group->consumer == NULL && group_annex(group)->leader != 0;
     return is_unchanged ? group : NULL;
 }
 
@@ -105,10 +105,10 @@ static const void *make_for_leader(struct coordinator *c, struct call *call)
     const struct group *group = find_unchanged(c, awaited->group, awaited->generation);
     if (group != NULL) {
         response->generation_id = group->generation;
-        response->protocol_type = arena_copy(call->arena, group->protocol_type);
-        response->protocol_name = arena_copy(call->arena, group->protocol_name);
-        response->leader =
-            arena_copy(call->arena, group_member_by_id(group, group->leader)->member_id);
+        response->protocol_type = arena_copy(call->arena, group_protocol_type(group));
+        response->protocol_name = arena_copy(call->arena, group_protocol_name(group));
+        response->leader = arena_copy(
+            call->arena, group_member_by_id(group, group_annex(group)->leader)->member_id);
         response->member_id = response->leader;
         response->members_count = group->members_count;
         response->members =

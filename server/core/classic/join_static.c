@@ -65,11 +65,11 @@ static void answer_in_stable(struct coordinator *c,
                              struct call *call)
 {
     const struct group *group = slot->facts;
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     struct join_answer answer = {
         .generation = group->generation,
-        .protocol_type = group->protocol_type,
-        .protocol_name = group->protocol_name,
+        .protocol_type = group_protocol_type(group),
+        .protocol_name = group_protocol_name(group),
         .leader = leader == NULL ? SPAN_EMPTY : leader->member_id,
         .member_id = member->member_id,
     };
@@ -101,7 +101,7 @@ static bool is_protocol_kept(struct coordinator *c, struct live_group *live)
         buf_append(&live->vote, vote.data, vote.len);
         live->vote_is_known = true;
     }
-    return span_compare(buf_span(&live->vote), slot->facts->protocol_name) == 0;
+    return span_compare(buf_span(&live->vote), group_protocol_name(slot->facts)) == 0;
 }
 
 static void answer_replaced(struct coordinator *c,

@@ -26,7 +26,8 @@ static enum rank rank_of(const struct coordinator *c,
     if (brake_distrusts(c, live, view->member)) {
         return RANK_DISTRUSTED;
     }
-    bool has_led = view->member != NULL && view->member->id == live->slot->facts->leader;
+    bool has_led =
+        view->member != NULL && view->member->id == group_annex(live->slot->facts)->leader;
     return has_led ? RANK_LAST_LEADER : RANK_JOINED;
 }
 

@@ -109,17 +109,17 @@ static void seat_and_answer(struct coordinator *c, struct live_group *live)
         const struct member *member = group->members[i];
         seat = give_seat(c, live, seat, member);
         lineup.views[i] = seat_view(seat, member);
-        lineup.leader = member->id == group->leader ? i : lineup.leader;
+        lineup.leader = member->id == group_annex(group)->leader ? i : lineup.leader;
     }
     answer_joins(c, live, &lineup, group->generation, lineup.views[lineup.leader].member_id,
-                 group->protocol_name);
+                 group_protocol_name(group));
 }
 
 /* Goes over a large group only once, since most of the time is spent waiting for memory. */
 static void seat_and_answer_later(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     struct seat *seat = NULL;
     leader = leader != NULL ? leader : group->members[0];
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -143,12 +143,12 @@ static void seat_and_answer_later(struct coordinator *c, struct live_group *live
 static void log_begun(struct coordinator *c, const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     effects_log(&c->effects, EFFECT_INFO,
                 "generation_begun group=%s generation=%d members=%d protocol=%s leader=%s cause=%s "
                 "member=%s client_id=%s took_ms=%lld",
                 effect_text(&c->effects, group->name), group->generation, group->members_count,
-                effect_text(&c->effects, group->protocol_name),
+                effect_text(&c->effects, group_protocol_name(group)),
                 effect_text(&c->effects, leader == NULL ? SPAN_EMPTY : leader->member_id),
                 cause_name(live->cause), effect_text(&c->effects, buf_span(&live->cause_member)),
                 effect_text(&c->effects, buf_span(&live->cause_client)),

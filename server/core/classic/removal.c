@@ -90,7 +90,7 @@ void removal_propose(struct coordinator *c, struct live_group *live)
         struct record_generation empty = {
             .group = group->id,
             .generation = live_next_generation(live),
-            .protocol_type = group->protocol_type,
+            .protocol_type = group_protocol_type(group),
             .cause = (int8_t)cause,
         };
         cause_tell(c, live, &empty);

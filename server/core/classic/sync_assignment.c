@@ -17,8 +17,8 @@ void sync_assignment_tell(struct coordinator *c,
 {
     const struct group *group = slot->facts;
     struct sync_group_response *response = reply_new(call, sync_group_response_schema());
-    response->protocol_type = group->protocol_type;
-    response->protocol_name = group->protocol_name;
+    response->protocol_type = group_protocol_type(group);
+    response->protocol_name = group_protocol_name(group);
     response->assignment = member_assignment(member);
     reply_send(c, call, response);
 }
@@ -151,7 +151,7 @@ static void chunk_done(struct coordinator *c,
 {
     (void)decision;
     const struct group *group = live->slot->facts;
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     struct seat *seat = leader == NULL ? NULL : seat_find(live, leader->member_id);
     if (seat != NULL && seat->sync != NULL) {
         propose_next(c, seat);

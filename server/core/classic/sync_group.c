@@ -17,11 +17,11 @@ static int16_t check(const struct call *call, const struct group *group)
         return KAFKA_ILLEGAL_GENERATION;
     }
     bool has_other_type = !span_is_null(request->protocol_type) &&
-                          span_compare(request->protocol_type, group->protocol_type) != 0;
+                          span_compare(request->protocol_type, group_protocol_type(group)) != 0;
     /* A member that joined while the group was server-assigned was told the first of its own
      * protocols. Since then the group has changed, and another generation is due. */
     bool has_other_name = !span_is_null(request->protocol_name) && !group->is_changed &&
-                          span_compare(request->protocol_name, group->protocol_name) != 0;
+                          span_compare(request->protocol_name, group_protocol_name(group)) != 0;
     return has_other_type || has_other_name ? KAFKA_INCONSISTENT_GROUP_PROTOCOL : KAFKA_NONE;
 }
 
@@ -43,7 +43,7 @@ static void sync_member(struct coordinator *c,
             break;
         case GROUP_COMPLETING:
             seat_park_sync(c, seat, call);
-            if (member->id == group->leader) {
+            if (member->id == group_annex(group)->leader) {
                 sync_assignment_propose(c, seat);
             }
             break;

@@ -155,7 +155,7 @@ bool consumer_shards_look(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     struct look look = {.c = c, .group = group, .own = live->consumer};
-    bool starts_latest = group->shards != NULL && group->shards->starts_latest;
+    bool starts_latest = group_shards_starts_latest(group);
     if (state_totals(c->state)->ended == 0 && !starts_latest) {
         look.own->released_count = 0;
         return false;

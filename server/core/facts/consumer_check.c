@@ -124,9 +124,9 @@ void consumer_check(const struct group *group)
     const struct consumer_group *consumer = group->consumer;
     struct found found = {0};
     ensure(consumer->assignment_epoch >= 1 && consumer->assignment_epoch <= group->generation);
-    ensure(!group->has_assignment && !group->is_changed && group->leader == 0);
-    ensure(group->pending_count == 0 && span_is_null(group->protocol_name));
-    ensure(span_equal(group->protocol_type, SPAN_LITERAL("consumer")));
+    ensure(!group->has_assignment && !group->is_changed && group_annex(group)->leader == 0);
+    ensure(group->pending_count == 0 && span_is_null(group_protocol_name(group)));
+    ensure(span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")));
     int64_t held = 0;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];

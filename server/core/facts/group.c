@@ -31,7 +31,7 @@ bool group_member_supports(const struct member *member, struct span protocol_nam
 struct span group_member_metadata(const struct group *group, const struct member *member)
 {
     for (int32_t i = 0; i < member->protocols->count; i++) {
-        if (span_equal(member->protocols->at[i].name, group->protocol_name)) {
+        if (span_equal(member->protocols->at[i].name, group_protocol_name(group))) {
             return member->protocols->at[i].metadata;
         }
     }
@@ -40,7 +40,7 @@ struct span group_member_metadata(const struct group *group, const struct member
 
 static void check_members(const struct group *group)
 {
-    bool has_leader = group->leader == 0;
+    bool has_leader = group_annex(group)->leader == 0;
     uint64_t parts = 0;
     size_t bytes = group->name.len;
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -55,19 +55,19 @@ static void check_members(const struct group *group)
                group_member_by_instance(group, member_instance_id(member)) == member);
         ensure(group_pending(group, member->member_id) == NULL);
         ensure(member->hash == member_hash(member, group->id));
-        has_leader = has_leader || member->id == group->leader;
+        has_leader = has_leader || member->id == group_annex(group)->leader;
         parts += member->hash;
         bytes += member->bytes;
     }
     for (int32_t i = 0; i < group->pending_count; i++) {
-        const struct pending_member *pending = &group->pending[i];
+        const struct pending_member *pending = &group_annex(group)->pending[i];
         ensure(!span_is_empty(pending->member_id));
         ensure(group_pending(group, pending->member_id) == pending);
         parts += pending_hash(pending, group->id);
         bytes += pending->member_id.len;
     }
     ensure(has_leader);
-    ensure(parts == group->parts);
+    ensure(parts == group_annex(group)->parts);
     ensure(bytes == group->bytes);
 }
 
@@ -75,14 +75,14 @@ void group_check(const struct group *group)
 {
     ensure(group->id != 0);
     ensure(group->generation >= 0);
-    ensure(!span_is_null(group->protocol_type));
+    ensure(!span_is_null(group_protocol_type(group)));
     check_members(group);
     if (group->members_count == 0) {
-        ensure(!group->has_assignment && !group->is_changed && group->leader == 0);
-        ensure(span_is_null(group->protocol_name));
+        ensure(!group->has_assignment && !group->is_changed && group_annex(group)->leader == 0);
+        ensure(span_is_null(group_protocol_name(group)));
     } else {
-        ensure(group->empty_since_ms == -1);
-        ensure(group->consumer != NULL || !span_is_null(group->protocol_name));
+        ensure(group_annex(group)->empty_since_ms == -1);
+        ensure(group->consumer != NULL || !span_is_null(group_protocol_name(group)));
         ensure(group->generation > 0);
     }
     if (group->consumer != NULL) {

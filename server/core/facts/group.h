@@ -34,9 +34,23 @@ struct pending_member {
     int32_t session_timeout_ms;
 };
 
+/* What a group does not need while it only has offsets. Each version has its own. */
+struct group_annex {
+    struct blob *protocol_type; /* group_protocol_type() */
+    struct blob *protocol_name; /* group_protocol_name() */
+    /* Time of the batch that made the group Empty; -1: it has members, or never had any. */
+    int64_t empty_since_ms;
+    uint64_t leader; /* member.id; 0: none */
+    struct pending_member *pending;
+    struct group_shards *shards; /* group_shards.h; NULL: nothing */
+    struct timeline *timeline;   /* timeline.h; NULL: no rebalance is remembered */
+    struct group_move *move;     /* group_move_of(); each version has its own */
+    uint64_t parts; /* the sum of the hashes of members and pending ids, a part of group.hash */
+};
+
 struct group {
-    uint64_t id; /* a number that is never used again, R7 (interned ids) */
-    struct span name;
+    uint64_t id;      /* a number that is never used again, R7 (interned ids) */
+    struct span name; /* its bytes stand in the slot */
     uint64_t creator; /* usage.h */
     /* Index of the batch that last changed the group, R5 (conditional decisions). Offsets do not
      * count, nor do the targets and steps of a server-assigned group's members. */
@@ -46,28 +60,19 @@ struct group {
     int32_t generation;
     bool has_assignment;
     bool is_changed;
-    /* Stays when the group becomes Empty; empty: the group only has offsets. */
-    struct span protocol_type;
-    struct span protocol_name; /* null while the group is Empty */
-    /* Time of the batch that made the group Empty; -1: it has members, or never had any. */
-    int64_t empty_since_ms;
-    uint64_t leader; /* member.id; 0: none */
+    bool is_copy; /* no fact: a snapshot has had an earlier version */
 
     struct member **members; /* in the order in which they first joined */
-    struct pending_member *pending;
     int32_t members_count;
     int32_t pending_count;
 
     struct offsets offsets;
-    struct group_shards *shards;     /* group_shards.h; NULL: nothing */
     struct consumer_group *consumer; /* NULL: a classic group */
-    struct timeline *timeline;       /* timeline.h; NULL: no rebalance is remembered */
-    struct group_move *move;         /* group_move_of(); each version has its own */
+    struct group_annex *annex;       /* group_annex(); NULL until something is written to it */
 
     /* Bookkeeping, not facts. */
-    uint64_t hash;  /* of the row without its offsets; a part of the state's hash */
-    uint64_t parts; /* the sum of the hashes of members and pending ids, a part of [hash] */
-    uint32_t made;  /* in which edition (copy on write) */
+    uint64_t hash;             /* of the row without its offsets; a part of the state's hash */
+    uint32_t made;             /* in which edition (copy on write) */
     uint32_t members_changes;  /* counts when members come, go or are replaced (rehearsal.h) */
     struct group_index *index; /* finds members and pending ids; NULL while there are few */
     /* coordinator.max.state.bytes keeps these two below 2 GiB. */
@@ -75,11 +80,30 @@ struct group {
     uint32_t bytes;  /* how much members, pending ids and names take: group.max.metadata.bytes */
 };
 
-/* The result is good until the next apply. */
+/* The results of these four are good until the next apply. */
+static inline const struct group_annex *group_annex(const struct group *group)
+{
+    static const struct group_annex none = {.empty_since_ms = -1};
+    return group->annex == NULL ? &none : group->annex;
+}
+
+/* Stays when the group becomes Empty; empty: the group only has offsets. */
+static inline struct span group_protocol_type(const struct group *group)
+{
+    const struct blob *type = group_annex(group)->protocol_type;
+    return type == NULL ? SPAN_EMPTY : blob_span(type);
+}
+
+/* Null while the group is Empty. */
+static inline struct span group_protocol_name(const struct group *group)
+{
+    return blob_span(group_annex(group)->protocol_name);
+}
+
 static inline const struct group_move *group_move_of(const struct group *group)
 {
     static const struct group_move none;
-    return group->move == NULL ? &none : group->move;
+    return group_annex(group)->move == NULL ? &none : group_annex(group)->move;
 }
 
 struct live_group;
@@ -91,6 +115,7 @@ struct group_slot {
     struct live_group *live; /* live/live.h; NULL: there is none */
     uint32_t rest;           /* live/rest.h; 0: there is none */
     uint32_t place;          /* of the facts on the shelf that snapshots read */
+    uint8_t name[];          /* for all versions of the facts */
 };
 
 enum group_phase { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE };

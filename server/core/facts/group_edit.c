@@ -14,11 +14,19 @@ uint64_t pending_hash(const struct pending_member *pending, uint64_t group)
     return hash_end(hash);
 }
 
+struct group_annex *group_edit_annex(struct group *group)
+{
+    if (group->annex == NULL) {
+        group->annex = memory_copy(group_annex(group), sizeof *group->annex);
+    }
+    return group->annex;
+}
+
 /* Adds the member to the group's sums, or takes it away ([sign] -1). */
 static void count_member(struct group *group, const struct member *member, int sign)
 {
     uint64_t times = (uint64_t)(int64_t)sign;
-    group->parts += times * member->hash;
+    group_edit_annex(group)->parts += times * member->hash;
     group->bytes += (uint32_t)(times * member->bytes);
     group->members_changes++;
 }
@@ -145,11 +153,11 @@ void group_adopt_members(struct editions *editions, struct group *group, struct 
     free(group->members);
     group->members = from->members;
     group->members_count = from->members_count;
-    group->parts += from->parts;
+    group_edit_annex(group)->parts += group_annex(from)->parts;
     group->bytes += from->bytes;
     group->members_changes++;
     group_index_adopt(group, from);
-    *from = (struct group){0};
+    *from = (struct group){.annex = from->annex};
 }
 
 void group_add_pending(struct editions *editions,
@@ -157,13 +165,14 @@ void group_add_pending(struct editions *editions,
                        struct span member_id,
                        int32_t session_timeout_ms)
 {
-    group->pending = memory_grow(group->pending, group->pending_count, sizeof *group->pending);
+    struct group_annex *annex = group_edit_annex(group);
+    annex->pending = memory_grow(annex->pending, group->pending_count, sizeof *annex->pending);
     int32_t at = group->pending_count++;
-    group->pending[at] = (struct pending_member){
+    annex->pending[at] = (struct pending_member){
         .member_id = blob_span(blob_new(editions, member_id)),
         .session_timeout_ms = session_timeout_ms,
     };
-    group->parts += pending_hash(&group->pending[at], group->id);
+    annex->parts += pending_hash(&annex->pending[at], group->id);
     group->bytes += (uint32_t)member_id.len;
     group_index_add_pending(group, at);
 }
@@ -176,32 +185,54 @@ bool group_remove_pending(struct editions *editions, struct group *group, struct
     if (found == NULL) {
         return false;
     }
-    int32_t at = (int32_t)(found - group->pending);
+    struct group_annex *annex = group->annex;
+    int32_t at = (int32_t)(found - annex->pending);
     int32_t last = group->pending_count - 1;
-    group->parts -= pending_hash(found, group->id);
+    annex->parts -= pending_hash(found, group->id);
     group->bytes -= (uint32_t)found->member_id.len;
     group_index_remove_pending(group, at);
     blob_drop(editions, blob_of(found->member_id));
     if (at != last) {
         group_index_remove_pending(group, last);
-        group->pending[at] = group->pending[last];
+        annex->pending[at] = annex->pending[last];
         group->pending_count--;
         group_index_add_pending(group, at);
     } else {
         group->pending_count--;
     }
     if (group->pending_count == 0) {
-        free(group->pending);
-        group->pending = NULL;
+        free(annex->pending);
+        annex->pending = NULL;
     }
     return true;
+}
+
+static void replace_blob(struct editions *editions, struct blob **blob, struct span value)
+{
+    struct blob *old = *blob;
+    *blob = blob_new(editions, value);
+    blob_drop(editions, old);
 }
 
 void group_set_text(struct editions *editions, struct span *field, struct span value)
 {
     if (!span_equal(*field, value)) {
-        struct blob *old = blob_of(*field);
-        *field = blob_span(blob_new(editions, value));
-        blob_drop(editions, old);
+        struct blob *blob = blob_of(*field);
+        replace_blob(editions, &blob, value);
+        *field = blob_span(blob);
+    }
+}
+
+void group_set_protocol_type(struct editions *editions, struct group *group, struct span type)
+{
+    if (!span_equal(group_protocol_type(group), type)) {
+        replace_blob(editions, &group_edit_annex(group)->protocol_type, type);
+    }
+}
+
+void group_set_protocol_name(struct editions *editions, struct group *group, struct span name)
+{
+    if (!span_equal(group_protocol_name(group), name)) {
+        replace_blob(editions, &group_edit_annex(group)->protocol_name, name);
     }
 }

@@ -44,7 +44,8 @@ static void put_member(struct group_index *index, struct member *member)
 
 static void put_pending(struct group *group, int32_t at)
 {
-    table_put(&group->index->pending, key_hash(group->pending[at].member_id), place_item(at));
+    table_put(&group->index->pending, key_hash(group_annex(group)->pending[at].member_id),
+              place_item(at));
 }
 
 /* Makes the index if the group has become large, and then returns true. */
@@ -121,7 +122,7 @@ void group_index_add_pending(struct group *group, int32_t at)
 void group_index_remove_pending(struct group *group, int32_t at)
 {
     if (group->index != NULL) {
-        uint64_t hash = key_hash(group->pending[at].member_id);
+        uint64_t hash = key_hash(group_annex(group)->pending[at].member_id);
         table_remove(&group->index->pending, hash, place_item(at));
     }
 }
@@ -205,7 +206,8 @@ struct pending_key {
 static bool is_pending(const void *item, const void *key)
 {
     const struct pending_key *wanted = key;
-    return span_equal(wanted->group->pending[place_at(item)].member_id, wanted->member_id);
+    return span_equal(group_annex(wanted->group)->pending[place_at(item)].member_id,
+                      wanted->member_id);
 }
 
 const struct pending_member *group_pending(const struct group *group, struct span member_id)
@@ -214,11 +216,11 @@ const struct pending_member *group_pending(const struct group *group, struct spa
     if (group->index != NULL) {
         uint64_t hash = key_hash(member_id);
         const void *item = table_find(&group->index->pending, hash, is_pending, &key);
-        return item == NULL ? NULL : &group->pending[place_at(item)];
+        return item == NULL ? NULL : &group_annex(group)->pending[place_at(item)];
     }
     for (int32_t i = 0; i < group->pending_count; i++) {
         if (is_pending(place_item(i), &key)) {
-            return &group->pending[i];
+            return &group_annex(group)->pending[i];
         }
     }
     return NULL;

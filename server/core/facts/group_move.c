@@ -1,7 +1,6 @@
 #include "server/core/facts/group_move.h"
 
-#include "server/core/facts/group.h"
-#include "server/core/store/editions.h"
+#include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
 uint64_t group_move_hash(uint64_t group, const struct group_move *move)
@@ -30,9 +29,9 @@ bool group_move_owes(const struct group *group, const struct offset_row *row)
 
 void group_move_set(struct group *group, struct group_move move)
 {
-    if (group->move != NULL) {
-        *group->move = move;
+    if (group_annex(group)->move != NULL) {
+        *group->annex->move = move;
     } else if (move.stage != MOVE_NONE) {
-        group->move = memory_copy(&move, sizeof move);
+        group_edit_annex(group)->move = memory_copy(&move, sizeof move);
     }
 }

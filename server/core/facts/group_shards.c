@@ -11,20 +11,20 @@ static struct runs part(const struct group_shards *shards, int32_t from, int32_t
 
 struct runs group_shards_handed_out(const struct group *group)
 {
-    const struct group_shards *shards = group->shards;
+    const struct group_shards *shards = group_annex(group)->shards;
     return shards == NULL ? (struct runs){NULL, 0} : part(shards, 0, shards->handed_out_count);
 }
 
 struct runs group_shards_passed(const struct group *group)
 {
-    const struct group_shards *shards = group->shards;
+    const struct group_shards *shards = group_annex(group)->shards;
     return shards == NULL ? (struct runs){NULL, 0}
                           : part(shards, shards->handed_out_count, shards->passed_count);
 }
 
 struct runs group_shards_seen(const struct group *group)
 {
-    const struct group_shards *shards = group->shards;
+    const struct group_shards *shards = group_annex(group)->shards;
     return shards == NULL
                ? (struct runs){NULL, 0}
                : part(shards, shards->handed_out_count + shards->passed_count, shards->seen_count);
@@ -33,6 +33,12 @@ struct runs group_shards_seen(const struct group *group)
 static bool has(struct runs runs, uint64_t topic, int32_t partition)
 {
     return runs.count > 0 && runs_find(runs.at, runs.count, topic, partition) != NULL;
+}
+
+bool group_shards_starts_latest(const struct group *group)
+{
+    const struct group_shards *shards = group_annex(group)->shards;
+    return shards != NULL && shards->starts_latest;
 }
 
 bool group_shards_was_handed_out(const struct group *group, uint64_t topic, int32_t partition)
@@ -47,8 +53,7 @@ bool group_shards_passes(const struct group *group, uint64_t topic, int32_t part
 
 bool group_shards_is_new_to(const struct group *group, uint64_t topic)
 {
-    return group->shards != NULL && group->shards->starts_latest &&
-           !has(group_shards_seen(group), topic, 0);
+    return group_shards_starts_latest(group) && !has(group_shards_seen(group), topic, 0);
 }
 
 /* ---- Editing ---- */
@@ -84,9 +89,11 @@ void group_shards_set(struct editions *editions,
                       struct runs passed,
                       struct runs seen)
 {
-    struct group_shards *old = group->shards;
+    struct group_shards *old = group_annex(group)->shards;
     size_t count = (size_t)handed_out.count + (size_t)passed.count + (size_t)seen.count;
-    group->shards = NULL;
+    if (old != NULL) {
+        group->annex->shards = NULL;
+    }
     if (starts_latest || count > 0) {
         struct group_shards *shards = memory_new(sizeof *shards + count * sizeof *shards->runs);
         shards->starts_latest = starts_latest;
@@ -96,7 +103,7 @@ void group_shards_set(struct editions *editions,
         append(append(append(shards->runs, handed_out), passed), seen);
         shards->hash = hash_of(group->id, shards);
         shards->made = editions->current;
-        group->shards = shards;
+        group_edit_annex(group)->shards = shards;
     }
     group_shards_drop(editions, old);
 }
@@ -127,7 +134,7 @@ bool group_shards_are_sound(const struct group *group)
 
 void group_shards_check(const struct group *group)
 {
-    const struct group_shards *shards = group->shards;
+    const struct group_shards *shards = group_annex(group)->shards;
     if (shards != NULL) {
         ensure(group_shards_are_sound(group));
         ensure(shards->hash == hash_of(group->id, shards));

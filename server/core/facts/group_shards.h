@@ -1,6 +1,6 @@
 /* What a group knows of shards beside its offsets, R21 (lineage): which children were handed out to
  * it, and, if it starts at the latest offsets, which sealed shards it passes over. Most groups have
- * nothing of this, and group->shards is NULL. It is one allocation that never changes.
+ * nothing of this, and group_annex.shards is NULL. It is one allocation that never changes.
  *
  * It does not depend on the protocol that the group's members speak. */
 #ifndef SERVER_CORE_FACTS_GROUP_SHARDS_H
@@ -30,6 +30,8 @@ struct runs group_shards_handed_out(const struct group *group);
 struct runs group_shards_passed(const struct group *group);
 struct runs group_shards_seen(const struct group *group);
 
+/* Whether the group has the setting start=latest. */
+bool group_shards_starts_latest(const struct group *group);
 bool group_shards_was_handed_out(const struct group *group, uint64_t topic, int32_t partition);
 bool group_shards_passes(const struct group *group, uint64_t topic, int32_t partition);
 /* Whether the group has start=latest, and has not subscribed to the topic since it got that

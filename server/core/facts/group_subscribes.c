@@ -32,7 +32,7 @@ static bool read_names(struct span metadata, name_fn *take, void *ctx)
 
 static bool has_consumers(const struct group *group)
 {
-    return span_equal(group->protocol_type, SPAN_LITERAL("consumer"));
+    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
 }
 
 /* ---- One topic ---- */

@@ -29,11 +29,12 @@ void rehearsal_free(struct rehearsal *rehearsal)
     group_clear_members(&unfrozen, &rehearsal->next);
     group_index_free(&rehearsal->next);
     free(rehearsal->next.members);
+    blob_drop(&unfrozen, group_annex(&rehearsal->next)->protocol_name);
+    free(rehearsal->next.annex);
     for (int32_t i = 0; i < rehearsal->shares_count; i++) {
         member_share_free(rehearsal->shares[i]);
     }
     free(rehearsal->shares);
-    buf_close(&rehearsal->protocol_name);
     free(rehearsal);
 }
 

@@ -20,9 +20,8 @@ struct rehearsal {
     /* Of an upgrade (apply/conversion.h), which also has its members in [next]. */
     int32_t revoked; /* so many have had their second step */
     uint64_t topics_version;
-    /* Of a downgrade, which has that version and its members, too. */
+    /* Of a downgrade, which has that version and its members, too. [next] has its protocol name. */
     uint64_t step_parts; /* the group's, when the rehearsal began */
-    struct buf protocol_name;
 };
 
 /* Begins with the members that the group has now. [type]: that of the chunks. */

@@ -30,6 +30,15 @@ struct state *state_new(void)
     return state;
 }
 
+/* Drops a group with its slot. A snapshot that has any version of it reads the name there. */
+static void drop_slot(struct editions *editions, struct group_slot *slot)
+{
+    struct group *group = (struct group *)(uintptr_t)slot->facts;
+    uint32_t made = group->is_copy ? editions->current - 1 : group->made;
+    group_drop(editions, group);
+    editions_drop(editions, slot, made);
+}
+
 static void clear_groups(struct state *state, struct editions *editions)
 {
     uint64_t at = 0;
@@ -40,8 +49,7 @@ static void clear_groups(struct state *state, struct editions *editions)
         struct offsets offsets = slot->facts->offsets;
         offsets_drop(editions, &offsets, slot->facts->made, UINT32_MAX);
         timeline_drop(state, editions, slot->facts);
-        group_drop(editions, (struct group *)(uintptr_t)slot->facts);
-        free(slot);
+        drop_slot(editions, slot);
     }
     state_sweep_offsets(state, editions, UINT32_MAX);
     roll_close(&state->groups);
@@ -254,7 +262,9 @@ const struct node *state_next_node(const struct state *state, uint64_t *at)
 
 struct group_slot *state_add_group(struct state *state, struct group *group)
 {
-    struct group_slot *slot = memory_new(sizeof *slot);
+    struct group_slot *slot = memory_new(sizeof *slot + group->name.len);
+    uint8_t *name = slot->name;
+    group->name = memory_put(&name, group->name);
     slot->facts = group;
     slot->place = shelf_add(&state->editions, &state->group_facts, group);
     roll_put(&state->groups, group->id, slot);
@@ -280,8 +290,7 @@ void state_remove_group(struct state *state, struct group_slot *slot)
     roll_remove(&state->groups, group->id);
     shelf_remove(&state->editions, &state->group_facts, slot->place);
     table_remove(&state->groups_by_name, key_hash(group->name), slot);
-    group_drop(&state->editions, group);
-    free(slot);
+    drop_slot(&state->editions, slot);
 }
 
 struct group *state_edit_group(struct state *state, struct group_slot *slot)

@@ -178,6 +178,7 @@ void group_index_free(struct group *group);
 
 /* ---- group_version.c ---- */
 
+/* The group borrows [name] until state_add_group(). */
 struct group *group_new(struct editions *editions, uint64_t id, struct span name);
 struct group *group_copy(struct editions *editions, const struct group *group);
 /* Drops a version that was replaced by a copy, but nothing that the copy shares with it. */
@@ -200,7 +201,7 @@ void group_replace_member(struct editions *editions,
 void group_assign_member(struct group *group, struct member *member, struct member_share share);
 /* Gives its id to a member that was added with the id 0. */
 void group_number_member(struct group *group, struct member *member, uint64_t id);
-/* Replaces all members by those of [from], which has nothing else, and is empty afterwards. */
+/* Replaces all members by those of [from], which has no pending ids. It keeps only its annex. */
 void group_adopt_members(struct editions *editions, struct group *group, struct group *from);
 /* Removes the members with these ids. Returns how many there were. */
 int32_t group_remove_members(struct editions *editions,
@@ -216,6 +217,10 @@ void group_add_pending(struct editions *editions,
                        int32_t session_timeout_ms);
 bool group_remove_pending(struct editions *editions, struct group *group, struct span member_id);
 void group_set_text(struct editions *editions, struct span *field, struct span value);
+/* Makes the annex if the group has none. */
+struct group_annex *group_edit_annex(struct group *group);
+void group_set_protocol_type(struct editions *editions, struct group *group, struct span type);
+void group_set_protocol_name(struct editions *editions, struct group *group, struct span name);
 uint64_t pending_hash(const struct pending_member *pending, uint64_t group);
 
 /* ---- topic.c, node.c ---- */

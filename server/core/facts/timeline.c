@@ -31,20 +31,21 @@ struct timeline {
 
 int32_t timeline_count(const struct group *group)
 {
-    return group->timeline == NULL ? 0 : group->timeline->count;
+    return group_annex(group)->timeline == NULL ? 0 : group_annex(group)->timeline->count;
 }
 
 struct span timeline_bytes(const struct group *group, int32_t at)
 {
-    const struct row *row = group->timeline->rows[at];
+    const struct row *row = group_annex(group)->timeline->rows[at];
     return span_of(row->bytes, row->len);
 }
 
 enum rebalance_progress timeline_progress(const struct group *group)
 {
     int32_t count = timeline_count(group);
-    return count == 0 ? PROGRESS_DONE
-                      : (enum rebalance_progress)group->timeline->rows[count - 1]->progress;
+    return count == 0
+               ? PROGRESS_DONE
+               : (enum rebalance_progress)group_annex(group)->timeline->rows[count - 1]->progress;
 }
 
 bool timeline_decode(struct span bytes, struct arena *arena, struct rebalance *rebalance)
@@ -127,13 +128,13 @@ static void renew(struct state *state,
         next->made = state->editions.current;
         next->count = count;
         for (int32_t i = 0; i < count; i++) {
-            next->rows[i] = first + i < end ? group->timeline->rows[first + i] : more;
+            next->rows[i] = first + i < end ? group_annex(group)->timeline->rows[first + i] : more;
         }
         deadline_init(&next->age, forget_oldest);
         deadline_set(&state->timelines, &next->age, (int64_t)(next->rows[0]->id % INT64_MAX));
     }
-    drop(state, &state->editions, group->timeline, first, end);
-    group->timeline = next;
+    drop(state, &state->editions, group_annex(group)->timeline, first, end);
+    group_edit_annex(group)->timeline = next;
 }
 
 static void forget_oldest(void *ctx, struct deadline *age)
@@ -146,10 +147,10 @@ static void forget_oldest(void *ctx, struct deadline *age)
 bool timeline_put(struct state *state, struct group *group, const struct rebalance *rebalance)
 {
     int32_t end = timeline_count(group);
-    if (end > 0 && rebalance->id < group->timeline->rows[end - 1]->id) {
+    if (end > 0 && rebalance->id < group_annex(group)->timeline->rows[end - 1]->id) {
         return false;
     }
-    end -= end > 0 && rebalance->id == group->timeline->rows[end - 1]->id;
+    end -= end > 0 && rebalance->id == group_annex(group)->timeline->rows[end - 1]->id;
     renew(state, group, end == TIMELINE_REBALANCES, end, add_row(state, group->id, rebalance));
     return true;
 }
@@ -163,7 +164,7 @@ void timeline_trim(struct state *state)
 
 void timeline_drop(struct state *state, struct editions *editions, const struct group *group)
 {
-    drop(state, editions, group->timeline, 0, 0);
+    drop(state, editions, group_annex(group)->timeline, 0, 0);
 }
 
 uint64_t timeline_check(const struct state *state)
@@ -174,10 +175,10 @@ uint64_t timeline_check(const struct state *state)
     uint64_t at = 0;
     for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
         const struct group *group = slot->facts;
-        count += group->timeline != NULL;
+        count += group_annex(group)->timeline != NULL;
         for (int32_t i = 0; i < timeline_count(group); i++) {
-            hash += hash_of(group->id, group->timeline->rows[i]);
-            bytes += TIMELINE_ROW_BYTES + group->timeline->rows[i]->len;
+            hash += hash_of(group->id, group_annex(group)->timeline->rows[i]);
+            bytes += TIMELINE_ROW_BYTES + group_annex(group)->timeline->rows[i]->len;
         }
     }
     deadlines_check(&state->timelines);

@@ -58,8 +58,8 @@ int64_t weight_of_shares(const struct consumer_group *consumer)
 int64_t weight_of_members(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
-    const struct group_shards *shards = group->shards;
-    int64_t weight = (int64_t)(group->bytes - group->name.len + group->protocol_name.len);
+    const struct group_shards *shards = group_annex(group)->shards;
+    int64_t weight = (int64_t)(group->bytes - group->name.len + group_protocol_name(group).len);
     weight += group->members_count * surplus(consumer != NULL);
     weight += (int64_t)group->pending_count * WEIGHT_MEMBER;
     if (shards != NULL) {

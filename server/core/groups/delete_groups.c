@@ -73,7 +73,7 @@ static void withdraw_ids(struct coordinator *c, struct audit *audit, const struc
     record.member_ids =
         arena_alloc(&c->effects.arena, (size_t)group->pending_count * sizeof *record.member_ids);
     for (int32_t i = 0; i < group->pending_count; i++) {
-        record.member_ids[record.member_ids_count++] = group->pending[i].member_id;
+        record.member_ids[record.member_ids_count++] = group_annex(group)->pending[i].member_id;
     }
     audit_add(audit, AUDIT_NO_ITEM, RECORD_PENDING_REMOVED, &record,
               "member_ids_withdrawn group=%s count=%d reason=operator",

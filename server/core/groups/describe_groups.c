@@ -71,9 +71,9 @@ static void fill_group(struct reading *reading,
     const struct group *group = slot->facts;
     bool is_stable = live_phase(slot) == GROUP_STABLE;
     out->group_state = group_state_name(slot);
-    out->protocol_type = reading_copy(reading, group->protocol_type);
+    out->protocol_type = reading_copy(reading, group_protocol_type(group));
     if (is_stable) {
-        out->protocol_data = reading_copy(reading, group->protocol_name);
+        out->protocol_data = reading_copy(reading, group_protocol_name(group));
     }
     int32_t candidates = slot->live == NULL ? 0 : slot->live->candidates_joined;
     out->members_count = group->members_count;

@@ -88,7 +88,7 @@ static const void *list(struct coordinator *c, struct call *call)
         }
         struct list_groups_response_group *out = &response->groups[response->groups_count];
         out->group_id = arena_copy(call->arena, slot->facts->name);
-        out->protocol_type = arena_copy(call->arena, slot->facts->protocol_type);
+        out->protocol_type = arena_copy(call->arena, group_protocol_type(slot->facts));
         out->group_state = group_state_name(slot);
         out->group_type =
             slot->facts->consumer == NULL ? SPAN_LITERAL("classic") : SPAN_LITERAL("consumer");

@@ -303,7 +303,7 @@ void live_log_in_use(struct coordinator *c, const struct group_slot *slot, const
     struct span user = member != NULL ? member->member_id
                        : slot->live != NULL && slot->live->seats != NULL
                            ? seat_id(slot->live->seats)
-                       : group->pending_count > 0 ? group->pending[0].member_id
+                       : group->pending_count > 0 ? group_annex(group)->pending[0].member_id
                                                   : SPAN_EMPTY;
     effects_log(
         &c->effects, EFFECT_WARN,

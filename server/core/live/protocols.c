@@ -14,7 +14,7 @@ struct span protocols_type(const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     return group->members_count > 0 || live->candidates_joined == 0
-               ? group->protocol_type
+               ? group_protocol_type(group)
                : buf_span(&live->candidates_type);
 }
 

@@ -224,6 +224,6 @@ int64_t throttle_steps_of_member(const struct group *group, const struct member 
 
 int64_t throttle_steps_of_generation(const struct group *group, const struct member *member)
 {
-    bool gets_list = member != NULL && member->id == group->leader;
+    bool gets_list = member != NULL && member->id == group_annex(group)->leader;
     return gets_list ? group->members_count + (int64_t)group->bytes / COPIED_BYTES : 0;
 }

@@ -21,7 +21,7 @@ static int16_t check(const struct group *group,
         return KAFKA_ILLEGAL_GENERATION;
     }
     bool has_other_type = !span_is_null(request->protocol_type) &&
-                          span_compare(request->protocol_type, group->protocol_type) != 0;
+                          span_compare(request->protocol_type, group_protocol_type(group)) != 0;
     /* The member was told the first of its own protocols, or another one if the group was classic
      * then. */
     bool has_other_name = !span_is_null(request->protocol_name) &&

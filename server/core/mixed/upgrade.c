@@ -310,7 +310,7 @@ static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct
     /* Between a generation and its assignment nobody knows which member owns what. A group of
      * another protocol type is refused without waiting for that. */
     bool is_between = group->members_count > 0 && !group->has_assignment &&
-                      span_equal(group->protocol_type, SPAN_LITERAL("consumer"));
+                      span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
     if (live->gates > 0 || live->pending_proposed > 0 || is_between) {
         gate_wait(c, live, call);
         return;

@@ -74,7 +74,7 @@ static bool is_in_use(const struct group_slot *slot)
 {
     const struct group *group = slot->facts;
     return live_phase(slot) != GROUP_EMPTY || group->pending_count > 0 ||
-           group_move_owes(group, NULL) || (group->shards != NULL && group->shards->starts_latest);
+           group_move_owes(group, NULL) || group_shards_starts_latest(group);
 }
 
 static void look_at_group(struct coordinator *c, const struct group_slot *slot, struct buf *records)

@@ -14,7 +14,7 @@ static bool is_kept_for_workers(const struct coordinator *c, const struct group 
     }
     return group->consumer->workers_count > 0 ||
            (group->members_count == 0 &&
-            group->empty_since_ms > c->wall_ms - c->limits.offsets_retention_ms);
+            group_annex(group)->empty_since_ms > c->wall_ms - c->limits.offsets_retention_ms);
 }
 
 void expiry_rule_init(struct expiry_rule *rule,
@@ -38,10 +38,10 @@ void expiry_rule_init(struct expiry_rule *rule,
     }
     if (phase == GROUP_EMPTY) {
         rule->scope = EXPIRES_ALL;
-        bool is_by_commit = span_is_empty(group->protocol_type) || group->consumer != NULL;
-        rule->since_ms = is_by_commit ? -1 : group->empty_since_ms;
+        bool is_by_commit = span_is_empty(group_protocol_type(group)) || group->consumer != NULL;
+        rule->since_ms = is_by_commit ? -1 : group_annex(group)->empty_since_ms;
     } else if (phase == GROUP_STABLE &&
-               span_equal(group->protocol_type, SPAN_LITERAL("consumer"))) {
+               span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
         rule->scope = EXPIRES_UNSUBSCRIBED;
     }
 }

@@ -15,7 +15,8 @@ static int16_t check_group(const struct group_slot *slot)
         return KAFKA_GROUP_ID_NOT_FOUND;
     }
     /* Only members of this protocol type say in a way that we can read what they subscribe to. */
-    if (live_phase(slot) != GROUP_EMPTY && !span_equal(slot->facts->protocol_type, consumer)) {
+    if (live_phase(slot) != GROUP_EMPTY &&
+        !span_equal(group_protocol_type(slot->facts), consumer)) {
         return KAFKA_NON_EMPTY_GROUP;
     }
     return KAFKA_NONE;

@@ -198,7 +198,7 @@ bool consumer_restore_finish(const struct group *group)
             return false;
         }
     }
-    return span_equal(group->protocol_type, SPAN_LITERAL("consumer")) &&
-           span_is_null(group->protocol_name) && !group->has_assignment && !group->is_changed &&
-           group->leader == 0 && group->pending_count == 0;
+    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer")) &&
+           span_is_null(group_protocol_name(group)) && !group->has_assignment &&
+           !group->is_changed && group_annex(group)->leader == 0 && group->pending_count == 0;
 }

@@ -23,13 +23,14 @@ bool restore_finish_group(struct restoring *r)
         return false;
     }
     if (group->members_count == 0) {
-        return !group->has_assignment && !group->is_changed && group->leader == 0 &&
-               span_is_null(group->protocol_name) && group->empty_since_ms >= -1;
+        return !group->has_assignment && !group->is_changed && group_annex(group)->leader == 0 &&
+               span_is_null(group_protocol_name(group)) && group_annex(group)->empty_since_ms >= -1;
     }
     return group->generation > 0 &&
-           (group->consumer != NULL || !span_is_null(group->protocol_name)) &&
-           group->empty_since_ms == -1 &&
-           (group->leader == 0 || group_member_by_id(group, group->leader) != NULL);
+           (group->consumer != NULL || !span_is_null(group_protocol_name(group))) &&
+           group_annex(group)->empty_since_ms == -1 &&
+           (group_annex(group)->leader == 0 ||
+            group_member_by_id(group, group_annex(group)->leader) != NULL);
 }
 
 /* Returns false if what the group knows of shards is not sound. */
@@ -61,12 +62,14 @@ bool restore_group(struct restoring *r, const void *body)
     group->creator = row->creator;
     group->version = row->version;
     group->generation = row->generation;
-    group_set_text(&state->editions, &group->protocol_type, row->protocol_type);
-    group_set_text(&state->editions, &group->protocol_name, row->protocol_name);
-    group->empty_since_ms = row->empty_since_ms;
+    group_set_protocol_type(&state->editions, group, row->protocol_type);
+    group_set_protocol_name(&state->editions, group, row->protocol_name);
     group->has_assignment = row->has_assignment;
     group->is_changed = row->is_changed;
-    group->leader = row->leader;
+    if (row->leader != 0 || row->empty_since_ms != -1) {
+        group_edit_annex(group)->leader = row->leader;
+        group_edit_annex(group)->empty_since_ms = row->empty_since_ms;
+    }
     if (row->move_stage != MOVE_NONE) {
         group_move_set(group, (struct group_move){
                                   .stage = (uint8_t)row->move_stage,

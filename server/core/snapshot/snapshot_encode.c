@@ -199,13 +199,13 @@ static void put_group(struct encoding *e, const struct group *group)
         .creator = group->creator,
         .version = group->version,
         .generation = group->generation,
-        .protocol_type = group->protocol_type,
-        .protocol_name = group->protocol_name,
-        .empty_since_ms = group->empty_since_ms,
+        .protocol_type = group_protocol_type(group),
+        .protocol_name = group_protocol_name(group),
+        .empty_since_ms = group_annex(group)->empty_since_ms,
         .has_assignment = group->has_assignment,
         .is_changed = group->is_changed,
-        .leader = group->leader,
-        .starts_latest = group->shards != NULL && group->shards->starts_latest,
+        .leader = group_annex(group)->leader,
+        .starts_latest = group_shards_starts_latest(group),
         .handed_out = runs_write(&e->arena, handed_out.at, handed_out.count),
         .handed_out_count = handed_out.count,
         .passed = runs_write(&e->arena, passed.at, passed.count),
@@ -228,8 +228,8 @@ static void put_group(struct encoding *e, const struct group *group)
     put_members(e, group);
     for (int32_t i = 0; i < group->pending_count; i++) {
         struct snapshot_pending pending = {
-            .member_id = group->pending[i].member_id,
-            .session_timeout_ms = group->pending[i].session_timeout_ms,
+            .member_id = group_annex(group)->pending[i].member_id,
+            .session_timeout_ms = group_annex(group)->pending[i].session_timeout_ms,
         };
         put(e, SNAPSHOT_PENDING, &pending);
     }

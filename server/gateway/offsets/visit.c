@@ -51,7 +51,8 @@ static bool send_home(struct runner *r, int64_t index, const char *why)
         portion_gather(&nothing, r, &walk);
     } while (!walk.has_ended && runner_rest(r, 1));
     const struct group *group = errands_taken(r);
-    if (group == NULL || !visit_release(r, index, !walk.has_own && group->shards == NULL)) {
+    if (group == NULL ||
+        !visit_release(r, index, !walk.has_own && group_annex(group)->shards == NULL)) {
         return false;
     }
     struct log_text name, client_id, host;

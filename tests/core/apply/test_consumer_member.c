@@ -43,7 +43,7 @@ Test(consumer_member, a_group_begins_with_both_epochs_equal)
     const struct group *group = trial_facts(&t, g);
     cr_assert_eq(group->generation, 1);
     cr_assert_eq(group->consumer->assignment_epoch, 1);
-    cr_assert(span_equal(group->protocol_type, text("consumer")));
+    cr_assert(span_equal(group_protocol_type(group), text("consumer")));
     cr_assert_eq(group_phase(group), GROUP_EMPTY);
     cr_assert_eq(consumer_phase(group), CONSUMER_EMPTY);
     uint64_t version = group->version;
@@ -303,12 +303,12 @@ Test(consumer_member, a_member_that_leaves_frees_its_partitions)
     cr_assert_eq(consumers_owner(&t, g, topic, 0), 0);
     cr_assert_eq(consumers_owner(&t, g, topic, 3), 0);
     cr_assert_eq(trial_facts(&t, g)->members_count, 1);
-    cr_assert_eq(trial_facts(&t, g)->empty_since_ms, -1);
+    cr_assert_eq(group_annex(trial_facts(&t, g))->empty_since_ms, -1);
     cr_assert_eq(consumers_leave(&t, g, other).error, 0);
-    cr_assert_eq(trial_facts(&t, g)->empty_since_ms, t.stamp_ms);
+    cr_assert_eq(group_annex(trial_facts(&t, g))->empty_since_ms, t.stamp_ms);
     cr_assert_eq(consumer_phase(trial_facts(&t, g)), CONSUMER_EMPTY);
     consumers_join(&t, g, "c");
-    cr_assert_eq(trial_facts(&t, g)->empty_since_ms, -1);
+    cr_assert_eq(group_annex(trial_facts(&t, g))->empty_since_ms, -1);
 }
 
 Test(consumer_member, many_are_found_by_each_of_their_names)

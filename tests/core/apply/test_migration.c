@@ -146,7 +146,7 @@ Test(migration, members_keep_what_they_had)
     cr_assert_eq(group->consumer->classic_count, 2);
     cr_assert_eq(consumer_phase(group), CONSUMER_SETTLED);
     cr_assert_not(group->has_assignment);
-    cr_assert_eq(group->leader, 0);
+    cr_assert_eq(group_annex(group)->leader, 0);
     const struct member *member = trial_member(&t, g, "a");
     cr_assert_eq(member->id, a);
     cr_assert_eq(member->session_timeout_ms, 7000);
@@ -361,7 +361,7 @@ Test(migration, there_and_back_a_generation_stays_what_it_was)
     cr_assert_null(group->consumer);
     cr_assert_eq(group->generation, 3);
     cr_assert_eq(group_phase(group), GROUP_STABLE);
-    cr_assert_eq(group->leader, id_of("b"));
+    cr_assert_eq(group_annex(group)->leader, id_of("b"));
     cr_assert_eq(id_of("a"), a);
     const struct member *member = trial_member(&t, g, "a");
     cr_assert_null(member->consumer);
@@ -386,7 +386,7 @@ Test(migration, members_may_have_to_rejoin)
     const struct group *group = trial_facts(&t, g);
     cr_assert_eq(group->generation, 7);
     cr_assert_eq(group_phase(group), GROUP_PREPARING);
-    cr_assert_eq(group->leader, 0, "b is gone");
+    cr_assert_eq(group_annex(group)->leader, 0, "b is gone");
     cr_assert_eq(group->members_count, 1);
 }
 
@@ -426,8 +426,8 @@ Test(migration, an_empty_group_becomes_classic_with_its_number)
     cr_assert_null(group->consumer);
     cr_assert_eq(group->generation, 3);
     cr_assert_eq(group_phase(group), GROUP_EMPTY);
-    cr_assert(span_is_null(group->protocol_name));
-    cr_assert_geq(group->empty_since_ms, 0);
+    cr_assert(span_is_null(group_protocol_name(group)));
+    cr_assert_geq(group_annex(group)->empty_since_ms, 0);
     struct record_consumer_ended gone = {9999, 3, SPAN_NULL, SPAN_EMPTY, false};
     cr_assert_eq(trial_put(&t, RECORD_CONSUMER_ENDED, &gone).error, KAFKA_UNKNOWN_MEMBER_ID);
 }

@@ -174,7 +174,7 @@ Test(group_shards, are_passed_over_by_who_starts_at_the_latest)
     cr_assert_eq(ready(), 0);
     start(false);
     cr_assert_eq(group_shards_passed(trial_facts(&t, g)).count, 0);
-    cr_assert_null(trial_facts(&t, g)->shards);
+    cr_assert_null(group_annex(trial_facts(&t, g))->shards);
     topic += 50;
     start(true);
     cr_assert_eq(pass(), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);

@@ -6,6 +6,7 @@
 #include "server/core/facts/fence.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/shard_names.h"
+#include "server/core/facts/state_internal.h"
 #include "server/core/store/shelf.h"
 #include "tests/core/apply/history.h"
 #include "tests/core/apply/trial.h"
@@ -210,6 +211,26 @@ Test(snapshot, is_of_the_moment_it_was_frozen)
         }
         state_free(state);
     }
+}
+
+/* The name stands in the slot, and the newest version is younger than the snapshot. */
+Test(snapshot, keeps_the_name_of_a_group_that_is_changed_and_then_deleted)
+{
+    struct state *state = state_new();
+    struct group_slot *slot =
+        state_add_group(state, group_new(&state->editions, state->next_id++, SPAN_LITERAL("gone")));
+    struct buf before = encode(state);
+    struct buf after = BUF_EMPTY;
+    void *frozen = state_freeze(state);
+    state_edit_group(state, slot);
+    state_remove_group(state, slot);
+    state_add_group(state, group_new(&state->editions, state->next_id++, SPAN_LITERAL("next")));
+    state_encode(frozen, &after);
+    state_release(state, frozen);
+    cr_assert(is_equal(&before, &after));
+    buf_close(&before);
+    buf_close(&after);
+    state_free(state);
 }
 
 /* A backup is made beside a snapshot, and either may end first. The groups fill several pages. */
@@ -457,9 +478,9 @@ Test(snapshot, carries_every_field)
     const struct member *m = a->members[0];
     const struct member *n = b->members[0];
     cr_assert(span_equal(a->name, b->name) && a->version == b->version);
-    cr_assert(a->generation == b->generation && a->leader == b->leader);
-    cr_assert(span_equal(a->protocol_type, b->protocol_type));
-    cr_assert(span_equal(a->protocol_name, b->protocol_name));
+    cr_assert(a->generation == b->generation && group_annex(a)->leader == group_annex(b)->leader);
+    cr_assert(span_equal(group_protocol_type(a), group_protocol_type(b)));
+    cr_assert(span_equal(group_protocol_name(a), group_protocol_name(b)));
     cr_assert(a->has_assignment && b->has_assignment && a->bytes == b->bytes);
     cr_assert(m->id == n->id && span_equal(m->member_id, n->member_id));
     cr_assert(span_equal(member_instance_id(m), member_instance_id(n)));

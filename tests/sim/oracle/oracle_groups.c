@@ -73,7 +73,7 @@ void oracle_note_generation(struct life *life, const struct group *group)
     char key[KEY];
     char list[LIST] = "";
     char text[TEXT + 2] = "";
-    const struct member *leader = group_member_by_id(group, group->leader);
+    const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     life->oracle->generations++;
     for (int32_t i = 0; i < group->members_count; i++) {
         note_identity(life, group->members[i]);
@@ -89,7 +89,7 @@ void oracle_note_generation(struct life *life, const struct group *group)
     }
     generation_key(key, group, group->generation, "leader");
     agree(life, key, text);
-    oracle_text(text, group->protocol_name);
+    oracle_text(text, group_protocol_name(group));
     generation_key(key, group, group->generation, "protocol");
     agree(life, key, text);
 }

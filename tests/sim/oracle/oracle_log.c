@@ -155,9 +155,9 @@ static void check_expiry(struct life *life,
 {
     int64_t now_ms = life->wall_ms_max;
     int64_t base_ms = offset_row_commit_ms(row);
-    if (group->members_count == 0 && group->consumer == NULL && group->protocol_type.len > 0 &&
-        group->empty_since_ms >= 0) {
-        base_ms = group->empty_since_ms;
+    if (group->members_count == 0 && group->consumer == NULL &&
+        group_protocol_type(group).len > 0 && group_annex(group)->empty_since_ms >= 0) {
+        base_ms = group_annex(group)->empty_since_ms;
     }
     int64_t due_ms = offset_row_expire_ms(row) >= 0
                          ? offset_row_expire_ms(row)
