@@ -498,18 +498,24 @@ def _(e, measured):
         raise RuntimeError("not all members have got their shares")
 
 
-@attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while others come and go",
+@attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while another one changes",
         is_sliced=True, is_long=True)
 def _(e, measured):
     group = e.new_name()
     members = e.subscribe(group, [{"names": e.topics[:40_000]}] * 8)
     body = compact_array([compact_string(group)]) + b"\0" + tags()
-    with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
-        described = pool.submit(e.send, consumers.DESCRIBE, 1, body, True)
-        while not described.done():
-            e.dismiss(group, e.subscribe(group, [{"names": []}]))
-        described.result()
-    e.dismiss(group, members)
+    port = e.cluster.ports[e.cluster.wait_leader()]
+    with consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+        answer, changes = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=[]), 0
+        with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
+            described = pool.submit(e.send, consumers.DESCRIBE, 1, body, True)
+            while not described.done() and answer.error == 0:
+                changes += 1
+                answer = client.beat(group, "m", answer.epoch, rebalance_ms=LONG_MS - changes)
+            described.result()
+    e.dismiss(group, [*members, ("m", 0)])
+    if answer.error != 0 or changes < AT_ONCE:
+        raise RuntimeError(f"the group has changed {changes} times, with error {answer.error}")
 
 
 def life_of_subscribers(make_wishes, e, measured):
