@@ -50,7 +50,7 @@ struct group_annex {
 
 struct group {
     uint64_t id;      /* a number that is never used again, R7 (interned ids) */
-    struct span name; /* its bytes stand in the slot */
+    struct span name; /* its bytes stand behind the slot, for all versions */
     uint64_t creator; /* usage.h */
     /* Index of the batch that last changed the group, R5 (conditional decisions). Offsets do not
      * count, nor do the targets and steps of a server-assigned group's members. */
@@ -115,7 +115,6 @@ struct group_slot {
     struct live_group *live; /* live/live.h; NULL: there is none */
     uint32_t rest;           /* live/rest.h; 0: there is none */
     uint32_t place;          /* of the facts on the shelf that snapshots read */
-    uint8_t name[];          /* for all versions of the facts */
 };
 
 enum group_phase { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE };

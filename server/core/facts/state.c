@@ -263,7 +263,7 @@ const struct node *state_next_node(const struct state *state, uint64_t *at)
 struct group_slot *state_add_group(struct state *state, struct group *group)
 {
     struct group_slot *slot = memory_new(sizeof *slot + group->name.len);
-    uint8_t *name = slot->name;
+    uint8_t *name = (uint8_t *)(slot + 1);
     group->name = memory_put(&name, group->name);
     slot->facts = group;
     slot->place = shelf_add(&state->editions, &state->group_facts, group);
