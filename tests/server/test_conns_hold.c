@@ -6,6 +6,7 @@
 
 #include "server/core/call/principal.h"
 #include "server/net/conn_pipeline.h"
+#include "server/net/conn_user.h"
 #include "tests/server/stage.h"
 
 TestSuite(conns_hold, .init = stage_set_up);
@@ -86,6 +87,7 @@ static int commit_at(const struct config_door *door)
     principal_release(conn->principal);
     conn->principal = principal_new(SPAN_LITERAL("user"), conn->address.bytes);
     conn->has_logged_in = true;
+    conn_user_welcome(conn);
     stage_ask(fd, 1, 1, commit);
     return fd;
 }
