@@ -42,8 +42,12 @@ static struct reading begin_again(struct coordinator *c,
     }
     struct reading reading = begin(c, call, slot, bytes);
     call->has_pin = must_pause && slot != NULL && state_pin(c->state);
-    reading.pinned.facts = call->has_pin ? slot->facts : NULL;
-    reading.pace = call->has_pin ? call->pace : NULL;
+    if (call->has_pin) {
+        reading.pinned = arena_alloc(call->arena, sizeof *reading.pinned);
+        reading.pinned->facts = slot->facts;
+    } else {
+        reading.pace = NULL;
+    }
     return reading;
 }
 
@@ -72,8 +76,8 @@ const struct group_slot *reading_step(struct reading *reading, size_t bytes)
     pace_step(reading->pace, bytes);
     const struct group_slot *slot = state_group_by_id(reading->state, reading->group);
     bool has_changed = slot == NULL || slot->facts->hash != reading->hash;
-    if (has_changed && reading->pinned.facts != NULL) {
-        return &reading->pinned;
+    if (has_changed && reading->pinned != NULL) {
+        return reading->pinned;
     }
     reading->is_spoiled = reading->is_spoiled || has_changed;
     return reading->is_spoiled ? NULL : slot;

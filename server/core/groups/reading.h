@@ -19,7 +19,7 @@ struct reading {
     uint64_t group;
     uint64_t hash; /* of the group, when the reading began */
     bool is_spoiled;
-    struct group_slot pinned; /* has only that version; its facts are NULL if there is no pin */
+    struct group_slot *pinned; /* has only that version of the facts; NULL: there is no pin */
 };
 
 /* Fills [out] anew. [slot] is NULL if there is no such group, and valid until the first step. */
