@@ -66,32 +66,50 @@ static void work(struct threads *threads)
     pthread_mutex_unlock(&threads->lock);
 }
 
-/* 0 stands for the usual slice. A policy that the operator has chosen is left alone. */
-static void ask_for_slice(uint64_t ns)
+/* sched_setattr(2) has this, which glibc declares only since 2.41. */
+struct scheduling {
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t slice_ns, deadline_ns, period_ns;
+};
+
+/* The slice is 0 if the kernel does not tell it, or if the operator has chosen a policy. */
+static struct scheduling scheduling_now(void)
 {
-    struct { /* sched_setattr(2), which glibc declares only since 2.41 */
-        uint32_t size, policy;
-        uint64_t flags;
-        int32_t nice;
-        uint32_t priority;
-        uint64_t runtime_ns, deadline_ns, period_ns;
-    } wish = {.size = sizeof wish,
-              .policy = SCHED_OTHER,
-              .nice = getpriority(PRIO_PROCESS, (id_t)gettid()),
-              .runtime_ns = ns};
-    if (sched_getscheduler(0) == SCHED_OTHER) {
-        syscall(SYS_sched_setattr, 0, &wish, 0);
+    struct scheduling now = {0};
+    if (syscall(SYS_sched_getattr, 0, &now, sizeof now, 0) != 0 || now.policy != SCHED_OTHER) {
+        now.slice_ns = 0;
     }
+    return now;
 }
 
+/* 0 stands for the usual slice. */
+static void ask_for_slice(struct scheduling wish, uint64_t ns)
+{
+    wish.slice_ns = ns;
+    syscall(SYS_sched_setattr, 0, &wish, 0);
+}
+
+/* The kernel does not say whether the operator has chosen the slice, so this compares it with the
+ * usual one. */
 void threads_step_forward(void)
 {
-    ask_for_slice(SHORT_SLICE_NS);
+    struct scheduling given = scheduling_now();
+    if (given.slice_ns > SHORT_SLICE_NS) {
+        ask_for_slice(given, 0);
+        bool is_usual = scheduling_now().slice_ns == given.slice_ns;
+        ask_for_slice(given, is_usual ? SHORT_SLICE_NS : given.slice_ns);
+    }
 }
 
 void threads_step_back(void)
 {
-    ask_for_slice(0);
+    struct scheduling given = scheduling_now();
+    if (given.slice_ns == SHORT_SLICE_NS) {
+        ask_for_slice(given, 0);
+    }
     id_t self = (id_t)gettid();
     setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, self) + NICER);
 }

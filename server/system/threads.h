@@ -70,9 +70,10 @@ bool threads_cancel(struct threads *threads, struct threads_job *job);
 pthread_t threads_spawn(void *(*run)(void *ctx), void *ctx, const char *name);
 /* Asks for short time slices, for the calling thread and those that it starts. Since Linux 6.12
  * such a thread takes the processor from others when it wakes. Its share stays the same, so this
- * needs no privilege. Older kernels ignore it. */
+ * needs no privilege. On older kernels, and if the operator has chosen a policy or a slice, it
+ * changes nothing. */
 void threads_step_forward(void);
-/* Lowers the calling thread's priority, and gives it the usual time slices. */
+/* Lowers the calling thread's priority, and undoes threads_step_forward() for it. */
 void threads_step_back(void);
 
 #endif

@@ -1,6 +1,8 @@
 #include <criterion/criterion.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "server/system/threads.h"
@@ -92,4 +94,65 @@ Test(threads, only_a_job_that_waits_can_be_taken_back)
     cr_assert(threads_cancel(&threads, &jobs[0]) && threads_cancel(&threads, &jobs[2]));
     cr_assert_not(threads_cancel(&threads, &blocker));
     cr_assert_str_eq(finish(), "b");
+}
+
+struct scheduling { /* sched_setattr(2) */
+    uint32_t size, policy;
+    uint64_t flags;
+    int32_t nice;
+    uint32_t priority;
+    uint64_t slice_ns, unused[2];
+};
+
+static struct scheduling scheduling_now(void)
+{
+    struct scheduling now = {0};
+    if (syscall(SYS_sched_getattr, 0, &now, sizeof now, 0) != 0 || now.slice_ns == 0) {
+        cr_skip_test("the kernel does not tell the time slice");
+    }
+    return now;
+}
+
+static void start_with(uint32_t policy, uint64_t slice_ns)
+{
+    struct scheduling wish = scheduling_now();
+    wish.policy = policy;
+    wish.slice_ns = slice_ns;
+    wish.nice = 19;
+    if (syscall(SYS_sched_setattr, 0, &wish, 0) != 0) {
+        cr_skip_test("the test may not choose its time slice");
+    }
+}
+
+static void assert_left_alone(void)
+{
+    struct scheduling given = scheduling_now();
+    threads_step_forward();
+    struct scheduling forward = scheduling_now();
+    threads_step_back();
+    struct scheduling back = scheduling_now();
+    cr_assert_arr_eq(&forward, &given, sizeof given);
+    cr_assert_arr_eq(&back, &given, sizeof given);
+}
+
+Test(threads, the_operators_policy_stays)
+{
+    start_with(SCHED_BATCH, 0);
+    assert_left_alone();
+}
+
+Test(threads, the_operators_time_slice_stays)
+{
+    start_with(SCHED_OTHER, 50 * 1000 * 1000);
+    assert_left_alone();
+}
+
+Test(threads, short_slices_keep_the_operators_niceness)
+{
+    start_with(SCHED_OTHER, 0);
+    uint64_t usual_ns = scheduling_now().slice_ns;
+    threads_step_forward();
+    cr_assert(scheduling_now().slice_ns < usual_ns && scheduling_now().nice == 19);
+    threads_step_back();
+    cr_assert(scheduling_now().slice_ns == usual_ns);
 }
