@@ -44,6 +44,13 @@ def is_closed(connection):
         return True
 
 
+def take(sock, size):
+    while size > 0:
+        got = len(sock.recv(size))
+        assert got > 0, "the connection has ended"
+        size -= got
+
+
 def fill(sockets, most, other):
     """Sends each socket up to [most] zeros, until the node takes no more. Returns how many each has
     taken. Calls on the [other] connection make the node's only thread turn, so a slow node is not
@@ -125,6 +132,24 @@ class Case(unittest.TestCase):
         wait(lambda: len(calls) == len(clients), "requests do not pass")
         return calls, goes_on
 
+    def assert_ends_pass_at_once(self, client, other):
+        """The end of a frame that waits for the timer takes GATHER_S in every try, so one quick try
+        is proof. A call on the [other] connection ends the turn of the node's only thread."""
+        def is_quick(rest):
+            head = client.frame(0, 7, b"\xff\xff\0\0" + bytes(10_000))[4:]  # Produce with acks=0
+            began = time.monotonic()
+            client.socket.sendall(wire.int32(len(head) + rest) + head)
+            take(call.socket, 4 + len(head))
+            apis.call(other, "Produce", 7, acks=1)
+            client.socket.sendall(bytes(rest))
+            take(call.socket, rest)
+            return time.monotonic() - began < 0.9 * GATHER_S
+
+        (call,), _ = self.hold([client])
+        call.socket.settimeout(client.socket.gettimeout())
+        wait(lambda: is_quick(60_000), "an end that is too short to gather waits for the timer")
+        wait(lambda: is_quick(100_000), "a gathered end waits for the timer")
+
     def assert_closed(self, client, *words):
         self.assertTrue(is_closed(client))
         self.node.wait_logged(1, *words)
@@ -174,10 +199,6 @@ class Plain(Case):
             status = (self.thread("records") / "status").read_text()
             return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.M)[1])
 
-        def take(sock, size):
-            while size > 0:
-                size -= len(sock.recv(size) or self.fail("the connection has ended"))
-
         client = self.connect()
         (call,), _ = self.hold([client])
         call.socket.settimeout(client.socket.gettimeout())
@@ -193,6 +214,9 @@ class Plain(Case):
                 time.sleep(0.0005)  # the thread would have time to fall asleep
             take(reader, 100 * 1000)
             self.assertLess(sleeps() - before, 20 + 4 * (time.monotonic() - began) / GATHER_S)
+
+    def test_the_end_of_a_long_frame_passes_at_once(self):
+        self.assert_ends_pass_at_once(self.connect(), self.connect())
 
     def test_the_loop_comes_before_the_records(self):
         def figure(name, key):
@@ -426,6 +450,28 @@ class Timed(Case):
         apis.receive(waiting, "Fetch", 11)
 
 
+class Hasty(Case):
+    KAFKA_PORT, NODE_PORT = 31200, 31270
+
+    @classmethod
+    def setUpClass(cls):
+        cls.open({"connections.max.idle.ms": 100})  # the least that is allowed
+
+    def test_a_sender_whose_bytes_are_gathered_is_not_idle(self):
+        def stays_open():  # a stall may let the connection idle
+            client = self.connect()
+            with contextlib.suppress(ConnectionError):
+                head = client.frame(0, 7, b"\xff\xff\0\0")[4:]  # with acks=0 it awaits no reply
+                client.socket.sendall(wire.int32(32 << 20) + head)
+                began = time.monotonic()
+                while time.monotonic() - began < 2 * GATHER_S:
+                    client.socket.sendall(bytes(100))
+                    time.sleep(0.005)
+                return not select.select([client.socket], [], [], 0)[0]
+
+        wait(stays_open, "a slow sender is closed", 10)
+
+
 class Impatient(Case):
     KAFKA_PORT, NODE_PORT = 31200, 31270
 
@@ -534,6 +580,9 @@ class Secured(Case):
         client.socket.sendall(struct.pack(">ihhi", FLOOD, DELETE_RECORDS, 0, 1))
         self.assertLess(max(fill([call.socket, client.socket], FLOOD - 8, other)), FLOOD - 8)
         call.socket.shutdown(socket.SHUT_RDWR)
+
+    def test_the_end_of_a_long_frame_passes_at_once(self):
+        self.assert_ends_pass_at_once(self.logged_in(), self.logged_in())
 
     def test_logins_are_in_the_audit_log(self):
         def told():

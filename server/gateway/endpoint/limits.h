@@ -25,7 +25,8 @@ enum {
     RELAY_PIPES = 24,
 
     /* To wake a thread for each packet costs more than to move it. So the kernel gathers the bytes
-     * of a long frame: between these amounts, and for this time at most. */
+     * of a long frame: between these amounts, and until nothing has moved in either direction for
+     * this time. The end of a frame never waits. */
     RELAY_GATHER_BYTES_MIN = 64 << 10,
     RELAY_GATHER_BYTES_MAX = 512 << 10,
     RELAY_GATHER_MS = 100,

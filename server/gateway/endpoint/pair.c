@@ -228,10 +228,12 @@ static void move(struct pair *pair)
     end_if_over(pair);
 }
 
-/* When the time is over, the bytes of a slow sender pass, so it does not count as idle. */
+/* When the time is over, the bytes of a slow sender pass. That must be well before it would count
+ * as idle. */
 static void gather(struct pair *pair)
 {
-    int64_t due_ms = pair->stirred_ms + RELAY_GATHER_MS;
+    int64_t most_ms = pair->terms.idle_ms / 4;
+    int64_t due_ms = pair->stirred_ms + (most_ms < RELAY_GATHER_MS ? most_ms : RELAY_GATHER_MS);
     bool has_time = now_of(pair) < due_ms;
     side_gather(&pair->client, has_time ? pair->request_left : 0);
     side_gather(&pair->broker, has_time ? pair->reply_left : 0);
