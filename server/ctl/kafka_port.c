@@ -6,8 +6,12 @@
 #include "rpc/api.h"
 #include "rpc/ensure.h"
 #include "rpc/frame.h"
+#include "server/ctl/credentials.h"
 
-enum { CORRELATION_ID = 0x526f7374 };
+enum {
+    CORRELATION_ID = 0x526f7374,
+    READS_MAX = 4, /* TLS may send its tickets before the response */
+};
 
 static bool send_request(CURL *curl)
 {
@@ -25,11 +29,14 @@ static bool gets_response(CURL *curl, int timeout_ms)
 {
     struct pollfd socket = {.events = POLLIN};
     uint8_t head[FRAME_PREFIX_BYTES + sizeof(int32_t)];
-    size_t len;
-    if (curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &socket.fd) != CURLE_OK ||
-        poll(&socket, 1, timeout_ms) != 1 ||
-        curl_easy_recv(curl, head, sizeof head, &len) != CURLE_OK) {
+    size_t len = 0;
+    if (curl_easy_getinfo(curl, CURLINFO_ACTIVESOCKET, &socket.fd) != CURLE_OK) {
         return false;
+    }
+    for (int reads = 0; curl_easy_recv(curl, head, sizeof head, &len) == CURLE_AGAIN; reads++) {
+        if (reads == READS_MAX || poll(&socket, 1, timeout_ms) != 1) {
+            return false;
+        }
     }
     struct reader reader = reader_of(span_of(head, len));
     reader_be32(&reader); /* the frame's length */
@@ -44,6 +51,7 @@ bool kafka_port_answers(const char *url, int timeout_ms)
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)timeout_ms);
+    credentials_apply(curl);
     bool answers = curl_easy_perform(curl) == CURLE_OK && send_request(curl) &&
                    gets_response(curl, timeout_ms);
     curl_easy_cleanup(curl);

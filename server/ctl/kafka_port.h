@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Whether the host and port of [url] answer ApiVersions. */
+/* Whether the host and port of [url] answer ApiVersions, over TLS if it has https. */
 bool kafka_port_answers(const char *url, int timeout_ms);
 
 #endif

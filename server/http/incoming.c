@@ -48,7 +48,8 @@ static void find_route(struct exchange *exchange, struct span path)
         answer_error(
             exchange, HTTP_STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,
             "There is no such path on this port (%s.listen). /openapi.json lists its paths. "
-            "Workers send their beats to workers.listen, and operators use admin.listen.",
+            "Workers send their beats to workers.listen (9095 by default), and operators use "
+            "admin.listen (9094).",
             exchange->port->options.name);
     } else if (!decode_parts(exchange)) {
         answer_error(

@@ -126,10 +126,30 @@ static int32_t claimed(const struct conn *conn, struct span chunk)
     return (int32_t)reader_be32(&r);
 }
 
+/* Whether the length is the first four bytes of a request of HTTP. */
+static bool is_http(int32_t claim)
+{
+    static const char methods[][sizeof "GET "] = {"GET ", "HEAD", "PUT ", "POST", "DELE"};
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
+        struct reader method = reader_of(span_from_cstr(methods[i]));
+        if (claim == (int32_t)reader_be32(&method)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void count_oversized(struct conn *conn, int32_t claim)
 {
     struct conns *conns = conn->conns;
     conns->counters.limit_request_bytes++;
+    if (is_http(claim)) {
+        log_limited(&conns->rates.limit_request_bytes, LOG_LEVEL_WARN,
+                    "http_unexpected listener=%s client=%s effect=closed reason=\"this port is for "
+                    "Kafka clients; HTTP goes to workers.listen or admin.listen\"",
+                    conn->door->name, conn->client_host);
+        return;
+    }
     log_limited(&conns->rates.limit_request_bytes, LOG_LEVEL_WARN,
                 "limit key=%s effect=closed client=%s claimed=%d",
                 must_log_in(conn) ? "sasl.server.max.receive.size" : "socket.request.max.bytes",

@@ -142,6 +142,16 @@ class Traffic(TlsTest):
             self.assertTrue(raw.is_closed())
         self.node.wait_for('tls_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed '
                            'reason="the client speaks TLS')
+        with node.Raw(self.port + 2) as raw:
+            raw.put(b"PUT /v1/groups/g/members/m HTTP/1.1\r\n\r\n")
+            self.assertTrue(raw.is_closed())
+        self.node.wait_for("http_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed")
+
+    def test_rosterctl_knows_a_port_for_kafka_behind_tls(self):
+        self.start()
+        done = subprocess.run([os.environ["ROSTERCTL"], "-b", f"127.0.0.1:{self.port}", "--ca-file",
+                               self.ca.ca, "cluster"], capture_output=True, text=True)
+        self.assertIn("is a port for Kafka clients", done.stderr)
 
 
 class Principals(TlsTest):

@@ -22,7 +22,10 @@ static struct refusal explain(struct call *call, int16_t error)
         case KAFKA_NONE:
             return REFUSAL_NONE;
         case KAFKA_DUPLICATE_RESOURCE:
-            return (struct refusal){error, SPAN_LITERAL("This user exists already.")};
+            return (struct refusal){
+                error,
+                SPAN_LITERAL(
+                    "This user exists already. rosterctl user passwd changes its password.")};
         case KAFKA_RESOURCE_NOT_FOUND:
             return (struct refusal){error, SPAN_LITERAL("There is no such user.")};
         case KAFKA_POLICY_VIOLATION:

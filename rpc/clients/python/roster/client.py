@@ -3,6 +3,7 @@
 import http.client
 import itertools
 import json
+import ssl
 import threading
 import time
 from urllib.parse import quote, urlsplit
@@ -107,7 +108,9 @@ class Client:
             told = json.loads(text or "{}")
         except (OSError, ValueError, http.client.HTTPException) as error:
             self._pass_over(node)
-            raise Unreachable(f"{node}: {error}") from None
+            is_stranger = isinstance(error, ssl.SSLCertVerificationError)
+            advice = " ROSTER_CA_FILE names the CA of the nodes." if is_stranger else ""
+            raise Unreachable(f"{node}: {error}{advice}") from None
         if reply.status == 307 or reply.status >= 500:
             self._pass_over(node, leader_of(node, reply, told))
             raise Unreachable(f"{node}: status {reply.status}")
