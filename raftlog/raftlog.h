@@ -59,6 +59,9 @@ struct raftlog_options {
     unsigned election_timeout_ms; /* 300 */
     unsigned heartbeat_ms;        /* 50 */
 
+    /* Whether a proposal takes long to apply, however short it is. An entry holds only
+     * PROPOSAL_QUEUE_COSTLY_MAX of these. NULL: none does. */
+    bool (*is_costly)(struct span data);
     size_t proposal_bytes_max; /* of one proposal; 1 MiB */
     size_t batch_bytes_max;    /* of all proposals in one entry, unless it holds a single one */
     size_t queue_bytes_max;    /* of all proposals that wait; beyond it they are refused */
