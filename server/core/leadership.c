@@ -103,7 +103,7 @@ void leadership_tick(struct coordinator *c)
 
 int64_t leadership_next_deadline(const struct coordinator *c)
 {
-    if (c->live.left != NULL) {
+    if (c->live.left != NULL || c->live.seats_left != NULL) {
         return c->now_ms + 1;
     }
     return wants_barrier(c) ? c->barrier_at_ms : INT64_MAX;

@@ -22,7 +22,8 @@ enum role { ROLE_FOLLOWING, ROLE_SETTLING, ROLE_LEADING };
 struct live_groups {
     struct live_group *first;
     struct live_group *unfinished; /* those whose members still get their seats (live/seating.h) */
-    struct seat *left;             /* of an earlier leadership, still to be freed (the same) */
+    struct live_group *left;       /* of an earlier leadership, still to be freed (the same) */
+    struct seat *seats_left;       /* of those that are freed already */
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
     int64_t looked;      /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */

@@ -134,19 +134,19 @@ static void unmark(struct coordinator *c, struct live_group *live)
     live->is_dirty = false;
 }
 
-void live_free(struct coordinator *c, struct live_group *live)
+static void free_kind(struct coordinator *c, struct live_group *live)
+{
+    if (live->consumer != NULL) {
+        c->kinds->server_assigned.free(c, live);
+    }
+}
+
+void live_discard(struct coordinator *c, struct live_group *live)
 {
     ensure(live->waiting.count == 0 && live->leavers == NULL && live->leavers_proposed == NULL);
-    if (kind_of(c, live)->free != NULL) {
-        kind_of(c, live)->free(c, live);
-    }
-    while (live->seats != NULL) {
-        seat_free(c, live->seats);
-    }
+    free_kind(c, live);
     brake_free(c, live);
-    if (live->is_dirty) {
-        unmark(c, live);
-    }
+    live_forget_lineup(live);
     deadline_clear(&c->deadlines, &live->join_due);
     deadline_clear(&c->deadlines, &live->late_due);
     deadline_clear(&c->deadlines, &live->sync_due);
@@ -162,9 +162,21 @@ void live_free(struct coordinator *c, struct live_group *live)
     buf_close(&live->vote);
     buf_close(&live->cause_member);
     buf_close(&live->cause_client);
+    free(live);
+}
+
+void live_free(struct coordinator *c, struct live_group *live)
+{
+    free_kind(c, live);
+    while (live->seats != NULL) {
+        seat_free(c, live->seats);
+    }
+    if (live->is_dirty) {
+        unmark(c, live);
+    }
     unlist(live);
     live->slot->live = NULL;
-    free(live);
+    live_discard(c, live);
 }
 
 bool live_is_quiet(const struct live_group *live)
@@ -178,12 +190,8 @@ static bool is_idle(const struct coordinator *c, const struct live_group *live)
     return live->seats == NULL && live_is_quiet(live) && kind_of(c, live)->is_idle(live);
 }
 
-static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t error)
+static void answer_all(struct coordinator *c, struct live_group *live, int16_t error)
 {
-    struct live_group *live = slot->live;
-    if (live == NULL) {
-        return;
-    }
     brake_release(c, live);
     throttle_release(c, live);
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
@@ -192,10 +200,6 @@ static void live_drop(struct coordinator *c, struct group_slot *slot, int16_t er
     leavers_answer(c, &live->leavers, error);
     leavers_answer(c, &live->leavers_proposed, error);
     kind_of(c, live)->answer(c, live, error);
-    if (c->role == ROLE_FOLLOWING) {
-        seating_leave(c, live);
-    }
-    live_free(c, live);
 }
 
 void live_orphan(struct coordinator *c, struct group_slot *slot)
@@ -210,7 +214,8 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
         call_list_push(&c->orphans, call);
     }
     kind_of(c, live)->orphan(c, live);
-    live_drop(c, slot, KAFKA_UNKNOWN_MEMBER_ID);
+    answer_all(c, live, KAFKA_UNKNOWN_MEMBER_ID);
+    live_free(c, live);
 }
 
 void live_drop_all(struct coordinator *c)
@@ -218,9 +223,16 @@ void live_drop_all(struct coordinator *c)
     while (c->live.unfinished != NULL) {
         finish(c, c->live.unfinished); /* without the seats that are missing */
     }
-    while (c->live.first != NULL) {
-        live_drop(c, c->live.first->slot, KAFKA_NOT_COORDINATOR);
+    for (struct live_group *live = c->live.first; live != NULL; live = live->next) {
+        answer_all(c, live, KAFKA_NOT_COORDINATOR);
+        live->slot->live = NULL;
+        live->slot = NULL;
     }
+    ensure(c->live.left == NULL);
+    c->live.left = c->live.first;
+    c->live.first = NULL;
+    c->live.dirty = NULL;
+    c->live.dirty_last = &c->live.dirty;
     rest_drop_all(c);
 }
 

@@ -114,7 +114,10 @@ struct live_group *live_begin(struct coordinator *c, struct group_slot *slot);
 bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most);
 /* No call may be parked in it. */
 void live_free(struct coordinator *c, struct live_group *live);
-/* The node leads no more: answers all parked calls, and frees all live groups. */
+/* For seating.h: frees a live group, but not its seats. It looks at no facts, and at no list. */
+void live_discard(struct coordinator *c, struct live_group *live);
+/* The node leads no more: answers all parked calls, and takes all live groups from their slots.
+ * seating_clear() frees them. */
 void live_drop_all(struct coordinator *c);
 /* The group is about to be deleted: answers the calls of its members. Calls that may create it anew
  * go to c->orphans, and are decided anew when the deletion has been applied. */

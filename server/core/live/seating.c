@@ -30,19 +30,18 @@ struct live_group *seating_begin(struct coordinator *c, struct group_slot *slot)
     return live;
 }
 
-void seating_leave(struct coordinator *c, struct live_group *live)
-{
-    *live->seats_last = c->live.left;
-    c->live.left = live->seats;
-    live->seats = NULL;
-    live_forget_lineup(live);
-}
-
 void seating_clear(struct coordinator *c, int32_t most)
 {
-    for (; c->live.left != NULL && most > 0; most--) {
-        struct seat *seat = c->live.left;
-        c->live.left = seat->next;
+    for (int32_t i = 0; c->live.left != NULL && i < most; i++) {
+        struct live_group *live = c->live.left;
+        c->live.left = live->next;
+        *live->seats_last = c->live.seats_left;
+        c->live.seats_left = live->seats;
+        live_discard(c, live);
+    }
+    for (int32_t i = 0; c->live.seats_left != NULL && i < most; i++) {
+        struct seat *seat = c->live.seats_left;
+        c->live.seats_left = seat->next;
         seat_discard(c, seat);
     }
 }

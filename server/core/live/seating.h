@@ -1,5 +1,5 @@
 /* A new leader gives the members of a large group their seats over several turns. A node that
- * leads no more frees all seats in the same way.
+ * leads no more frees all live groups and seats in the same way.
  *
  * Meanwhile the slot has no live group, so nothing is decided about the members, and they stay as
  * they are. Their calls wait at the gate of the unfinished live group. Commits need no seats and do
@@ -32,10 +32,8 @@ static inline bool seating_holds(struct coordinator *c, struct group_slot *slot,
     return true;
 }
 
-/* The node leads no more, and the live group is about to be freed. Its seats stay, with their
- * deadlines, which do not run on a follower. */
-void seating_leave(struct coordinator *c, struct live_group *live);
-/* Frees up to [most] of the seats that were left. All must be freed before the node leads again. */
+/* Frees up to [most] of the live groups that live_drop_all() has left, and as many of their seats.
+ * Their deadlines do not run on a follower, but all must be freed before the node leads again. */
 void seating_clear(struct coordinator *c, int32_t most);
 
 #endif

@@ -6,6 +6,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/internal.h"
 #include "server/core/consumer/group_plan.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
@@ -533,6 +534,36 @@ static void check_deposed(int members, int ticks)
     end();
 }
 
+/* The same for its live groups, unless it wins again before that. */
+static void check_deposed_groups(int groups, int ticks, bool wins)
+{
+    begin(0);
+    for (int i = 0; i < groups; i++) {
+        char name[TEXT];
+        snprintf(name, sizeof name, "g%d", i);
+        add_group(name, false);
+        struct record_consumer_member member = member_of(name, 0);
+        apply(RECORD_CONSUMER_MEMBER, &member);
+        struct record_consumer_target target = {.group = member.group, .epoch = member.epoch};
+        apply(RECORD_CONSUMER_TARGET, &target);
+    }
+    lead();
+    coordinator_tick(core, now_ms, now_ms);
+    coordinator_deposed(core, now_ms);
+    ensure(core->live.left != NULL);
+    for (int i = 0; i < ticks; i++) {
+        ensure(coordinator_next_deadline(core) == now_ms + 1);
+        coordinator_tick(core, now_ms, now_ms);
+        coordinator_check(core);
+    }
+    if (wins) {
+        coordinator_winning(core, 2, now_ms);
+    }
+    ensure(coordinator_next_deadline(core) == INT64_MAX);
+    drain();
+    end();
+}
+
 /* No call has to come for sessions to begin, and so to end. */
 static void check_seating_without_calls(void)
 {
@@ -727,7 +758,10 @@ int main(void)
     check_slow_seating();
     check_deposed(LIMIT_SLICE_SEATS, 1);
     check_deposed(LIMIT_SLICE_SEATS + 1, 2);
-    check_deposed(LIMIT_SLICE_MEMBERS + 1, 0); /* it makes none of the seats that are missing */
+    check_deposed(LIMIT_SLICE_MEMBERS + 1, 1); /* it makes none of the seats that are missing */
+    check_deposed_groups(LIMIT_SLICE_SEATS, 1, false);
+    check_deposed_groups(LIMIT_SLICE_SEATS + 1, 2, false);
+    check_deposed_groups(LIMIT_SLICE_SEATS + 1, 1, true);
     check_classic_giant();
     check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);
