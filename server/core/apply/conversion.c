@@ -34,6 +34,7 @@ static void push(struct buf *runs, struct held_run run)
 
 /* Returns those of the named partitions that exist, as sorted runs. These may overlap. */
 static struct buf find_partitions(const struct state *state,
+                                  struct rehearsal *rehearsal,
                                   const struct consumer_protocol_topic_partition *all,
                                   int32_t all_count)
 {
@@ -41,11 +42,18 @@ static struct buf find_partitions(const struct state *state,
     for (int32_t i = 0; i < all_count; i++) {
         const struct consumer_protocol_topic_partition *named = &all[i];
         const struct topic *topic = state_topic(state, named->topic);
-        for (int32_t p = 0; topic != NULL && p < named->partitions_count; p++) {
+        if (topic == NULL) {
+            rehearsal->has_missed = true;
+            continue;
+        }
+        rehearsal->topics_filter |= state_topic_bit(topic->id);
+        for (int32_t p = 0; p < named->partitions_count; p++) {
             int32_t partition = named->partitions[p];
             if (partition >= 0 && partition < topic->partitions_count &&
                 shard_names_phase(topic, partition) == SHARD_LIVE) {
                 push(&runs, (struct held_run){.topic = topic->id, .first = partition, .count = 1});
+            } else {
+                rehearsal->has_missed = true;
             }
         }
     }
@@ -56,15 +64,15 @@ static struct buf find_partitions(const struct state *state,
     return runs;
 }
 
-/* Returns those of the named partitions that exist, and that no member of [next] holds yet. */
+/* Returns those of the named partitions that exist, and that no member holds yet. */
 static struct held_runs find_free(const struct state *state,
-                                  const struct group *next,
+                                  struct rehearsal *rehearsal,
                                   const struct consumer_protocol_topic_partition *all,
                                   int32_t all_count,
                                   struct arena *arena)
 {
-    const struct consumer_group *consumer = next->consumer;
-    struct buf named = find_partitions(state, all, all_count);
+    const struct consumer_group *consumer = rehearsal->next.consumer;
+    struct buf named = find_partitions(state, rehearsal, all, all_count);
     struct buf kept = BUF_EMPTY;
     struct consumer_owners_place place = {0};
     struct held_run at = {.epoch = consumer->assignment_epoch, .position = consumer->last_position};
@@ -101,12 +109,13 @@ static struct runs targets_of(const struct held_run *held, int32_t count, struct
 
 /* False: the member's bytes cannot be read. */
 static bool convert_member(struct state *state,
-                           struct group *next,
+                           struct rehearsal *rehearsal,
                            const struct member *old,
                            struct span metadata,
                            struct arena *arena)
 {
     struct editions *editions = &state->editions;
+    struct group *next = &rehearsal->next;
     struct consumer_protocol_subscription subscription;
     struct consumer_protocol_assignment assignment;
     if (!consumer_protocol_read_subscription(metadata, arena, &subscription) ||
@@ -127,7 +136,7 @@ static bool convert_member(struct state *state,
     facts.consumer = &consumer;
     struct member *member = member_new(editions, next, &facts);
     consumer_add_member(editions, next, member);
-    struct held_runs held = find_free(state, next, assignment.assigned_partitions,
+    struct held_runs held = find_free(state, rehearsal, assignment.assigned_partitions,
                                       assignment.assigned_partitions_count, arena);
     struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
     consumer_step_compare(&step, member, arena);
@@ -140,14 +149,14 @@ static bool convert_member(struct state *state,
 /* A cooperative member has told what it owned when it joined. It works on what it was not given
  * again until it joins without that. So no other member may have these partitions yet. */
 static void keep_revoked(struct state *state,
-                         struct group *next,
+                         struct rehearsal *rehearsal,
                          const struct member *member,
                          struct span metadata,
                          struct arena *arena)
 {
     struct consumer_protocol_subscription subscription;
     ensure(consumer_protocol_read_subscription(metadata, arena, &subscription));
-    struct held_runs left = find_free(state, next, subscription.owned_partitions,
+    struct held_runs left = find_free(state, rehearsal, subscription.owned_partitions,
                                       subscription.owned_partitions_count, arena);
     if (left.count == 0) {
         return;
@@ -162,7 +171,7 @@ static void keep_revoked(struct state *state,
         .revoking_count = left.count,
     };
     consumer_step_compare(&step, member, arena);
-    consumer_step_member(&state->editions, next, member, &step);
+    consumer_step_member(&state->editions, &rehearsal->next, member, &step);
 }
 
 struct rehearsal *conversion_new(struct state *state,
@@ -178,6 +187,21 @@ struct rehearsal *conversion_new(struct state *state,
     return rehearsal;
 }
 
+/* If all named partitions were there, new topics and partitions change nothing. Only the deletion
+ * of a named topic or of its shards does, and both touch the topic's bit. */
+static bool finds_the_same(const struct rehearsal *rehearsal, const struct state *state)
+{
+    if (rehearsal->has_missed) {
+        return rehearsal->topics_version == state->totals.topics_version;
+    }
+    for (uint64_t bits = rehearsal->topics_filter; bits != 0; bits &= bits - 1) {
+        if (state->touched[__builtin_ctzll(bits)] > rehearsal->topics_version) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool conversion_holds(const struct rehearsal *rehearsal,
                       const struct state *state,
                       const struct group *group,
@@ -185,8 +209,7 @@ bool conversion_holds(const struct rehearsal *rehearsal,
                       uint64_t position)
 {
     return rehearsal_holds(rehearsal, group) && rehearsal->next.consumer != NULL &&
-           rehearsal->topics_version == state->totals.topics_version &&
-           rehearsal->next.generation == epoch &&
+           finds_the_same(rehearsal, state) && rehearsal->next.generation == epoch &&
            rehearsal->next.consumer->last_position == position;
 }
 
@@ -204,9 +227,9 @@ bool conversion_go_on(struct rehearsal *rehearsal,
         int32_t at = is_first ? next->members_count : rehearsal->revoked++;
         struct span metadata = group_member_metadata(group, group->members[at]);
         if (is_first) {
-            is_read = convert_member(state, next, group->members[at], metadata, &arena);
+            is_read = convert_member(state, rehearsal, group->members[at], metadata, &arena);
         } else {
-            keep_revoked(state, next, next->members[at], metadata, &arena);
+            keep_revoked(state, rehearsal, next->members[at], metadata, &arena);
         }
         arena_reset(&arena, ARENA_KEPT);
     }

@@ -4,6 +4,8 @@
 
 #include "rpc/codec.h"
 #include "rpc/errors.h"
+#include "server/core/apply/apply.h"
+#include "server/core/apply/conversion.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "tests/core/apply/consumers.h"
 #include "tests/rpc/leaks.h"
@@ -248,6 +250,52 @@ Test(migration, a_member_that_leaves_between_chunks_is_gone)
 {
     upgrade_in_chunks(remove_b);
     cr_assert_eq(consumers_owner(&t, g, blue, 1), 0);
+}
+
+/* Like upgrade_in_chunks(), but all partitions that the members name are there. Returns whether the
+ * work that was done ahead still counts after [change]. */
+static bool work_outlasts(void (*change)(void))
+{
+    classic_group(subscription(0), subscription(0));
+    assign(assignment("red", (const int32_t[]){0, -1}, "red", NONE, SPAN_NULL),
+           assignment("red", (const int32_t[]){1, -1}, "red", NONE, SPAN_NULL));
+    struct record_consumer_upgrade record = {g, 3, t.index + 1, true, 4};
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    change();
+    bool holds = conversion_holds(apply_staged_first(t.state, g)->rehearsal, t.state,
+                                  trial_facts(&t, g), record.epoch, record.position);
+    struct trial other;
+    restore_into(&other);
+    record.is_first = false;
+    record.steps = 0;
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
+    trial_close(&other);
+    return holds;
+}
+
+static void delete_red(void)
+{
+    cr_assert_eq(trial_put(&t, RECORD_TOPIC_DELETED, &(struct record_topic_deleted){red}).error, 0);
+}
+
+static void change_others(void)
+{
+    add_green();
+    split_red();
+    cr_assert_eq(trial_put(&t, RECORD_TOPIC_DELETED, &(struct record_topic_deleted){blue}).error,
+                 0);
+}
+
+Test(migration, work_ahead_outlasts_changes_of_what_no_member_has)
+{
+    cr_assert(work_outlasts(change_others));
+}
+
+Test(migration, work_ahead_ends_with_a_topic_that_a_member_has)
+{
+    cr_assert_not(work_outlasts(delete_red));
 }
 
 Test(migration, an_upgrade_has_no_ownership_epoch_of_the_future)
