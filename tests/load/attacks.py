@@ -343,8 +343,28 @@ def _(e, measured):
         client.leave(group, [(member, None) for member in joined.members])
 
 
-@attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members, who leave")
-def _(e, measured):
+@contextlib.contextmanager
+def new_topics(e):
+    """Another client makes one topic after the other."""
+    def make():
+        with e.connect() as client:
+            while not is_over and len(names) < 500:
+                names.append(f"{prefix}-{len(names)}")
+                client.send(19, 4, creation(names[-1:], 1))
+                skim(client)
+
+    names, prefix, is_over = [], e.new_name(), False
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        making = pool.submit(make)
+        try:
+            yield
+        finally:
+            is_over = True
+        making.result()
+    delete_topics(e, [names])
+
+
+def upgrade_of_many(meanwhile, e, measured):
     group = e.new_name()
     joined = e.gather(group, e.part(9000), groups.subscription(e.topics[:8] + e.wide[:2]))
     with e.connect() as client:
@@ -353,11 +373,19 @@ def _(e, measured):
         if client.sync(group, joined.generation, joined.member, shares, "i0")[0] != 0:
             raise RuntimeError("the group takes no assignment")
     with measured():
-        if not (members := e.subscribe(group, [{"names": e.topics[:10]}])):
+        with meanwhile(e):
+            members = e.subscribe(group, [{"names": e.topics[:10]}])
+        if not members:
             raise RuntimeError("the group has not taken the member")
         e.dismiss(group, members)
         with e.connect() as client:
             client.leave(group, [(member, None) for member in joined.members])
+
+
+attack("ConsumerGroupHeartbeat", "the first one in a classic group of 9,000 members, who leave")(
+    functools.partial(upgrade_of_many, contextlib.nullcontext))
+attack("ConsumerGroupHeartbeat", "the first one among 9,000 classic members, while topics come",
+       is_long=True)(functools.partial(upgrade_of_many, new_topics))
 
 
 def upgrade_of_one(make_partitions, is_taken, e, measured):
@@ -468,6 +496,49 @@ def _(e, measured):
         ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
         e.cluster.wait_leader(other_than=old)
         beat()
+
+
+@contextlib.contextmanager
+def lone_members(e, count):
+    """So many server-assigned groups of one member each, which 2,000 connections make."""
+    def beat_all(names, body):
+        with contextlib.ExitStack() as stack:
+            port = e.cluster.ports[e.cluster.wait_leader()]
+            clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
+                       for _ in range(2000)]
+            while names:
+                some, names = names[:len(clients)], names[len(clients):]
+                for client, name in zip(clients, some):
+                    client.send(consumers.HEARTBEAT, 1, body(name), True)
+                for client, name in zip(clients, some):
+                    error = beat_head(skim(client))[0]
+                    if error in consumers.RETRIABLE:
+                        names.append(name)
+                    elif error not in (0, consumers.UNKNOWN_MEMBER_ID):  # a session may have ended
+                        raise RuntimeError(f"a heartbeat is refused with error {error}")
+
+    names = [e.new_name() for _ in range(count)]
+    yield lambda: beat_all(names, lambda name: consumers.heartbeat(
+        name, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.topics[:1]))
+    beat_all(names, lambda name: consumers.heartbeat(name, "m", consumers.LEAVE))
+    for at in range(0, count, CHANGES):
+        e.send(groups.DELETE_GROUPS, 1, [array(map(string, names[at:at + CHANGES]))])
+
+
+@attack("ConsumerGroupHeartbeat", "2,000 connections make 10,000 groups", is_long=True)
+def _(e, measured):
+    with lone_members(e, 10_000) as join, measured():
+        join()
+
+
+@attack("ConsumerGroupHeartbeat", "the leader changes under 100,000 groups", is_long=True, terms=1)
+def _(e, measured):
+    with lone_members(e, 100_000) as join:
+        join()
+        with measured():
+            old = e.cluster.wait_leader()
+            ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
+            e.cluster.wait_leader(other_than=old)
 
 
 @attack("ConsumerGroupHeartbeat", "18 members get a partition of each of 40,000 topics, and leave",
