@@ -23,9 +23,7 @@ static struct refusal explain(struct call *call, int16_t error)
             return REFUSAL_NONE;
         case KAFKA_DUPLICATE_RESOURCE:
             return (struct refusal){
-                error,
-                SPAN_LITERAL(
-                    "This user exists already. rosterctl user passwd changes its password.")};
+                error, SPAN_LITERAL("This user exists already. Use rosterctl user passwd.")};
         case KAFKA_RESOURCE_NOT_FOUND:
             return (struct refusal){error, SPAN_LITERAL("There is no such user.")};
         case KAFKA_POLICY_VIOLATION:
