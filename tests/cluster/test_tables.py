@@ -96,6 +96,7 @@ class Invariants(unittest.TestCase):
         defined = set(re.findall(r"^    ((?:LIMIT|RPC|TURN)_\w+) =",
                                  text_of("server/core/limits.h", "rpc/limits.h",
                                          "server/net/turn.h"), re.M))
+        defined |= set(re.findall(r"(\w+_MAX) =", text_of("raftlog/proposal_queue.h")))
         keys = re.findall(r'^(?:DOOR_)?INT\(\w+, "([^"]+)"',
                           text_of("server/config/config.def"), re.M)
         defined |= {key for key in keys if {"max", "min"} & set(key.split("."))}
