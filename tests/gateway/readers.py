@@ -59,6 +59,8 @@ class Group:
         self.words = {"bootstrap": feed.bootstrap, "group": self.name, "topics": feed.topic,
                       "protocol": client.protocol, "session_ms": session_ms,
                       "heartbeat_ms": heartbeat_ms, "set.auto.offset.reset": "earliest"}
+        if client.name == "franz-go-new":  # as docs/GATEWAY.md advises, under "Limits"
+            self.words["metadata_ms"] = 10_000
         self.members, self.owners, self.events, self.lock = {}, Owners(), [], threading.Lock()
         self.reads, self.ends = collections.Counter(), {}
         self.calls, self.replies = itertools.count(1), collections.defaultdict(threading.Event)
