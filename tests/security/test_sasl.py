@@ -255,6 +255,7 @@ class Mechanisms(sasl.SaslTest):
         # The node ends in order while the others wait.
 
     def test_guessers_in_a_loop_delay_no_heartbeat(self):
+        """A slow node does not get through 200 guesses in LOGIN_WAIT_MS, and closes the others."""
         def guess():
             client = self.connect()
             handshake(client, PLAIN)
@@ -262,15 +263,19 @@ class Mechanisms(sasl.SaslTest):
             return client
 
         self.begin()
-        honest, longest_s = self.logged_in(), 0
+        honest, longest_s, outcomes = self.logged_in(), 0, []
         guessers = [guess() for _ in range(200)]
         for _ in range(400):
-            with guessers.pop(0) as refused:
-                self.assertEqual(self.outcome_of(lambda: logins.step_end(refused)), FAILED)
+            with guessers.pop(0) as guesser:
+                outcomes.append(self.outcome_of(lambda: logins.step_end(guesser)))
             guessers.append(guess())
             began = time.monotonic()
             honest.heartbeat("g", 1, "m")
             longest_s = max(longest_s, time.monotonic() - began)
+        outcomes += [self.outcome_of(lambda: logins.step_end(guesser)) for guesser in guessers]
+        self.assertLessEqual(set(outcomes), {FAILED, "closed"})
+        self.assertEqual(outcomes.count(FAILED), self.figure("roster_login_refused_total"))
+        self.assertEqual(outcomes.count("closed"), self.figure("roster_login_undecided_total"))
         timing.at_most(self, "the longest heartbeat among guessers", longest_s, 0.05)
 
     def test_a_password_is_checked_once_until_it_changes(self):
