@@ -24,13 +24,13 @@ struct server;
 struct session;
 
 /* X(name, help): counters for admin/metrics/. */
-#define LOGINS_COUNTERS(X)                                                                    \
-    X(accepted, "SASL logins that were accepted.")                                            \
-    X(refused, "SASL logins that were refused.")                                              \
-    X(undecided, "Connections closed because this node could not judge their login in time.") \
-    X(out_of_order, "Connections closed for a request that is not allowed before a login.")   \
-    X(sessions_ended, "Connections closed because their session had ended, or their user.")   \
-    X(checks, "Passwords and tokens that a thread has checked, for any port.")
+#define LOGINS_COUNTERS(X)                                                                   \
+    X(accepted, "SASL logins that were accepted")                                            \
+    X(refused, "SASL logins that were refused")                                              \
+    X(undecided, "Connections closed because this node could not judge their login in time") \
+    X(out_of_order, "Connections closed for a request that is not allowed before a login")   \
+    X(sessions_ended, "Connections closed because their session had ended, or their user")   \
+    X(checks, "Passwords and tokens that a thread has checked, for any port")
 
 struct logins_counters {
 #define X(name, help) uint64_t name;
