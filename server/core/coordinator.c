@@ -36,13 +36,17 @@ enum { RECORD_BYTES_MIN = 3 };
 static void group_deleted(void *ctx, struct group_slot *slot)
 {
     struct coordinator *c = ctx;
-    live_orphan(c, slot);
+    if (c->live.is_void) {
+        seating_forget(c, slot);
+    } else {
+        live_orphan(c, slot);
+    }
 }
 
 static void shards_changed(void *ctx, struct group_slot *slot)
 {
     struct coordinator *c = ctx;
-    if (slot->live != NULL && slot->live->consumer != NULL) {
+    if (!c->live.is_void && slot->live != NULL && slot->live->consumer != NULL) {
         consumer_live_shards_changed(c, slot->live);
     }
 }
@@ -82,6 +86,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     call_list_init(&c->unsettled);
     call_list_init(&c->orphans);
     call_list_init(&c->spreading);
+    c->lodgers_last = &c->lodgers;
     c->live.dirty_last = &c->live.dirty;
     c->past = past_new();
     expiry_init(c);
@@ -112,6 +117,7 @@ void coordinator_free(struct coordinator *c)
     hold_close(c);
     wishes_close(c);
     free(c->departed);
+    free(c->live.rests);
     deadlines_close(&c->deadlines);
     buckets_close(&c->buckets);
     effects_close(&c->effects);
@@ -396,7 +402,8 @@ void coordinator_release(struct coordinator *c, void *frozen)
 
 int coordinator_restore(struct coordinator *c, struct span snapshot)
 {
-    ensure(c->role == ROLE_FOLLOWING && c->live.first == NULL);
+    ensure(c->role == ROLE_FOLLOWING);
+    seating_clear(c, INT32_MAX);
     c->restores++;
     return state_restore(c->state, snapshot);
 }

@@ -97,12 +97,12 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms);
  */
 void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms);
 /* The first entry of [term] is committed, so all entries of earlier terms are applied, and the node
- * begins to serve. All sessions start anew. The node looks at every group for what is left to do:
- * R1 (state implies action). */
+ * begins to serve, once it has freed the live groups of its last term. All sessions start anew. The
+ * node looks at every group for what is left to do: R1 (state implies action). */
 void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms);
 /* This process stood still for longer than an election timeout: R9 (frozen leader). */
 void coordinator_suspended(struct coordinator *c, int64_t now_ms);
-/* This node does not lead any more. It answers all waiting calls and forgets all live groups. */
+/* This node does not lead any more. It answers all waiting calls. Ticks free its live groups. */
 void coordinator_deposed(struct coordinator *c, int64_t now_ms);
 /* The log has refused a proposal, so it will never be applied. [full]: there was no room; otherwise
  * this node does not lead. */

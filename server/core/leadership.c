@@ -52,6 +52,13 @@ static void serve(struct coordinator *c)
     }
 }
 
+static void serve_if_ready(struct coordinator *c)
+{
+    if (c->role == ROLE_SETTLING && c->is_elected && !c->barrier_needed && !c->live.is_void) {
+        serve(c);
+    }
+}
+
 /* ---- R9 (frozen leader): an empty entry shows that this node still leads ---- */
 
 static void barrier_applied(struct coordinator *c,
@@ -64,7 +71,7 @@ static void barrier_applied(struct coordinator *c,
     if (proposal->number == c->barrier) {
         c->barrier = 0;
         c->barrier_needed = false;
-        serve(c);
+        serve_if_ready(c);
     }
 }
 
@@ -95,7 +102,10 @@ static bool wants_barrier(const struct coordinator *c)
 
 void leadership_tick(struct coordinator *c)
 {
-    seating_clear(c, LIMIT_SLICE_SEATS);
+    if (c->live.is_void) {
+        seating_clear(c, LIMIT_SLICE_SEATS);
+        serve_if_ready(c);
+    }
     if (wants_barrier(c) && c->barrier_at_ms <= c->now_ms) {
         propose_barrier(c);
     }
@@ -103,8 +113,8 @@ void leadership_tick(struct coordinator *c)
 
 int64_t leadership_next_deadline(const struct coordinator *c)
 {
-    if (c->live.left != NULL || c->live.seats_left != NULL) {
-        return c->now_ms + 1;
+    if (c->live.is_void) {
+        return c->now_ms + (c->role == ROLE_FOLLOWING); /* otherwise calls wait for the end */
     }
     return wants_barrier(c) ? c->barrier_at_ms : INT64_MAX;
 }
@@ -117,7 +127,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     if (c->role != ROLE_FOLLOWING) {
         coordinator_deposed(c, now_ms);
     }
-    seating_clear(c, INT32_MAX);
+    seating_clear(c, LIMIT_SLICE_SEATS);
     c->role = ROLE_SETTLING;
     c->term = term;
     c->leader_id = c->node_id;
@@ -139,9 +149,8 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms)
     c->is_elected = true;
     if (c->barrier_needed) { /* The node stood still since, so another one may lead by now. */
         propose_barrier(c);
-    } else {
-        serve(c);
     }
+    serve_if_ready(c);
     live_turn(c);
 }
 

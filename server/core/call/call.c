@@ -22,6 +22,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->next = NULL;
     call->link = NULL;
     call->seat = NULL;
+    call->lodging.link = NULL;
     call->arrived_ms = c->now_ms;
     call->deadline_ms = INT64_MAX;
     call->promised = (struct promise){0};
@@ -78,6 +79,29 @@ void call_decide(struct coordinator *c, struct call *call)
 }
 
 /* ---- Lists ---- */
+
+void call_lodge(struct coordinator *c, struct call *call, uint64_t group)
+{
+    call->lodging.group = group;
+    if (call->lodging.link == NULL) {
+        call->lodging.next = NULL;
+        call->lodging.link = c->lodgers_last;
+        *c->lodgers_last = call;
+        c->lodgers_last = &call->lodging.next;
+    }
+}
+
+void call_unlodge(struct coordinator *c, struct call *call)
+{
+    struct lodging *lodging = &call->lodging;
+    *lodging->link = lodging->next;
+    if (lodging->next != NULL) {
+        lodging->next->lodging.link = lodging->link;
+    } else {
+        c->lodgers_last = lodging->link;
+    }
+    lodging->link = NULL;
+}
 
 void call_list_init(struct call_list *list)
 {

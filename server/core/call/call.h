@@ -25,6 +25,14 @@ struct call;
  * response has copies of what it takes from the facts. */
 typedef const void *call_maker(struct coordinator *c, struct call *call);
 
+/* The calls that have waited in a live group are in a list until they are answered. So a node that
+ * leads no more finds them without a look at every group. */
+struct lodging {
+    uint64_t group;
+    struct call *next;
+    struct call **link; /* NULL: the call is not in the list */
+};
+
 struct call {
     int16_t api_key;
     int16_t api_version;
@@ -53,6 +61,7 @@ struct call {
     uint64_t sequence;   /* order of arrival */
     uint64_t fresh;      /* the number of the first proposal that was made after the call came */
     struct seat *seat;   /* the member that waits with it; NULL: none */
+    struct lodging lodging;
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
     bool is_permitted;       /* its principal has what its row needs */
@@ -105,6 +114,11 @@ struct call_kind {
 void call_begin(struct coordinator *c, struct call *call, const struct call_kind *kind);
 /* Gives up the call's pin of the facts, if it has one. */
 void call_unpin(struct coordinator *c, struct call *call);
+
+/* The call waits in the live group of the group with this id. */
+void call_lodge(struct coordinator *c, struct call *call, uint64_t group);
+/* It waits there no more. [call->lodging.link] is not NULL. */
+void call_unlodge(struct coordinator *c, struct call *call);
 
 /* Decides a call: when it comes, and again each time when what it waited for has happened. If this
  * node is LEADING, the call's handler runs. If it is SETTLING, the call waits. Otherwise it is

@@ -65,12 +65,18 @@ void reply_send(struct coordinator *c, struct call *call, const void *response)
 {
     ensure(c->parked > 0 && call->link == NULL && call->seat == NULL);
     c->parked--;
+    if (call->lodging.link != NULL) {
+        call_unlodge(c, call);
+    }
     promise_end(&c->promises, &call->promised);
     effects_reply(&c->effects, call, response);
 }
 
 void reply_make(struct coordinator *c, struct call *call, call_maker *make)
 {
+    if (call->lodging.link != NULL) {
+        call_unlodge(c, call);
+    }
     if (call->is_sliced) {
         call->make = make;
         effects_make(&c->effects, call);

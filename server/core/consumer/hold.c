@@ -50,6 +50,7 @@ void hold_begin(struct coordinator *c, struct seat *seat, struct hold *hold, int
     hold->version = seat_member(seat)->consumer->worker.version;
     deadline_init(&hold->due, due);
     deadline_set(&c->deadlines, &hold->due, due_ms);
+    live_lodge(c, seat->live, hold->call);
     call_list_push(&seat->live->consumer->held, hold->call);
     c->holds->count++;
 }

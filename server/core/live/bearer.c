@@ -24,6 +24,9 @@ static struct principal **find(const struct coordinator *c,
                                const struct group_slot *slot,
                                struct span member_id)
 {
+    if (c->live.is_void) {
+        return NULL;
+    }
     if (rest_is_on(slot)) {
         const struct member *member = group_find_member(slot->facts, member_id);
         return member == NULL ? NULL : rest_bearer(c, slot, member);

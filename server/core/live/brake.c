@@ -219,6 +219,7 @@ static void park(struct coordinator *c, struct brake *brake, struct call *call, 
     if (brake->held.count == 0 || due_ms < brake->held_due.at_ms) {
         deadline_set(&c->deadlines, &brake->held_due, due_ms);
     }
+    live_lodge(c, brake->live, call);
     call_list_push(&brake->held, call);
 }
 

@@ -11,13 +11,17 @@ struct leaver {
     struct leaver *next;
 };
 
-void leavers_add(struct live_group *live, struct call *call, const void *response)
+void leavers_add(struct coordinator *c,
+                 struct live_group *live,
+                 struct call *call,
+                 const void *response)
 {
     struct leaver *leaver = arena_alloc(call->arena, sizeof *leaver);
     leaver->call = call;
     leaver->response = response;
     leaver->next = live->leavers;
     live->leavers = leaver;
+    live_lodge(c, live, call);
 }
 
 void leavers_propose(struct live_group *live)

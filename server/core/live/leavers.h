@@ -10,7 +10,10 @@ struct leaver;
 struct live_group;
 
 /* Parks a call that has flagged members for removal (seat_flag()), with its answer. */
-void leavers_add(struct live_group *live, struct call *call, const void *response);
+void leavers_add(struct coordinator *c,
+                 struct live_group *live,
+                 struct call *call,
+                 const void *response);
 
 /* The leader has proposed all flagged removals. Moves the parked calls to live->leavers_proposed,
  * where they wait for that proposal. */

@@ -144,6 +144,8 @@ static void free_kind(struct coordinator *c, struct live_group *live)
 void live_discard(struct coordinator *c, struct live_group *live)
 {
     ensure(live->waiting.count == 0 && live->leavers == NULL && live->leavers_proposed == NULL);
+    unlist(live);
+    live->slot->live = NULL;
     free_kind(c, live);
     brake_free(c, live);
     live_forget_lineup(live);
@@ -174,8 +176,6 @@ void live_free(struct coordinator *c, struct live_group *live)
     if (live->is_dirty) {
         unmark(c, live);
     }
-    unlist(live);
-    live->slot->live = NULL;
     live_discard(c, live);
 }
 
@@ -223,17 +223,17 @@ void live_drop_all(struct coordinator *c)
     while (c->live.unfinished != NULL) {
         finish(c, c->live.unfinished); /* without the seats that are missing */
     }
-    for (struct live_group *live = c->live.first; live != NULL; live = live->next) {
-        answer_all(c, live, KAFKA_NOT_COORDINATOR);
-        live->slot->live = NULL;
-        live->slot = NULL;
+    throttle_release_all(c);
+    while (c->lodgers != NULL) {
+        const struct group_slot *slot = state_group_by_id(c->state, c->lodgers->lodging.group);
+        call_unlodge(c, c->lodgers);
+        if (slot != NULL && slot->live != NULL) {
+            answer_all(c, slot->live, KAFKA_NOT_COORDINATOR);
+        }
     }
-    ensure(c->live.left == NULL);
-    c->live.left = c->live.first;
-    c->live.first = NULL;
+    c->live.is_void = c->live.is_void || c->live.first != NULL || c->live.rests_count > 0;
     c->live.dirty = NULL;
     c->live.dirty_last = &c->live.dirty;
-    rest_drop_all(c);
 }
 
 void live_forget_lineup(struct live_group *live)

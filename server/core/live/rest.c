@@ -198,12 +198,13 @@ void rest_consider(struct coordinator *c, struct live_group *live)
 
 /* ---- The end ---- */
 
-static void drop(struct coordinator *c, struct rest *rest)
+void rest_drop(struct coordinator *c, struct group_slot *slot)
 {
+    struct rest *rest = rest_of(c, slot);
     struct rest *last = c->live.rests[--c->live.rests_count];
-    c->live.rests[rest->slot->rest - 1] = last;
-    last->slot->rest = rest->slot->rest;
-    rest->slot->rest = 0;
+    c->live.rests[slot->rest - 1] = last;
+    last->slot->rest = slot->rest;
+    slot->rest = 0;
     deadline_clear(&c->deadlines, &rest->look);
     for (int32_t i = 0; rest->has_bearers && i < rest->count; i++) {
         principal_release(bearers_of(rest)[i]);
@@ -232,16 +233,12 @@ void rest_end(struct coordinator *c, struct live_group *live)
     live->changer = rest->changer;
     live->is_second_round = rest->is_second_round;
     c->live.seated += group->members_count;
-    drop(c, rest);
+    rest_drop(c, live->slot);
 }
 
-void rest_drop_all(struct coordinator *c)
+struct group_slot *rest_last(const struct coordinator *c)
 {
-    while (c->live.rests_count > 0) {
-        drop(c, c->live.rests[c->live.rests_count - 1]);
-    }
-    free(c->live.rests);
-    c->live.rests = NULL;
+    return c->live.rests[c->live.rests_count - 1]->slot;
 }
 
 void rest_check(const struct coordinator *c)

@@ -25,8 +25,10 @@ struct principal **rest_bearer(const struct coordinator *c,
                                const struct member *member);
 /* live_of() has made the live group of a group at rest. Gives it all that the rest remembers. */
 void rest_end(struct coordinator *c, struct live_group *live);
-/* The node leads no more. */
-void rest_drop_all(struct coordinator *c);
+/* For seating.h: the first forgets a rest, and the second names a group at rest. There must be
+ * one. Neither looks at the facts. */
+void rest_drop(struct coordinator *c, struct group_slot *slot);
+struct group_slot *rest_last(const struct coordinator *c);
 
 /* For tests: aborts if a rest does not fit its group. */
 void rest_check(const struct coordinator *c);

@@ -30,18 +30,31 @@ struct live_group *seating_begin(struct coordinator *c, struct group_slot *slot)
     return live;
 }
 
-void seating_clear(struct coordinator *c, int32_t most)
+void seating_forget(struct coordinator *c, struct group_slot *slot)
 {
-    for (int32_t i = 0; c->live.left != NULL && i < most; i++) {
-        struct live_group *live = c->live.left;
-        c->live.left = live->next;
+    struct live_group *live = slot->live;
+    if (live != NULL) {
         *live->seats_last = c->live.seats_left;
         c->live.seats_left = live->seats;
         live_discard(c, live);
+    } else if (rest_is_on(slot)) {
+        rest_drop(c, slot);
     }
-    for (int32_t i = 0; c->live.seats_left != NULL && i < most; i++) {
-        struct seat *seat = c->live.seats_left;
-        c->live.seats_left = seat->next;
-        seat_discard(c, seat);
+}
+
+void seating_clear(struct coordinator *c, int32_t most)
+{
+    struct live_groups *all = &c->live;
+    for (; all->is_void && most > 0; most--) {
+        struct seat *seat = all->seats_left;
+        if (seat != NULL) {
+            all->seats_left = seat->next;
+            seat_discard(c, seat);
+        } else if (all->first != NULL) {
+            seating_forget(c, all->first->slot);
+        } else if (all->rests_count > 0) {
+            seating_forget(c, rest_last(c));
+        }
+        all->is_void = all->seats_left != NULL || all->first != NULL || all->rests_count > 0;
     }
 }

@@ -32,8 +32,13 @@ static inline bool seating_holds(struct coordinator *c, struct group_slot *slot,
     return true;
 }
 
-/* Frees up to [most] of the live groups that live_drop_all() has left, and as many of their seats.
- * Their deadlines do not run on a follower, but all must be freed before the node leads again. */
+/* While c->live.is_void, slots still point to live groups and rests that do not follow the facts
+ * any more. They have no calls, and their deadlines do not run. An answer that is still being made
+ * must not look for members in them. The node does not serve before all are freed.
+ *
+ * The first function frees up to [most] groups, rests and seats. The second is for a group that is
+ * about to be deleted. */
 void seating_clear(struct coordinator *c, int32_t most);
+void seating_forget(struct coordinator *c, struct group_slot *slot);
 
 #endif

@@ -534,13 +534,24 @@ static void check_deposed(int members, int ticks)
     end();
 }
 
-/* The same for its live groups, unless it wins again before that. */
+static int count_live(void)
+{
+    int count = 0;
+    uint64_t at = 0;
+    for (const struct group_slot *slot; (slot = state_next_group(core->state, &at)) != NULL;) {
+        count += slot->live != NULL;
+    }
+    return count;
+}
+
+/* The same for its live groups, each of which has a seat. Only a call that waits in one of them is
+ * answered at once. If the node wins again, it serves when all are freed. */
 static void check_deposed_groups(int groups, int ticks, bool wins)
 {
     begin(0);
     for (int i = 0; i < groups; i++) {
         char name[TEXT];
-        snprintf(name, sizeof name, "g%d", i);
+        snprintf(name, sizeof name, "g%.0d", i);
         add_group(name, false);
         struct record_consumer_member member = member_of(name, 0);
         apply(RECORD_CONSUMER_MEMBER, &member);
@@ -548,19 +559,28 @@ static void check_deposed_groups(int groups, int ticks, bool wins)
         apply(RECORD_CONSUMER_TARGET, &target);
     }
     lead();
-    coordinator_tick(core, now_ms, now_ms);
+    while (core->takeover_pending) {
+        tick();
+    }
+    send_call(API_ConsumerGroupHeartbeat, 1, first_beat(1));
+    ensure(reply == NULL);
     coordinator_deposed(core, now_ms);
-    ensure(core->live.left != NULL);
+    drain();
+    const struct consumer_group_heartbeat_response *response = reply;
+    ensure(response != NULL && response->error_code == KAFKA_NOT_COORDINATOR);
+    ensure(count_live() == groups);
+    if (wins) {
+        lead();
+    }
     for (int i = 0; i < ticks; i++) {
-        ensure(coordinator_next_deadline(core) == now_ms + 1);
-        coordinator_tick(core, now_ms, now_ms);
+        int before = count_live();
+        ensure(!coordinator_is_leading(core));
+        ensure(coordinator_next_deadline(core) == now_ms + !wins);
+        tick();
+        ensure(before - count_live() <= LIMIT_SLICE_SEATS / 2);
         coordinator_check(core);
     }
-    if (wins) {
-        coordinator_winning(core, 2, now_ms);
-    }
-    ensure(coordinator_next_deadline(core) == INT64_MAX);
-    drain();
+    ensure(wins ? coordinator_is_leading(core) : coordinator_next_deadline(core) == INT64_MAX);
     end();
 }
 
@@ -756,12 +776,13 @@ int main(void)
     check_seating(LIMIT_SLICE_MEMBERS + 1, 1, true);
     check_seating_without_calls();
     check_slow_seating();
-    check_deposed(LIMIT_SLICE_SEATS, 1);
-    check_deposed(LIMIT_SLICE_SEATS + 1, 2);
+    check_deposed(LIMIT_SLICE_SEATS - 1, 1); /* the group counts, too */
+    check_deposed(LIMIT_SLICE_SEATS, 2);
     check_deposed(LIMIT_SLICE_MEMBERS + 1, 1); /* it makes none of the seats that are missing */
-    check_deposed_groups(LIMIT_SLICE_SEATS, 1, false);
-    check_deposed_groups(LIMIT_SLICE_SEATS + 1, 2, false);
-    check_deposed_groups(LIMIT_SLICE_SEATS + 1, 1, true);
+    check_deposed_groups(LIMIT_SLICE_SEATS / 2, 1, false);
+    check_deposed_groups(LIMIT_SLICE_SEATS / 2 + 1, 2, false);
+    check_deposed_groups(LIMIT_SLICE_SEATS / 2, 0, true);
+    check_deposed_groups(LIMIT_SLICE_SEATS + 1, 2, true);
     check_classic_giant();
     check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);
