@@ -23,6 +23,7 @@ target_link_libraries(local PUBLIC core rpc roster_options)
 # The node's own threads. Simulated nodes start none.
 find_package(Threads REQUIRED GLOBAL)
 add_library(threads STATIC
+    system/bell.c
     system/spool.c
     system/threads.c)
 target_link_libraries(threads PUBLIC rpc roster_options PkgConfig::UV Threads::Threads)

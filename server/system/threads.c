@@ -2,7 +2,6 @@
 
 #include <sched.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -59,7 +58,7 @@ static void work(struct threads *threads)
         TAILQ_INSERT_TAIL(&threads->finished, job, link);
         if (is_first) { /* The loop wakes at once, and must not find the lock taken. */
             pthread_mutex_unlock(&threads->lock);
-            ensure(eventfd_write(threads->bell, 1) == 0);
+            bell_ring(&threads->bell);
             pthread_mutex_lock(&threads->lock);
         }
     }
@@ -135,8 +134,9 @@ static void *live(void *threads)
 }
 
 /* Ends one finished job. Returns false if there is none. */
-static bool deliver(struct threads *threads)
+static bool deliver(void *ctx)
 {
+    struct threads *threads = ctx;
     pthread_mutex_lock(&threads->lock);
     struct threads_job *job = TAILQ_FIRST(&threads->finished);
     if (job != NULL) {
@@ -149,21 +149,6 @@ static bool deliver(struct threads *threads)
     return job != NULL;
 }
 
-static void on_bell(uv_poll_t *poll, int status, int events)
-{
-    struct threads *threads = poll->data;
-    eventfd_t rings;
-    (void)events;
-    ensure(status == 0);
-    eventfd_read(threads->bell, &rings);
-    for (int i = 0; i < DONE_PER_TURN; i++) {
-        if (!deliver(threads)) {
-            return;
-        }
-    }
-    ensure(eventfd_write(threads->bell, 1) == 0);
-}
-
 static int spare_processors(void)
 {
     cpu_set_t set;
@@ -173,11 +158,7 @@ static int spare_processors(void)
 
 static void start(struct threads *threads)
 {
-    threads->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    ensure(threads->bell >= 0);
-    ensure(uv_poll_init(threads->loop, &threads->poll, threads->bell) == 0);
-    threads->poll.data = threads;
-    ensure(uv_poll_start(&threads->poll, UV_READABLE, on_bell) == 0);
+    bell_init(&threads->bell, threads->loop, deliver, threads, DONE_PER_TURN);
     int count = threads->wanted > 0 ? threads->wanted : spare_processors();
     while (threads->started < count) {
         threads->ids[threads->started++] = threads_spawn(live, threads, "handshakes");
@@ -212,8 +193,7 @@ void threads_close(struct threads *threads)
     while (deliver(threads)) {
         work(threads); /* done() may have submitted a further job */
     }
-    uv_close((uv_handle_t *)&threads->poll, NULL);
-    close(threads->bell);
+    bell_close(&threads->bell);
 }
 
 static enum threads_kind kind_of(const struct threads_job *job)

@@ -18,6 +18,8 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "server/system/bell.h"
+
 enum { THREADS_MAX = 4, THREADS_OLD_MS = 250 };
 
 enum threads_kind {
@@ -46,8 +48,7 @@ struct threads {
     uv_loop_t *loop;
     int wanted, started;
     pthread_t ids[THREADS_MAX];
-    uv_poll_t poll;
-    int bell; /* an eventfd, which is readable while jobs are finished */
+    struct bell bell; /* rings when jobs are finished */
 
     pthread_mutex_t lock; /* of all below */
     pthread_cond_t has_work;

@@ -15,7 +15,7 @@ static void read_letter(void *ctx, struct letter *letter)
             pair_end(LIST_FIRST(&carrier->pairs), PAIR_END_ORDERLY, "the node stops");
         }
         threads_close(&carrier->sides.handshakes);
-        uv_unref((uv_handle_t *)&carrier->mailbox.poll);
+        uv_unref((uv_handle_t *)&carrier->mailbox.bell.poll);
     } else {
         pair_read(letter);
     }

@@ -1,14 +1,13 @@
 #include "server/gateway/endpoint/mailbox.h"
 
 #include <stdlib.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "rpc/ensure.h"
 #include "server/gateway/endpoint/limits.h"
 
-static bool read_one(struct mailbox *box)
+static bool read_one(void *ctx)
 {
+    struct mailbox *box = ctx;
     pthread_mutex_lock(&box->lock);
     struct letter *letter = STAILQ_FIRST(&box->letters);
     if (letter != NULL) {
@@ -24,21 +23,6 @@ static bool read_one(struct mailbox *box)
     return true;
 }
 
-static void on_bell(uv_poll_t *poll, int status, int events)
-{
-    struct mailbox *box = poll->data;
-    eventfd_t rings;
-    (void)events;
-    ensure(status == 0);
-    eventfd_read(box->bell, &rings);
-    for (int i = 0; i < RELAY_LETTERS_PER_TURN; i++) {
-        if (!read_one(box)) {
-            return;
-        }
-    }
-    ensure(eventfd_write(box->bell, 1) == 0);
-}
-
 void mailbox_init(struct mailbox *box,
                   uv_loop_t *loop,
                   void (*read)(void *ctx, struct letter *letter),
@@ -46,18 +30,14 @@ void mailbox_init(struct mailbox *box,
 {
     *box = (struct mailbox){.read = read, .ctx = ctx, .lock = PTHREAD_MUTEX_INITIALIZER};
     STAILQ_INIT(&box->letters);
-    box->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    ensure(box->bell >= 0 && uv_poll_init(loop, &box->poll, box->bell) == 0);
-    box->poll.data = box;
-    ensure(uv_poll_start(&box->poll, UV_READABLE, on_bell) == 0);
+    bell_init(&box->bell, loop, read_one, box, RELAY_LETTERS_PER_TURN);
 }
 
 void mailbox_close(struct mailbox *box)
 {
     while (read_one(box)) {
     }
-    uv_close((uv_handle_t *)&box->poll, NULL);
-    close(box->bell);
+    bell_close(&box->bell);
 }
 
 void mailbox_post(struct mailbox *box, struct letter letter)
@@ -68,5 +48,5 @@ void mailbox_post(struct mailbox *box, struct letter letter)
     pthread_mutex_lock(&box->lock);
     STAILQ_INSERT_TAIL(&box->letters, posted, link);
     pthread_mutex_unlock(&box->lock);
-    ensure(eventfd_write(box->bell, 1) == 0);
+    bell_ring(&box->bell);
 }

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "rpc/buf.h"
+#include "server/system/bell.h"
 
 enum letter_kind {
     /* From the main loop, about a pair. */
@@ -37,10 +38,7 @@ struct letter {
 };
 
 struct mailbox {
-    /* The bell is an eventfd. With a uv_async_t, libuv 1.44 makes the reader spin until the sender
-     * has run again, so the main loop would wait for a thread of lower priority. */
-    int bell;
-    uv_poll_t poll;
+    struct bell bell;
     void (*read)(void *ctx, struct letter *letter); /* it may take the letter's bytes */
     void *ctx;
     pthread_mutex_t lock;
