@@ -8,6 +8,7 @@ add_executable(rosterctl
     client.c
     cluster.c
     cluster_change.c
+    commands.c
     gateway.c
     group_delete.c
     group_describe.c
@@ -19,6 +20,7 @@ add_executable(rosterctl
     group_seek.c
     group_start.c
     groups.c
+    help.c
     list.c
     main.c
     named_shards.c

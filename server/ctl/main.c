@@ -7,30 +7,16 @@
 
 #include "rpc/build.h"
 #include "server/ctl/client.h"
+#include "server/ctl/commands.h"
 #include "server/ctl/credentials.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/help.h"
 #include "server/ctl/suggestion.h"
 #include "server/ctl/work/guard.h"
 #include "server/ctl/work/keeper.h"
 #include "server/ctl/work/work.h"
 
-struct command {
-    const char *words;
-    const char *operands;
-    int least, most; /* operands */
-    const char *options;
-    const char *summary;
-    ctl_command *run;
-};
-
-static const struct command commands[] = {
-#define COMMAND(words, operands, least, most, options, summary, run) \
-    {words, operands, least, most, options, summary, run},
-#include "server/ctl/commands.def"
-#undef COMMAND
-};
-
-enum { COMMANDS = sizeof commands / sizeof commands[0], TIMEOUT_S_MAX = 3600 };
+enum { TIMEOUT_S_MAX = 3600 };
 
 enum {
     OPTION_PREFIX = 256,
@@ -85,57 +71,6 @@ static const struct option options[] = {
     {NULL, 0, NULL, 0},
 };
 
-static void print_help(void)
-{
-    puts(
-        "rosterctl shows and changes a Roster cluster through its admin ports.\n"
-        "\n"
-        "  rosterctl [OPTION…] COMMAND [OPERAND…]\n");
-    for (int i = 0; i < COMMANDS; i++) {
-        char usage[80];
-        snprintf(usage, sizeof usage, "%s %s", commands[i].words, commands[i].operands);
-        printf("  %-35s %s\n", usage, commands[i].summary);
-    }
-    printf("  %-35s %s\n", WORK_NAME " … -- COMMAND",
-           "runs it for each shard; see " WORK_NAME " --help");
-    printf(
-        "\n"
-        "  -b, --bootstrap HOST[:PORT],…  nodes to ask; the default port is %d, the default\n"
-        "                                 node is $ROSTER_BOOTSTRAP or localhost\n"
-        "  -o, --output table|json        prints a table (the default) or JSON\n"
-        "      --timeout SECONDS          gives up after this time (%d)\n"
-        "      --prefix TEXT              lists only groups or topics that begin with TEXT\n"
-        "      --state STATE              lists only groups in this state\n"
-        "      --type TYPE                lists only classic or only consumer groups\n"
-        "      --topic TOPIC              lists only groups that use this topic\n"
-        "      --partitions N             partitions of a new topic (1)\n"
-        "      --children NAME[,NAME]     names the children of a split or merge\n"
-        "      --weight N                 what the shards count for in the balance; 0: none\n"
-        "      --without MEMBER           plans as if this member had left\n"
-        "      --to-datetime TIME         in place of TO: 2026-12-01T04:30:15.250, in UTC\n"
-        "      --new-password-file FILE   has a user's new password; otherwise stdin has it\n"
-        "      --generate                 makes a user's new password, and prints it once\n"
-        "      --role ROLE                the rights of a worker, an operator or a monitor\n"
-        "      --allow, --deny OPERATION,…  read, describe, create, alter, delete, all, …\n"
-        "      --group, --topic NAME,…    what the rights are on; 'crawl-*' is a prefix\n"
-        "      --cluster                  the rights are on the cluster\n"
-        "      --host ADDRESS[/BITS]      they hold only for clients with these addresses\n"
-        "      --execute                  makes seek and import change what they show\n"
-        "      --force                    deletes a topic with the offsets of its groups,\n"
-        "                                 and a gateway's group at Kafka, too;\n"
-        "                                 allows a risky change of nodes, and a doubtful\n"
-        "                                 restore or recovery\n"
-        "      --help, --version\n"
-        "\n" CREDENTIALS_HELP
-        "\n"
-        "Exit status: 0 success; 1 the cluster refused the command; 2 wrong command line; 3 no\n"
-        "node answered, and nothing was changed; 4 the answer to a change was lost, so it may\n"
-        "have happened.\n"
-        "\n"
-        "The manual has more: man rosterctl, or man docs/rosterctl.1 if it is not installed.\n",
-        CLIENT_PORT, CLIENT_TIMEOUT_S);
-}
-
 bool ctl_parse_number(const char *text, int64_t most, int64_t *out)
 {
     char *end;
@@ -152,7 +87,7 @@ struct line {
     int64_t timeout_s;
     /* Names of those given options that only some commands have. */
     const char *given[OPTION_TIMEOUT - OPTION_PREFIX];
-    bool is_over; /* --help or --version was given */
+    bool wants_help, wants_version;
 };
 
 /* The field of an option whose value is a text; NULL: it is another option. */
@@ -254,48 +189,20 @@ static bool take_option(struct line *line, int option, int index)
             credentials_take(options[index].name, optarg);
             return true;
         case 'h':
-            print_help();
-            line->is_over = true;
+            line->wants_help = true;
             return true;
         case OPTION_VERSION:
-            puts("rosterctl " ROSTER_VERSION);
-            line->is_over = true;
+            line->wants_version = true;
             return true;
         default:
             return false; /* getopt_long() has printed the reason */
     }
 }
 
-/* Returns how many words of the command line are the command's name, or 0 if it is another
- * command. */
-static int words_of(const struct command *command, int argc, char **argv)
-{
-    const char *blank = strchr(command->words, ' ');
-    if (blank == NULL) {
-        return argc > 0 && strcmp(argv[0], command->words) == 0;
-    }
-    size_t len = (size_t)(blank - command->words);
-    bool is_it = argc > 1 && strlen(argv[0]) == len && strncmp(argv[0], command->words, len) == 0 &&
-                 strcmp(argv[1], blank + 1) == 0;
-    return is_it ? 2 : 0;
-}
-
-static bool has_option(const struct command *command, const char *name)
-{
-    size_t len = strlen(name);
-    for (const char *at = command->options; (at = strstr(at, name)) != NULL; at += len) {
-        if ((at == command->options || at[-1] == ',') && (at[len] == ',' || at[len] == '\0')) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static const struct command *find_command(const struct line *line, int *argc, char ***argv)
 {
-    for (int i = 0; i < COMMANDS; i++) {
-        const struct command *command = &commands[i];
-        int words = words_of(command, *argc, *argv);
+    for (const struct command *command = commands_all; command->words != NULL; command++) {
+        int words = commands_count_words(command, *argc, *argv);
         if (words == 0) {
             continue;
         }
@@ -306,7 +213,7 @@ static const struct command *find_command(const struct line *line, int *argc, ch
             return NULL;
         }
         for (int k = 0; k < OPTION_TIMEOUT - OPTION_PREFIX; k++) {
-            if (line->given[k] != NULL && !has_option(command, line->given[k])) {
+            if (line->given[k] != NULL && !commands_has_option(command, line->given[k])) {
                 ctl_complain("%s has no option --%s", command->words, line->given[k]);
                 return NULL;
             }
@@ -388,9 +295,13 @@ int main(int argc, char **argv)
         if (!take_option(&line, option, index)) {
             return CTL_USAGE;
         }
-        if (line.is_over) {
-            return fflush(stdout) == 0 ? CTL_OK : CTL_UNREACHABLE;
-        }
     }
-    return (int)run(&line, argc - optind, argv + optind);
+    if (line.wants_help) {
+        help_print(argc - optind, argv + optind);
+    } else if (line.wants_version) {
+        puts("rosterctl " ROSTER_VERSION);
+    } else {
+        return (int)run(&line, argc - optind, argv + optind);
+    }
+    return fflush(stdout) == 0 ? CTL_OK : CTL_UNREACHABLE;
 }

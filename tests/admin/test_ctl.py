@@ -57,6 +57,16 @@ class Alone(unittest.TestCase):
             self.assertIn("--" + option, done.stdout)
             self.assertIn("\\-\\-" + option, page)
 
+    def test_help_after_a_command_is_about_that_command(self):
+        for words, shown, hidden in (
+                (["user"], ["user add", "user list", "--generate"], ["acl", "--force"]),
+                (["user", "delete", "ann"], ["user delete"], ["user add", "--generate"]),
+                (["cluster"], ["cluster add", "shows nodes", "--force"], ["backup"]),
+                (["acl", "add"], ["--allow, --deny", "what the rights are on"], ["lists only"]),
+                (["nonsense"], ["user add", "backup", "--force"], [])):
+            text = rosterctl(*words, "--help").stdout
+            self.assertEqual([part for part in shown + hidden if part in text], shown, words)
+
     def test_version(self):
         self.assertRegex(rosterctl("--version").stdout, r"^rosterctl \d+\.\d+\.\d+")
 

@@ -1,0 +1,23 @@
+/* The table of rosterctl's commands, whose rows are in commands.def. */
+#ifndef SERVER_CTL_COMMANDS_H
+#define SERVER_CTL_COMMANDS_H
+
+#include "server/ctl/ctl.h"
+
+struct command {
+    const char *words; /* one, or two with a blank between them */
+    const char *operands;
+    int least, most;     /* operands */
+    const char *options; /* the names of its own options, with commas between them */
+    const char *summary;
+    ctl_command *run;
+};
+
+extern const struct command commands_all[]; /* The last row has no words. */
+
+/* Returns how many words of the command line are the command's name, or 0 if it is another
+ * command. */
+int commands_count_words(const struct command *command, int argc, char **argv);
+bool commands_has_option(const struct command *command, const char *name);
+
+#endif
