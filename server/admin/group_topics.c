@@ -116,7 +116,7 @@ static const struct member *previous_member(const struct group_topics *topics, i
         return NULL;
     }
     const struct member *member = group->members[--*at];
-    pace->steps += member->bytes / PACE_STEP_BYTES;
+    pace->steps += member_bytes(member) / PACE_STEP_BYTES;
     return member;
 }
 

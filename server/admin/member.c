@@ -85,7 +85,7 @@ const struct member_copy *member_copy(struct arena *arena,
 {
     struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
     *copy = (struct member_copy){
-        .member_id = arena_copy(arena, member->member_id),
+        .member_id = member_id_copy(member, arena),
         .instance_id = arena_copy(arena, member_instance_id(member)),
         .client_id = arena_copy(arena, member_client_id(member)),
         .host = arena_copy(arena, member_client_host(member)),
@@ -98,8 +98,8 @@ const struct member_copy *member_copy(struct arena *arena,
     if (member->consumer != NULL) {
         copy_consumer(arena, group, member, copy);
     } else if (span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
-        if (member->protocols->count > 0) {
-            copy->subscription = arena_copy(arena, member->protocols->at[0].metadata);
+        if (member_protocols(member)->count > 0) {
+            copy->subscription = arena_copy(arena, member_protocols(member)->at[0].metadata);
         }
         if (group->has_assignment) {
             copy->assignment = member_assignment(member).len == 0

@@ -128,7 +128,7 @@ add_library(core STATIC
     facts/lineage.c
     facts/lineage_edit.c
     facts/member.c
-    facts/member_protocols.c
+    facts/member_profile.c
     facts/node.c
     facts/offset_row.c
     facts/offsets.c
@@ -216,10 +216,12 @@ add_library(core STATIC
     store/names.c
     store/repeated.c
     store/roll.c
+    store/shared.c
     store/shelf.c
     store/sort.c
     store/sparse.c
     store/table.c
+    store/uuid_text.c
     topics/create_partitions.c
     topics/create_topics.c
     topics/delete_topics.c

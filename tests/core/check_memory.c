@@ -87,7 +87,7 @@ static void add_synced(struct span name, int32_t count, struct span assignment)
     add_members(name, count);
     const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
     for (int32_t i = 0; i < count; i++) {
-        shares[i].member_id = group->members[i]->member_id;
+        shares[i].member_id = member_id_copy(group->members[i], &arena);
         shares[i].assignment = assignment;
     }
     struct sync_group_request request = {.group_id = name,
@@ -164,7 +164,7 @@ static void beat_all_but_one(struct span name)
     const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
     struct heartbeat_request request = {.group_id = name, .generation_id = group->generation};
     for (int32_t i = 1; i < group->members_count; i++) {
-        request.member_id = group->members[i]->member_id;
+        request.member_id = member_id_copy(group->members[i], &arena);
         ask(API_Heartbeat, 3, &request);
     }
 }
@@ -262,12 +262,12 @@ int main(void)
 {
     bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 60);
     is_good &= measure("offsets", add_offsets, OFFSETS, 100, 46);
-    is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 570);
-    is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 515);
-    is_good &= measure("members at rest", add_resting, MEMBERS, 10, 245);
-    is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 245);
-    is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 295);
-    is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 253);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 480);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 435);
+    is_good &= measure("members at rest", add_resting, MEMBERS, 10, 152);
+    is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 168);
+    is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 152);
+    is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 160);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);

@@ -120,7 +120,7 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
                                          int32_t generation,
                                          enum record_type type);
 /* Adds the body of one chunk to a rehearsal. */
-void apply_rehearse(const struct state *state,
+void apply_rehearse(struct state *state,
                     const struct group *group,
                     struct rehearsal *rehearsal,
                     enum record_type type,

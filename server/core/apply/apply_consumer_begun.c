@@ -59,7 +59,7 @@ static void finish(struct apply *apply, struct group_slot *slot, struct rehearsa
     } else {
         apply->verdict.error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    rehearsal_free(rehearsal);
+    rehearsal_free(&state->editions, rehearsal);
 }
 
 void apply_consumer_begun(struct apply *apply, const void *body)

@@ -38,7 +38,7 @@ static bool holds(const struct staged *first,
 }
 
 /* Returns why the member cannot be in the classic group, or adds it to [next]. */
-static int16_t convert(const struct state *state,
+static int16_t convert(struct state *state,
                        struct group *next,
                        const struct member *member,
                        struct arena *arena)
@@ -49,7 +49,7 @@ static int16_t convert(const struct state *state,
     if (!group_member_supports(member, group_protocol_name(next))) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    struct member_facts facts = member_facts_of(member);
+    struct member_facts facts = MEMBER_FACTS(member);
     facts.assignment = consumer_assignment_write(
         state, consumer_owned(member),
         consumer_protocol_version(group_member_metadata(next, member)), arena, NULL);
@@ -60,7 +60,7 @@ static int16_t convert(const struct state *state,
 
 /* Converts up to [steps] further members, and stops before one that cannot be converted. */
 static int16_t go_on(struct rehearsal *rehearsal,
-                     const struct state *state,
+                     struct state *state,
                      const struct group *group,
                      uint64_t steps)
 {
@@ -112,7 +112,7 @@ static void finish(struct apply *apply,
     if (apply->verdict.error == KAFKA_NONE) {
         end(state, state_edit_group(state, slot), &rehearsal->next, record);
     }
-    rehearsal_free(rehearsal);
+    rehearsal_free(&state->editions, rehearsal);
 }
 
 /* NULL: the record has no effect. */

@@ -65,7 +65,7 @@ static void put(struct apply *apply,
     if (record->epoch > group->generation) {
         chronicle_cause(state, group, record->cause, &facts);
     }
-    if (old != NULL && !span_equal(old->member_id, facts.member_id)) {
+    if (old != NULL && !member_has_id(old, facts.member_id)) {
         /* Its partitions are free. */
         chronicle_step(state, group, old, &(struct consumer_step){.gone = consumer_lists(old)});
     }
@@ -148,7 +148,7 @@ void apply_consumer_dismissed(struct apply *apply, const void *body)
         if (old == NULL) {
             continue;
         }
-        struct member_facts facts = member_facts_of(old);
+        struct member_facts facts = MEMBER_FACTS(old);
         chronicle_cause(apply->state, group,
                         record->cause == CAUSE_NONE ? CAUSE_OPERATOR : record->cause, &facts);
         consumer_dismiss_member(&apply->state->editions, group, old);

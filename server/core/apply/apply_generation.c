@@ -11,7 +11,7 @@ enum { AHEAD = 8, AHEAD_BYTES = 384 };
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
  * members of the old one. */
-static void add_members(const struct state *state,
+static void add_members(struct state *state,
                         const struct group *group,
                         struct group *next,
                         const struct record_member *list,
@@ -25,7 +25,7 @@ static void add_members(const struct state *state,
             continue;
         }
         struct member_facts facts =
-            from->is_kept ? member_facts_of(old) : apply_member_facts(from, from->id);
+            from->is_kept ? MEMBER_FACTS(old) : apply_member_facts(from, from->id);
         if (span_is_empty(facts.member_id) || group_find_member(next, facts.member_id) != NULL ||
             group_member_by_instance(next, facts.instance_id) != NULL) {
             continue;
@@ -38,7 +38,7 @@ static void add_members(const struct state *state,
 }
 
 /* If a member is listed twice, it gets the last of these assignments. */
-static void add_shares(const struct state *state,
+static void add_shares(struct state *state,
                        const struct group *group,
                        struct member_share *shares,
                        const struct record_member_assignment *list,
@@ -48,13 +48,13 @@ static void add_shares(const struct state *state,
         const struct member *member = group_member_by_id(group, list[i].member);
         if (member != NULL) {
             struct member_share *share = &shares[group_position(group, member)];
-            member_share_free(*share);
+            member_share_drop(&state->editions, *share);
             *share = member_share_new(&state->editions, member, list[i].assignment);
         }
     }
 }
 
-void apply_rehearse(const struct state *state,
+void apply_rehearse(struct state *state,
                     const struct group *group,
                     struct rehearsal *rehearsal,
                     enum record_type type,
@@ -83,7 +83,7 @@ static void admit_members(struct apply *apply, struct group *group, struct group
             group_number_member(next, member, apply->verdict.id);
         }
         if (group->pending_count > 0) {
-            group_remove_pending(&state->editions, group, member->member_id);
+            group_remove_pending(&state->editions, group, MEMBER_ID(member));
         }
     }
 }
@@ -135,7 +135,7 @@ void apply_generation(struct apply *apply, const void *body)
     chronicle_progress(state, group);
     state_update_group(state, group, before);
     state_drop_staged(state, id);
-    rehearsal_free(rehearsal);
+    rehearsal_free(&state->editions, rehearsal);
 }
 
 static void assign(struct state *state, struct group *group, const struct record_assignment *record)
@@ -151,7 +151,7 @@ static void assign(struct state *state, struct group *group, const struct record
         group_assign_member(group, group->members[i], share);
     }
     rehearsal->shares_count = 0; /* the members have them now */
-    rehearsal_free(rehearsal);
+    rehearsal_free(&state->editions, rehearsal);
     group->has_assignment = true;
     chronicle_progress(state, group);
     state_update_group(state, group, group->members_count);

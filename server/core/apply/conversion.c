@@ -130,7 +130,7 @@ static bool convert_member(struct state *state,
         .topics_count = subscription.topics_count,
     };
     consumer.topics = names_sort(arena, subscription.topics, &consumer.topics_count);
-    struct member_facts facts = member_facts_of(old);
+    struct member_facts facts = MEMBER_FACTS(old);
     facts.late_ms = 0;
     facts.assignment = SPAN_NULL;
     facts.consumer = &consumer;

@@ -83,7 +83,7 @@ static struct seat *own_seat(const struct group_slot *slot,
         return NULL;
     }
     const struct member *holder = group_member_by_instance(slot->facts, request->group_instance_id);
-    return holder != NULL ? seat_find(slot->live, holder->member_id)
+    return holder != NULL ? seat_of(slot->live, holder)
                           : seat_find_candidate(slot->live, request->group_instance_id);
 }
 

@@ -63,7 +63,7 @@ static void rejoin(struct coordinator *c,
 {
     const struct join_group_request *request = call->request;
     const struct group *group = slot->facts;
-    struct seat *seat = seat_find(slot->live, member->member_id);
+    struct seat *seat = seat_of(slot->live, member);
     bool is_unchanged = join_request_is_unchanged(request, member);
     switch (live_phase(slot)) {
         case GROUP_EMPTY:

@@ -13,7 +13,7 @@ static void list_members(struct call *call,
         reply_elements(call, join_group_response_member_schema(), answer->members_count);
     for (int32_t i = 0; i < answer->members_count; i++) {
         const struct seat_view *view = &answer->members[i];
-        response->members[i].member_id = view->member_id;
+        response->members[i].member_id = seat_view_id(view, call->arena);
         response->members[i].group_instance_id = view->instance_id;
         response->members[i].metadata = seat_view_metadata_of(view, answer->protocol_name);
     }
@@ -25,9 +25,9 @@ void join_answer(struct coordinator *c, struct call *call, const struct join_ans
     response->generation_id = answer->generation;
     response->protocol_type = answer->protocol_type;
     response->protocol_name = answer->protocol_name;
-    response->leader = answer->leader;
+    response->leader = arena_copy(call->arena, answer->leader);
     response->skip_assignment = answer->skip_assignment;
-    response->member_id = answer->member_id;
+    response->member_id = arena_copy(call->arena, answer->member_id);
     if (answer->members != NULL) {
         list_members(call, response, answer);
     }
@@ -45,8 +45,8 @@ void join_answer_current(struct coordinator *c,
         .generation = group->generation,
         .protocol_type = group_protocol_type(group),
         .protocol_name = group_protocol_name(group),
-        .leader = leader == NULL ? SPAN_EMPTY : leader->member_id,
-        .member_id = member->member_id,
+        .leader = leader == NULL ? SPAN_EMPTY : MEMBER_ID(leader),
+        .member_id = MEMBER_ID(member),
     };
     if (member == leader) {
         answer.members = seat_views(c, slot->live, &answer.members_count);
@@ -64,8 +64,8 @@ static void answer_follower(struct coordinator *c,
         .generation = slot->facts->generation,
         .protocol_type = group_protocol_type(slot->facts),
         .protocol_name = group_protocol_name(slot->facts),
-        .leader = arena_copy(call->arena, leader),
-        .member_id = member->member_id,
+        .leader = leader,
+        .member_id = MEMBER_ID(member),
     };
     join_answer(c, call, &answer);
 }
@@ -107,8 +107,8 @@ static const void *make_for_leader(struct coordinator *c, struct call *call)
         response->generation_id = group->generation;
         response->protocol_type = arena_copy(call->arena, group_protocol_type(group));
         response->protocol_name = arena_copy(call->arena, group_protocol_name(group));
-        response->leader = arena_copy(
-            call->arena, group_member_by_id(group, group_annex(group)->leader)->member_id);
+        response->leader =
+            member_id_copy(group_member_by_id(group, group_annex(group)->leader), call->arena);
         response->member_id = response->leader;
         response->members_count = group->members_count;
         response->members =
@@ -118,10 +118,10 @@ static const void *make_for_leader(struct coordinator *c, struct call *call)
     for (int32_t i = 0; group != NULL && i < group->members_count; i++) {
         const struct member *member = group->members[i];
         struct join_group_response_member *listed = &response->members[i];
-        listed->member_id = arena_copy(call->arena, member->member_id);
+        listed->member_id = member_id_copy(member, call->arena);
         listed->group_instance_id = arena_copy(call->arena, member_instance_id(member));
         listed->metadata = arena_copy(call->arena, group_member_metadata(group, member));
-        if (pace_step(call->pace, member->bytes)) {
+        if (pace_step(call->pace, member_bytes(member))) {
             group = find_unchanged(c, awaited->group, awaited->generation);
         }
     }

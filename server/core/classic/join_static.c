@@ -45,9 +45,9 @@ static struct seat *reseat(struct coordinator *c,
         seat_free(c, old);
         live->common_is_known = common_is_known;
     }
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     if (seat == NULL) { /* else the live group was made from these facts */
-        seat = seat_add(live, member->member_id, SEAT_MEMBER);
+        seat = seat_add(live, MEMBER_ID(member), SEAT_MEMBER);
         seat->has_synced = has_synced;
         brake_note_join(c, seat, member_client_host(member));
     }
@@ -70,14 +70,14 @@ static void answer_in_stable(struct coordinator *c,
         .generation = group->generation,
         .protocol_type = group_protocol_type(group),
         .protocol_name = group_protocol_name(group),
-        .leader = leader == NULL ? SPAN_EMPTY : leader->member_id,
-        .member_id = member->member_id,
+        .leader = leader == NULL ? SPAN_EMPTY : MEMBER_ID(leader),
+        .member_id = MEMBER_ID(member),
     };
     if (member == leader && call->api_version >= 9) {
         answer.skip_assignment = true;
         answer.members = seat_views(c, slot->live, &answer.members_count);
     } else if (member == leader) {
-        answer.leader = arena_copy(call->arena, old_id);
+        answer.leader = old_id;
     }
     join_answer(c, call, &answer);
 }
@@ -180,7 +180,7 @@ void join_replace(struct coordinator *c,
 {
     const struct join_group_request *request = call->request;
     struct live_group *live = live_of(c, slot);
-    struct seat *seat = seat_find(live, old->member_id);
+    struct seat *seat = seat_of(live, old);
     ensure(seat != NULL);
     if (seat->removal != CAUSE_NONE || seat->is_replaced) {
         gate_wait(c, live, call);
@@ -200,7 +200,7 @@ void join_replace(struct coordinator *c,
     struct proposal *proposal = gate_propose(c, live, &records, replace_done, replace_given_up);
     proposal->call = call;
     proposal->data =
-        replacement_new(old->member_id, new_id, join_request_has_same_names(request, old));
+        replacement_new(MEMBER_ID(old), new_id, join_request_has_same_names(request, old));
     proposal->drop = free;
     live->is_shared = is_shared && live_phase(slot) == GROUP_STABLE;
     seat->is_replaced = true;

@@ -93,7 +93,7 @@ static struct seat *find_leaving(struct coordinator *c,
             const struct member *holder =
                 group_member_by_instance(slot->facts, departure->instance_id);
             struct seat *candidate = seat_find_candidate(live, departure->instance_id);
-            seat = holder != NULL ? seat_find(live, holder->member_id) : candidate;
+            seat = holder != NULL ? seat_of(live, holder) : candidate;
         }
     }
     if (seat == NULL && *error == KAFKA_NONE) {
@@ -117,7 +117,7 @@ static bool must_wait(struct coordinator *c, struct group_slot *slot, struct cal
                 ? NULL
                 : group_member_by_instance(slot->facts, departure.instance_id);
         if (holder != NULL) {
-            seat = seat_find(slot->live, holder->member_id);
+            seat = seat_of(slot->live, holder);
         }
         if (seat != NULL &&
             (seat->removal != CAUSE_NONE || (reborn != 0 && seat->share->batch == reborn))) {

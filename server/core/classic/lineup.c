@@ -71,7 +71,7 @@ static struct record_member record_of(const struct seat_view *view)
         return (struct record_member){.id = view->member->id, .is_kept = true};
     }
     uint64_t id = view->member == NULL ? 0 : view->member->id;
-    struct record_member record = join_request_record(view->seat->join, view->member_id, id);
+    struct record_member record = join_request_record(view->seat->join, seat_id(view->seat), id);
     record.instance_id = view->instance_id; /* a member's own, also where the request has none */
     return record;
 }

@@ -49,7 +49,7 @@ static void answer_joins(struct coordinator *c,
         if (join == NULL) {
             continue;
         }
-        answer.member_id = view->member_id;
+        answer.member_id = seat_view_id(view, &c->effects.arena);
         answer.members = i == lineup->leader ? lineup->views : NULL;
         answer.members_count = lineup->count;
         join_answer(c, join, &answer);
@@ -90,7 +90,7 @@ static struct seat *give_seat(struct coordinator *c,
                               const struct seat *before,
                               const struct member *member)
 {
-    struct seat *seat = seat_find_behind(live, before, member->member_id);
+    struct seat *seat = seat_find_behind(live, before, MEMBER_ID(member));
     ensure(seat != NULL);
     if (seat->kind == SEAT_CANDIDATE || seat->join != NULL) {
         seat_become_member(c, seat, member);
@@ -111,7 +111,8 @@ static void seat_and_answer(struct coordinator *c, struct live_group *live)
         lineup.views[i] = seat_view(seat, member);
         lineup.leader = member->id == group_annex(group)->leader ? i : lineup.leader;
     }
-    answer_joins(c, live, &lineup, group->generation, lineup.views[lineup.leader].member_id,
+    struct span leader = seat_view_id(&lineup.views[lineup.leader], &c->effects.arena);
+    answer_joins(c, live, &lineup, group->generation, leader,
                  group_protocol_name(group));
 }
 
@@ -132,7 +133,7 @@ static void seat_and_answer_later(struct coordinator *c, struct live_group *live
         if (join != NULL && member == leader) {
             join_answer_in_slices(c, group, join);
         } else if (join != NULL) {
-            join_answer_later(c, group, member, leader->member_id, join);
+            join_answer_later(c, group, member, MEMBER_ID(leader), join);
         }
         if (join != NULL && never_learns(seat, join)) {
             seat_flag(c, seat, CAUSE_LEAVE);
@@ -149,7 +150,7 @@ static void log_begun(struct coordinator *c, const struct live_group *live)
                 "member=%s client_id=%s took_ms=%lld",
                 effect_text(&c->effects, group->name), group->generation, group->members_count,
                 effect_text(&c->effects, group_protocol_name(group)),
-                effect_text(&c->effects, leader == NULL ? SPAN_EMPTY : leader->member_id),
+                effect_text(&c->effects, leader == NULL ? SPAN_EMPTY : MEMBER_ID(leader)),
                 cause_name(live->cause), effect_text(&c->effects, buf_span(&live->cause_member)),
                 effect_text(&c->effects, buf_span(&live->cause_client)),
                 (long long)(c->now_ms - live->started_ms));

@@ -40,7 +40,7 @@ static void answer_all(struct coordinator *c, struct live_group *live)
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
-        seat = seat_find_behind(live, seat, member->member_id);
+        seat = seat_find_behind(live, seat, MEMBER_ID(member));
         ensure(seat != NULL);
         struct call *call = seat_take_sync(seat);
         if (call == NULL) {
@@ -152,7 +152,7 @@ static void chunk_done(struct coordinator *c,
     (void)decision;
     const struct group *group = live->slot->facts;
     const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
-    struct seat *seat = leader == NULL ? NULL : seat_find(live, leader->member_id);
+    struct seat *seat = leader == NULL ? NULL : seat_of(live, leader);
     if (seat != NULL && seat->sync != NULL) {
         propose_next(c, seat);
     } else {

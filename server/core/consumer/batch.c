@@ -292,10 +292,10 @@ static void seat_put(struct coordinator *c,
     if (member == NULL) {
         return;
     }
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     bool is_new = seat == NULL;
     if (is_new) {
-        seat = seat_add(live, member->member_id, SEAT_MEMBER);
+        seat = seat_add(live, MEMBER_ID(member), SEAT_MEMBER);
         brake_note_join(c, seat, member_client_host(member));
     }
     if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {

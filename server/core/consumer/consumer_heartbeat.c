@@ -260,7 +260,7 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
         consumer_reply_error(c, call, error, SPAN_NULL);
         return;
     }
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
     } else if (request->member_epoch < 0 && call->sequence < seat->share->joined) {
@@ -286,7 +286,7 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct c
         consumer_reply_error(c, call, KAFKA_INVALID_REQUEST,
                              SPAN_LITERAL("A worker has this member id."));
     } else if (named != NULL && consumer_is_dismissed(named)) {
-        dismissal_hear(c, seat_find(slot->live, named->member_id), call);
+        dismissal_hear(c, seat_of(slot->live, named), call);
     } else if (request->member_epoch != 0) {
         as_member(c, slot, call);
     } else {

@@ -153,8 +153,8 @@ static void join_again(struct coordinator *c,
                        const struct member *old,
                        struct record_consumer_member *record)
 {
-    struct seat *seat = seat_find(live, old->member_id);
-    bool is_replacement = !span_equal(old->member_id, record->member_id);
+    struct seat *seat = seat_of(live, old);
+    bool is_replacement = !member_has_id(old, record->member_id);
     enum consumer_member_change change =
         consumer_member_compare(call, live->slot->facts, old, record);
     bool raises = change == MEMBER_SUBSCRIBES || !old->consumer->is_away;
@@ -188,7 +188,7 @@ static void go_on(struct coordinator *c, struct live_group *live, struct call *c
 {
     const struct group *group = live->slot->facts;
     const struct member *member = group_find_member(group, consumer_member_id(call));
-    struct seat *seat = member == NULL ? NULL : seat_find(live, member->member_id);
+    struct seat *seat = member == NULL ? NULL : seat_of(live, member);
     if (member == NULL) {
         /* It was removed meanwhile. */
         consumer_reply_error(c, call, KAFKA_UNKNOWN_MEMBER_ID, SPAN_NULL);
@@ -224,8 +224,8 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
     if (consumer_member_waits_for_pattern(c, live, call, &record)) {
         return;
     }
-    struct seat *seat = old == NULL ? NULL : seat_find(live, old->member_id);
-    if (seat != NULL && span_equal(old->member_id, record.member_id)) {
+    struct seat *seat = old == NULL ? NULL : seat_of(live, old);
+    if (seat != NULL && member_has_id(old, record.member_id)) {
         consumer_seat_hear(c, seat, old);
         if (call->sequence > seat->share->joined) {
             seat->share->joined = call->sequence;
@@ -238,13 +238,13 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
     } else if (old == NULL) {
         consumer_join_as_new(c, live, call, &record);
     } else if (old->consumer->epoch != 0 && call->sequence < seat->share->born &&
-               span_equal(old->member_id, record.member_id) &&
+               member_has_id(old, record.member_id) &&
                consumer_member_compare(call, slot->facts, old, &record) == MEMBER_SAME) {
         /* The client has sent this join before the present incarnation was a fact, and a newer one
          * since. Another incarnation would fence what the client does by the answer to that. */
         consumer_seat_touch(c, seat, old);
         consumer_reply(c, call, old, true);
-    } else if (is_new_still(old) && span_equal(old->member_id, record.member_id) &&
+    } else if (is_new_still(old) && member_has_id(old, record.member_id) &&
                consumer_member_compare(call, slot->facts, old, &record) == MEMBER_SAME) {
         call->done |= STEP_JOINED;
         call->epoch = slot->facts->generation;

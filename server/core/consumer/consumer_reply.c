@@ -175,7 +175,7 @@ void consumer_reply(struct coordinator *c,
         return;
     }
     struct consumer_group_heartbeat_response *response = new_response(call);
-    response->member_id = member->member_id;
+    response->member_id = MEMBER_ID(member);
     response->member_epoch = member->consumer->epoch;
     response->heartbeat_interval_ms = c->limits.consumer_heartbeat_interval_ms;
     bool is_screened = screen_hear(c, call, member);
@@ -183,7 +183,7 @@ void consumer_reply(struct coordinator *c,
     if (has_assignment) {
         struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
         *telling = (struct telling){response, consumer_owned(member), is_screened};
-        response->member_id = arena_copy(call->arena, member->member_id);
+        response->member_id = member_id_copy(member, call->arena);
         call->response = telling;
         consumer_reply_share(c, call, &telling->owned, tell);
     } else {

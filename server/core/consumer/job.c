@@ -162,7 +162,7 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
         job->members[at] = member->id;
         consumer_expect_members(group, at);
         members[at] = (struct assignor_member){0};
-        members[at].member_id = arena_copy(&job->arena, member->member_id);
+        members[at].member_id = member_id_copy(member, &job->arena);
         members[at].instance_id = arena_copy(&job->arena, member_instance_id(member));
         members[at].capacity = job_capacity(member);
         members[at].subscription = job->subscriptions->class_of[at];

@@ -26,7 +26,7 @@ bool screen_hear(struct coordinator *c, struct call *call, const struct member *
         return false;
     }
     struct live_group *live = live_of(c, state_group(c->state, request->group_id));
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     const struct consumer_live *own = live->consumer;
     if (seat->share->principal == NULL || !is_same(seat->share->principal, call->principal)) {
         const struct job_pattern *last = job_pattern_of(own->patterns, member->consumer->regex);
@@ -42,7 +42,7 @@ bool screen_hear(struct coordinator *c, struct call *call, const struct member *
 }
 
 /* NULL: the member has gone while its answer was made, or this node leads no more. */
-static struct seat *seat_of(struct coordinator *c, const struct call *call, struct span member_id)
+static struct seat *find_seat(struct coordinator *c, const struct call *call, struct span member_id)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     const struct group_slot *slot = state_group(c->state, request->group_id);
@@ -60,7 +60,7 @@ bool screen_hides(struct coordinator *c,
     if (may_describe(c, call->principal, topic)) {
         return false;
     }
-    struct seat *seat = seat_of(c, call, member_id);
+    struct seat *seat = find_seat(c, call, member_id);
     if (seat != NULL && consumer_names(seat_member(seat), topic->name)) {
         return false;
     }

@@ -58,7 +58,7 @@ static const struct member *find_member(const struct coordinator *c, const struc
     const struct group_slot *slot = state_group_by_id(c->state, study->group);
     const struct member *member =
         slot == NULL ? NULL : group_member_by_id(slot->facts, study->member);
-    return member != NULL && member->hash == study->member_hash ? member : NULL;
+    return member != NULL && member_hash(member) == study->member_hash ? member : NULL;
 }
 
 static bool is_lower(const void *a, const void *b, struct pace *pace)
@@ -95,7 +95,7 @@ static const void *look_up_names(struct coordinator *c, struct call *call)
 const struct study_topics *study_topics_of(const struct call *call, const struct member *member)
 {
     const struct study *study = call->study;
-    bool holds = study != NULL && study->has_topics && study->member_hash == member->hash;
+    bool holds = study != NULL && study->has_topics && study->member_hash == member_hash(member);
     return holds ? &study->topics : NULL;
 }
 
@@ -116,7 +116,7 @@ bool study_looks_up_names(struct coordinator *c,
     struct study *study = study_of(call);
     study->group = group->id;
     study->member = member->id;
-    study->member_hash = member->hash;
+    study->member_hash = member_hash(member);
     reply_after_study(c, call, look_up_names);
     return true;
 }

@@ -25,7 +25,7 @@ static void check_subscription(const struct group *group, const struct member *m
     }
     ensure(span_is_null(consumer->regex) || consumer->regex.len > 0);
     ensure(span_is_null(consumer->regex) || consumer_pattern(group, consumer->regex) != NULL);
-    ensure(consumer->is_classic || member->protocols->count == 0);
+    ensure(consumer->is_classic || member_protocols(member)->count == 0);
     ensure(span_is_null(member_assignment(member)));
 }
 

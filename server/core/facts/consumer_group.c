@@ -119,7 +119,7 @@ void consumer_expect_members(const struct group *group, int32_t at)
     enum { AHEAD = 8 };
     if (at + 2 * AHEAD < group->members_count) {
         memory_fetch(group->members[at + 2 * AHEAD],
-                     sizeof(struct member) + sizeof(struct consumer_member));
+                     sizeof(struct member) + UUID_TEXT_BYTES + sizeof(struct consumer_member));
         const struct consumer_member *near = group->members[at + AHEAD]->consumer;
         __builtin_prefetch(near->staged != NULL ? near->staged : near->target);
     }

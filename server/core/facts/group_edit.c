@@ -26,8 +26,8 @@ struct group_annex *group_edit_annex(struct group *group)
 static void count_member(struct group *group, const struct member *member, int sign)
 {
     uint64_t times = (uint64_t)(int64_t)sign;
-    group_edit_annex(group)->parts += times * member->hash;
-    group->bytes += (uint32_t)(times * member->bytes);
+    group_edit_annex(group)->parts += times * member_hash(member);
+    group->bytes += (uint32_t)(times * member_bytes(member));
     group->members_changes++;
 }
 
@@ -81,8 +81,7 @@ void group_assign_member(struct group *group, struct member *member, struct memb
     ensure(span_is_null(member_assignment(member)));
     count_member(group, member, -1);
     member->assigned = share.assignment;
-    member->bytes += share.assignment->len;
-    member->hash = share.hash;
+    member->hashed = share.hash;
     count_member(group, member, 1);
 }
 

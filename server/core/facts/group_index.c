@@ -36,7 +36,7 @@ static void put_member(struct group_index *index, struct member *member)
     /* The members of a rehearsal get their ids in one turn, which has enough else to do. */
     table_reserve(&index->by_id, index->by_member_id.count + 1);
     put_id(index, member);
-    table_put(&index->by_member_id, key_hash(member->member_id), member);
+    table_put(&index->by_member_id, key_hash(MEMBER_ID(member)), member);
     if (!span_is_null(member_instance_id(member))) {
         table_put(&index->by_instance_id, key_hash(member_instance_id(member)), member);
     }
@@ -78,7 +78,7 @@ void group_index_remove_member(struct group *group, const struct member *member)
         return;
     }
     table_remove(&index->by_id, key_hash_id(member->id), member);
-    table_remove(&index->by_member_id, key_hash(member->member_id), member);
+    table_remove(&index->by_member_id, key_hash(MEMBER_ID(member)), member);
     if (!span_is_null(member_instance_id(member))) {
         table_remove(&index->by_instance_id, key_hash(member_instance_id(member)), member);
     }
@@ -143,13 +143,9 @@ static bool has_id(const void *item, const void *key)
     return ((const struct member *)item)->id == *(const uint64_t *)key;
 }
 
-/* Member ids are never empty. Those of a group mostly begin alike, and end in a random byte. */
 static inline bool has_member_id(const void *item, const void *key)
 {
-    struct span id = ((const struct member *)item)->member_id;
-    struct span wanted = *(const struct span *)key;
-    return id.len == wanted.len && id.data[id.len - 1] == wanted.data[id.len - 1] &&
-           span_equal(id, wanted);
+    return member_has_id(item, *(const struct span *)key);
 }
 
 static bool has_instance_id(const void *item, const void *key)

@@ -4,11 +4,28 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
-struct member_facts member_facts_of(const struct member *member)
+struct span member_id_in(const struct member *member, struct member_id_room *room)
+{
+    const struct member_profile *profile = member->profile;
+    if (!profile->is_packed) {
+        return span_of(member->id_end, profile->id_len);
+    }
+    memcpy(room->bytes, profile->texts, profile->id_head_len);
+    uuid_text_write(member->id_end, room->bytes + profile->id_head_len);
+    return span_of(room->bytes, profile->id_len);
+}
+
+struct span member_id_copy(const struct member *member, struct arena *arena)
+{
+    struct member_id_room room;
+    return arena_copy(arena, member_id_in(member, &room));
+}
+
+struct member_facts member_facts_in(const struct member *member, struct member_id_room *room)
 {
     return (struct member_facts){
-        MEMBER_FIELDS_OF(member),
-        .protocols = member->protocols->at,
+        MEMBER_FIELDS_OF(member, room),
+        .protocols = member_protocols(member)->at,
         .assignment = member_assignment(member),
         .consumer = member->consumer,
     };
@@ -38,21 +55,22 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
 
 static uint64_t hash_head(const struct member *member, uint64_t group)
 {
+    const struct member_profile *profile = member->profile;
     uint64_t hash = hash_begin(2);
     hash = hash_word(hash, group);
     hash = hash_word(hash, member->id);
     hash = hash_word(hash, member->place);
-    hash = hash_span(hash, member->member_id);
+    hash = hash_span(hash, MEMBER_ID(member));
     hash = hash_span(hash, member_instance_id(member));
     hash = hash_span(hash, member_client_id(member));
     hash = hash_span(hash, member_client_host(member));
     hash = hash_word(hash, (uint64_t)(uint32_t)member->session_timeout_ms << 32 |
                                (uint32_t)member->rebalance_timeout_ms);
-    hash = hash_word(hash, (uint64_t)member->late_ms << 1 | member->joined_without_id);
-    hash = hash_word(hash, (uint64_t)member->protocols->count);
-    for (int32_t i = 0; i < member->protocols->count; i++) {
-        hash = hash_span(hash, member->protocols->at[i].name);
-        hash = hash_span(hash, member->protocols->at[i].metadata);
+    hash = hash_word(hash, (uint64_t)profile->late_ms << 1 | profile->joined_without_id);
+    hash = hash_word(hash, (uint64_t)profile->protocols->count);
+    for (int32_t i = 0; i < profile->protocols->count; i++) {
+        hash = hash_span(hash, profile->protocols->at[i].name);
+        hash = hash_span(hash, profile->protocols->at[i].metadata);
     }
     return hash;
 }
@@ -63,15 +81,28 @@ static uint64_t hash_rest(uint64_t head, const struct member *member, struct spa
     return hash_end(member->consumer == NULL ? hash : hash_consumer(hash, member->consumer));
 }
 
-uint64_t member_hash(const struct member *member, uint64_t group)
+/* A classic member without an assignment keeps the hash as far as it is known before that. So its
+ * protocols are not hashed again when it gets one. */
+static bool awaits_assignment(const struct member *member)
+{
+    return member->consumer == NULL && member->assigned == NULL;
+}
+
+uint64_t member_hash(const struct member *member)
+{
+    return awaits_assignment(member) ? hash_rest(member->hashed, member, SPAN_NULL)
+                                     : member->hashed;
+}
+
+uint64_t member_hash_anew(const struct member *member, uint64_t group)
 {
     return hash_rest(hash_head(member, group), member, member_assignment(member));
 }
 
 void member_rehash(struct member *member, uint64_t group)
 {
-    member->head_hash = hash_head(member, group);
-    member->hash = hash_rest(member->head_hash, member, member_assignment(member));
+    member->hashed =
+        awaits_assignment(member) ? hash_head(member, group) : member_hash_anew(member, group);
 }
 
 /* ---- Life ---- */
@@ -107,55 +138,68 @@ static struct consumer_member *put_consumer(uint8_t **at, const struct consumer_
     return consumer;
 }
 
-/* No string of a record or a snapshot is longer than RPC_STRING_BYTES_MAX. */
-static uint16_t len_of(struct span text)
+/* Null gives NULL. */
+static const struct member_assignment *hold_assignment(struct editions *editions, struct span bytes)
 {
-    ensure(text.len <= UINT16_MAX);
-    return (uint16_t)text.len;
+    if (span_is_null(bytes)) {
+        return NULL;
+    }
+    uint64_t hash = shared_hash(0, bytes);
+    struct member_assignment *assignment = shared_find(editions, SHARED_ASSIGNMENT, hash);
+    if (assignment != NULL && span_equal(span_of(assignment->bytes, assignment->len), bytes)) {
+        assignment->shared.users++;
+        return assignment;
+    }
+    ensure(bytes.len <= UINT32_MAX);
+    assignment = memory_resize(NULL, sizeof *assignment + bytes.len);
+    shared_add(editions, SHARED_ASSIGNMENT, hash, &assignment->shared);
+    assignment->len = (uint32_t)bytes.len;
+    memcpy(assignment->bytes, bytes.data, bytes.len);
+    return assignment;
 }
 
-static bool begins_with(struct span text, struct span head)
+static void release_assignment(struct editions *editions, const struct member_assignment *held)
 {
-    return head.len <= text.len && span_equal(span_of(text.data, head.len), head);
+    if (held != NULL) {
+        shared_release(editions, &held->shared);
+    }
 }
 
-struct member *member_new(const struct editions *editions,
+/* Returns whether the member keeps the end of its id as [uuid]. */
+static bool pack_id(const struct member_facts *facts, uint8_t uuid[UUID_PACKED_BYTES])
+{
+    struct span id = facts->member_id;
+    return facts->consumer == NULL && id.len >= UUID_TEXT_BYTES &&
+           id.len <= sizeof(struct member_id_room) &&
+           uuid_text_read(id.data + id.len - UUID_TEXT_BYTES, uuid);
+}
+
+struct member *member_new(struct editions *editions,
                           const struct group *group,
                           const struct member_facts *from)
 {
-    bool is_named_by_client = begins_with(from->member_id, from->client_id);
-    struct span client_id = is_named_by_client ? SPAN_EMPTY : from->client_id;
-    size_t more = consumer_bytes(from->consumer) + from->member_id.len + from->instance_id.len +
-                  from->client_host.len;
-    size_t bytes = MEMBER_BYTES + more + from->client_id.len + member_protocols_bytes(from) +
-                   from->assignment.len;
-    ensure(bytes <= UINT32_MAX);
+    enum { ALIGN = _Alignof(struct consumer_member) };
+    uint8_t uuid[UUID_PACKED_BYTES];
+    bool is_packed = pack_id(from, uuid);
+    struct span id_end = is_packed ? span_of(uuid, sizeof uuid) : from->member_id;
+    size_t id_bytes = (id_end.len + ALIGN - 1) / ALIGN * ALIGN;
+    size_t more = consumer_bytes(from->consumer);
     int32_t count = group->members_count;
-    struct member *member = memory_resize(NULL, sizeof *member + more + client_id.len);
+    const struct member *neighbour = count == 0 ? NULL : group->members[count - 1];
+    struct member *member = memory_resize(NULL, sizeof *member + id_bytes + more);
     *member = (struct member){
         .id = from->id,
+        .profile = member_profile_hold(editions, from, is_packed, more, neighbour),
+        .assigned = hold_assignment(editions, from->assignment),
         .session_timeout_ms = from->session_timeout_ms,
         .rebalance_timeout_ms = from->rebalance_timeout_ms,
-        .late_ms = from->late_ms,
         .place = from->place,
-        .protocols =
-            member_protocols_hold(editions, from, count == 0 ? NULL : group->members[count - 1]),
-        .joined_without_id = from->joined_without_id,
-        .is_static = !span_is_null(from->instance_id),
-        .is_named_by_client = is_named_by_client,
-        .instance_id_len = len_of(from->instance_id),
-        .client_host_len = len_of(from->client_host),
-        .client_id_len = len_of(from->client_id),
-        .assigned = blob_new(editions, from->assignment),
-        .bytes = (uint32_t)bytes,
         .made = editions->current,
     };
-    uint8_t *at = (uint8_t *)(member + 1);
+    uint8_t *at = member->id_end;
+    memory_put(&at, id_end);
+    at = member->id_end + id_bytes;
     member->consumer = from->consumer == NULL ? NULL : put_consumer(&at, from->consumer);
-    member->member_id = memory_put(&at, from->member_id);
-    memory_put(&at, from->instance_id);
-    memory_put(&at, from->client_host);
-    memory_put(&at, client_id);
     member_rehash(member, group->id);
     return member;
 }
@@ -163,21 +207,21 @@ struct member *member_new(const struct editions *editions,
 void member_drop(struct editions *editions, struct member *member)
 {
     if (member != NULL) {
-        member_protocols_release(editions, member->protocols);
-        blob_drop(editions, member->assigned);
+        member_profile_release(editions, member->profile);
+        release_assignment(editions, member->assigned);
         editions_drop(editions, member, member->made);
     }
 }
 
-struct member_share member_share_new(const struct editions *editions,
+struct member_share member_share_new(struct editions *editions,
                                      const struct member *member,
                                      struct span assignment)
 {
-    return (struct member_share){blob_new(editions, assignment),
-                                 hash_rest(member->head_hash, member, assignment)};
+    return (struct member_share){hold_assignment(editions, assignment),
+                                 hash_rest(member->hashed, member, assignment)};
 }
 
-void member_share_free(struct member_share share)
+void member_share_drop(struct editions *editions, struct member_share share)
 {
-    blob_drop(&(struct editions){0}, share.assignment); /* no snapshot has seen it */
+    release_assignment(editions, share.assignment);
 }

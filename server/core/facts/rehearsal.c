@@ -16,23 +16,22 @@ struct rehearsal *rehearsal_new(const struct group *group, enum record_type type
     return rehearsal;
 }
 
-void rehearsal_free(struct rehearsal *rehearsal)
+void rehearsal_free(struct editions *editions, struct rehearsal *rehearsal)
 {
     if (rehearsal == NULL) {
         return;
     }
-    struct editions unfrozen = {0}; /* no snapshot has seen these members */
     if (rehearsal->next.consumer != NULL) {
-        consumer_drop(&unfrozen, &rehearsal->next);
-        consumer_drop_version(&unfrozen, rehearsal->next.consumer, 0);
+        consumer_drop(editions, &rehearsal->next);
+        consumer_drop_version(editions, rehearsal->next.consumer, editions->current);
     }
-    group_clear_members(&unfrozen, &rehearsal->next);
+    group_clear_members(editions, &rehearsal->next);
     group_index_free(&rehearsal->next);
     free(rehearsal->next.members);
-    blob_drop(&unfrozen, group_annex(&rehearsal->next)->protocol_name);
+    blob_drop(editions, group_annex(&rehearsal->next)->protocol_name);
     free(rehearsal->next.annex);
     for (int32_t i = 0; i < rehearsal->shares_count; i++) {
-        member_share_free(rehearsal->shares[i]);
+        member_share_drop(editions, rehearsal->shares[i]);
     }
     free(rehearsal->shares);
     free(rehearsal);

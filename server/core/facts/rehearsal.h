@@ -28,7 +28,7 @@ struct rehearsal {
 
 /* Begins with the members that the group has now. [type]: that of the chunks. */
 struct rehearsal *rehearsal_new(const struct group *group, enum record_type type);
-void rehearsal_free(struct rehearsal *rehearsal); /* NULL is fine */
+void rehearsal_free(struct editions *editions, struct rehearsal *rehearsal); /* NULL is fine */
 /* Whether there is a rehearsal, and the group's members are still those with which it began. */
 bool rehearsal_holds(const struct rehearsal *rehearsal, const struct group *group);
 

@@ -45,7 +45,7 @@ void state_drop_staged(struct state *state, uint64_t group)
         *link = staged->next;
         state->rows_hash -= staged->hash;
         state->totals.members_weight -= weight_of_text(staged->len);
-        rehearsal_free(staged->rehearsal);
+        rehearsal_free(&state->editions, staged->rehearsal);
         editions_drop(&state->editions, staged, staged->made);
     }
     state->staged_last = link;

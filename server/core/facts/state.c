@@ -72,7 +72,7 @@ void state_clear(struct state *state, struct editions *editions)
     }
     for (struct staged *staged = state->staged, *next; staged != NULL; staged = next) {
         next = staged->next;
-        rehearsal_free(staged->rehearsal);
+        rehearsal_free(editions, staged->rehearsal);
         editions_drop(editions, staged, staged->made);
     }
     acls_drop(editions, &state->acls);
@@ -96,6 +96,7 @@ void state_free(struct state *state)
     }
     ensure(state->editions.freezes == 0);
     state_clear(state, &state->editions);
+    shared_close(&state->editions);
     editions_close(&state->editions);
     arena_close(&state->arena);
     free(state);

@@ -132,33 +132,36 @@ struct offsets_sums state_sum_offsets(const struct group *group);
 /* ---- member.c ---- */
 
 /* Makes a member for [group], and does not add it. */
-struct member *member_new(const struct editions *editions,
+struct member *member_new(struct editions *editions,
                           const struct group *group,
                           const struct member_facts *from);
 void member_drop(struct editions *editions, struct member *member); /* NULL is fine */
-uint64_t member_hash(const struct member *member, uint64_t group);
-/* Computes the member's hashes anew. */
+/* Computes what member_hash() must return. */
+uint64_t member_hash_anew(const struct member *member, uint64_t group);
+/* Brings member_hash() up to date. */
 void member_rehash(struct member *member, uint64_t group);
 
-/* A copy of an assignment that a member is to get, and the hash that it will have then. */
+/* The assignment that a classic member is to get, and the hash that it will have then. */
 struct member_share {
-    struct blob *assignment;
+    const struct member_assignment *assignment;
     uint64_t hash;
 };
-struct member_share member_share_new(const struct editions *editions,
+struct member_share member_share_new(struct editions *editions,
                                      const struct member *member,
                                      struct span assignment);
-void member_share_free(struct member_share share); /* A zeroed one is fine. */
+/* A zeroed one is fine. */
+void member_share_drop(struct editions *editions, struct member_share share);
 
-/* ---- member_protocols.c ---- */
+/* ---- member_profile.c ---- */
 
-/* Returns the protocols of [neighbour], which may be NULL, if [facts] has the same; else a copy. */
-const struct member_protocols *member_protocols_hold(const struct editions *editions,
-                                                     const struct member_facts *facts,
-                                                     const struct member *neighbour);
-void member_protocols_release(struct editions *editions, const struct member_protocols *held);
-/* What they add to member.bytes. */
-size_t member_protocols_bytes(const struct member_facts *facts);
+/* Finds or makes the profile of a member whose consumer's part takes [more] bytes. A new one shares
+ * the protocols of [neighbour], which may be NULL, if they are the same. */
+const struct member_profile *member_profile_hold(struct editions *editions,
+                                                 const struct member_facts *facts,
+                                                 bool is_packed,
+                                                 size_t more,
+                                                 const struct member *neighbour);
+void member_profile_release(struct editions *editions, const struct member_profile *profile);
 
 /* ---- group_index.c ---- */
 

@@ -30,7 +30,7 @@ int64_t weight_of_member(const struct member *member)
     if (member == NULL) {
         return 0;
     }
-    return surplus(member->consumer != NULL) + member->bytes -
+    return surplus(member->consumer != NULL) + member_bytes(member) -
            (int64_t)member_assignment(member).len;
 }
 

@@ -78,7 +78,7 @@ static void fill_member(struct reading *reading,
     for (int32_t i = 0; i < target.count; i++) {
         run_set_push(&gets, arena, target.at[i]);
     }
-    out->member_id = reading_copy(reading, member->member_id);
+    out->member_id = reading_copy(reading, MEMBER_ID(member));
     out->instance_id = reading_copy(reading, member_instance_id(member));
     out->rack_id = reading_copy(reading, consumer->rack_id);
     out->member_epoch = consumer->is_away               ? -2

@@ -30,7 +30,7 @@ static void fill_member(struct reading *reading,
                         bool is_stable,
                         struct describe_groups_response_member *out)
 {
-    out->member_id = reading_copy(reading, member->member_id);
+    out->member_id = reading_copy(reading, MEMBER_ID(member));
     out->group_instance_id = reading_copy(reading, member_instance_id(member));
     out->client_id = reading_copy(reading, member_client_id(member));
     out->client_host = reading_copy(reading, member_client_host(member));

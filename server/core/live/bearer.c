@@ -88,7 +88,7 @@ static bool is_barred(const struct coordinator *c,
     if (!access_is_on(&c->access)) {
         return false;
     }
-    struct principal **bearer = find(c, slot, member->member_id);
+    struct principal **bearer = find(c, slot, MEMBER_ID(member));
     *steps += ACCESS_STEPS;
     return bearer != NULL && !access_allows(&c->access, *bearer, ACL_READ, ACL_TOPIC, topic->name);
 }
@@ -100,7 +100,7 @@ struct seat *bearer_find_barred(const struct coordinator *c,
                                 int64_t *steps)
 {
     return slot->live != NULL && is_barred(c, slot, member, topic, steps)
-               ? seat_find(slot->live, member->member_id)
+               ? seat_of(slot->live, member)
                : NULL;
 }
 
@@ -111,7 +111,7 @@ bool bearer_subscribes(const struct coordinator *c,
                        int64_t *steps)
 {
     /* The names of a server-assigned member are searched, and those of a classic one are read. */
-    *steps += 1 + (member->consumer != NULL ? 0 : member->bytes / PACE_STEP_BYTES);
+    *steps += 1 + (member->consumer != NULL ? 0 : member_bytes(member) / PACE_STEP_BYTES);
     return group_member_subscribes(slot->facts, member, topic) &&
            !is_barred(c, slot, member, topic, steps);
 }

@@ -40,7 +40,7 @@ static uint32_t key_of_address(struct span host)
 static uint32_t key_of_member(const struct member *member)
 {
     struct span id =
-        span_is_null(member_instance_id(member)) ? member->member_id : member_instance_id(member);
+        span_is_null(member_instance_id(member)) ? MEMBER_ID(member) : member_instance_id(member);
     return (uint32_t)hash_of_span(id) << 1;
 }
 
@@ -197,7 +197,7 @@ static void log_held(struct coordinator *c,
                 "rebalance_storm group=%s member=%s client_id=%s host=%s held_ms=%d "
                 "limit=group.max.rebalances.per.minute hint=\"find out why %s\"",
                 effect_text(&c->effects, live->slot->facts->name),
-                effect_text(&c->effects, member == NULL ? SPAN_EMPTY : member->member_id),
+                effect_text(&c->effects, member == NULL ? SPAN_EMPTY : MEMBER_ID(member)),
                 effect_text(&c->effects, call->client_id),
                 effect_text(&c->effects, call->client_host), hold_ms,
                 member == NULL ? "members from this host leave soon after they have joined"
@@ -249,7 +249,7 @@ bool brake_holds(struct coordinator *c,
         log_held(c, live, member, call, client->hold_ms);
     }
     if (member != NULL) {
-        struct seat *seat = seat_find(live, member->member_id);
+        struct seat *seat = seat_of(live, member);
         put_off(c, &seat->session, c->now_ms + LIMIT_BRAKE_WAIT_MS + member->session_timeout_ms);
         if (seat->share != NULL && !seat->share->is_put_off) {
             seat->share->is_put_off = true;

@@ -90,7 +90,7 @@ bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most
     int32_t at = (int32_t)live->by_id.count;
     for (; at < group->members_count && most > 0; at++, most--) {
         const struct member *member = group->members[at];
-        struct seat *seat = seat_add(live, member->member_id, SEAT_MEMBER);
+        struct seat *seat = seat_add(live, MEMBER_ID(member), SEAT_MEMBER);
         seat->member = member->id;
         kind_of(c, live)->arm_member(c, seat, member);
     }
@@ -312,7 +312,7 @@ void live_log_in_use(struct coordinator *c, const struct group_slot *slot, const
 {
     const struct group *group = slot->facts;
     const struct member *member = group->members_count > 0 ? group->members[0] : NULL;
-    struct span user = member != NULL ? member->member_id
+    struct span user = member != NULL ? MEMBER_ID(member)
                        : slot->live != NULL && slot->live->seats != NULL
                            ? seat_id(slot->live->seats)
                        : group->pending_count > 0 ? group_annex(group)->pending[0].member_id
@@ -335,7 +335,7 @@ bool live_waits_for_removal(struct coordinator *c,
         return false;
     }
     struct live_group *live = live_of(c, slot);
-    const struct seat *seat = seat_find(live, member->member_id);
+    const struct seat *seat = seat_of(live, member);
     ensure(seat != NULL);
     enum rebalance_cause removal = seat->removal;
     if (removal == CAUSE_NONE) {
@@ -348,7 +348,7 @@ bool live_waits_for_removal(struct coordinator *c,
 void live_touch(struct coordinator *c, struct group_slot *slot, const struct member *member)
 {
     struct live_group *live = seating_is_due(slot) ? seating_begin(c, slot) : live_of(c, slot);
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     ensure(seat != NULL ? seat->kind == SEAT_MEMBER : seating_is_due(slot));
     if (seat != NULL) { /* else its session has not begun yet */
         seat_touch(c, seat, member->session_timeout_ms);

@@ -7,7 +7,7 @@ static void check_members(const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     for (int32_t i = 0; i < group->members_count; i++) {
-        const struct seat *seat = seat_find(live, group->members[i]->member_id);
+        const struct seat *seat = seat_of(live, group->members[i]);
         ensure(seat != NULL && seat->kind == SEAT_MEMBER);
         ensure(seat->member == group->members[i]->id);
         ensure(deadline_is_set(&seat->session) || seat->removal != 0);

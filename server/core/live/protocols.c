@@ -110,7 +110,8 @@ static void find_blockers(struct coordinator *c,
             i++;
         }
         if (i < count) {
-            join_request_add_blocker(c, blockers, request->protocols[k].name, views[i].member_id);
+            join_request_add_blocker(c, blockers, request->protocols[k].name,
+                                     seat_view_id(&views[i], &c->effects.arena));
         }
     }
 }

@@ -34,6 +34,12 @@ struct seat *seat_find(const struct live_group *live, struct span member_id)
     return table_find(&live->by_id, key_hash(member_id), has_id, &member_id);
 }
 
+struct seat *seat_of(const struct live_group *live, const struct member *member)
+{
+    struct member_id_room room;
+    return seat_find(live, member_id_in(member, &room));
+}
+
 /* A list tells the next seat only when this one has come from memory. So in a large group each seat
  * also knows the one that stood so far behind it when that was linked. */
 enum { AHEAD = 8 };

@@ -91,8 +91,9 @@ static inline struct span seat_id(const struct seat *seat)
 
 /* NULL: there is none. */
 struct seat *seat_find(const struct live_group *live, struct span member_id);
-/* The same, but it tries the seat behind [before] first, or the first seat if that is NULL. Members
- * mostly stand in the order of their seats, so this is quicker for a pass over all of them. */
+struct seat *seat_of(const struct live_group *live, const struct member *member);
+/* Like seat_find(), but it tries the seat behind [before] first, or the first seat if that is NULL.
+ * Members mostly stand in the order of their seats, so this is quicker for a pass over all. */
 struct seat *seat_find_behind(const struct live_group *live,
                               const struct seat *before,
                               struct span member_id);

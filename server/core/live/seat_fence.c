@@ -32,7 +32,7 @@ int16_t seat_check_instance(struct coordinator *c,
 {
     struct live_group *live = live_of(c, slot);
     const struct member *holder = group_member_by_instance(slot->facts, instance_id);
-    const struct seat *seat = holder != NULL ? seat_find(live, holder->member_id)
+    const struct seat *seat = holder != NULL ? seat_of(live, holder)
                                              : seat_find_candidate(live, instance_id);
     if (seat == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;

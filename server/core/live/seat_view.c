@@ -12,11 +12,15 @@ struct seat_view seat_view(struct seat *seat, const struct member *member)
     if (seat != NULL && seat->join != NULL) {
         view.request = seat->join->request;
     }
-    view.member_id = member != NULL ? member->member_id : seat_id(seat);
     view.instance_id = member != NULL         ? member_instance_id(member)
                        : view.request != NULL ? view.request->group_instance_id
                                               : SPAN_NULL;
     return view;
+}
+
+struct span seat_view_id(const struct seat_view *view, struct arena *arena)
+{
+    return view->member != NULL ? member_id_copy(view->member, arena) : seat_id(view->seat);
 }
 
 struct seat_view *seat_views(struct coordinator *c, const struct live_group *live, int32_t *count)
@@ -30,7 +34,7 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
         if (i + AHEAD < group->members_count) {
             memory_fetch(group->members[i + AHEAD], AHEAD_BYTES);
         }
-        seat = seat_find_behind(live, seat, group->members[i]->member_id);
+        seat = seat_find_behind(live, seat, MEMBER_ID(group->members[i]));
         views[n++] = seat_view(seat, group->members[i]);
     }
     for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
@@ -87,19 +91,19 @@ int32_t seat_view_protocols(const struct seat_view *view)
     if (view->request != NULL) {
         return view->request->protocols_count;
     }
-    return view->member != NULL ? view->member->protocols->count : 0;
+    return view->member != NULL ? member_protocols(view->member)->count : 0;
 }
 
 struct span seat_view_name(const struct seat_view *view, int32_t i)
 {
     return view->request != NULL ? view->request->protocols[i].name
-                                 : view->member->protocols->at[i].name;
+                                 : member_protocols(view->member)->at[i].name;
 }
 
 struct span seat_view_metadata(const struct seat_view *view, int32_t i)
 {
     return view->request != NULL ? view->request->protocols[i].metadata
-                                 : view->member->protocols->at[i].metadata;
+                                 : member_protocols(view->member)->at[i].metadata;
 }
 
 bool seat_view_supports(const struct seat_view *view, struct span name)

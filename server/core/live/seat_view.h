@@ -6,7 +6,6 @@
 #include "server/core/live/live.h"
 
 struct seat_view {
-    struct span member_id;
     struct span instance_id;
     const struct join_group_request *request; /* of the parked JoinGroup; NULL: none */
     const struct member *member;              /* the facts; NULL: it is no member yet */
@@ -15,6 +14,8 @@ struct seat_view {
 
 /* [seat] or [member] may be NULL. */
 struct seat_view seat_view(struct seat *seat, const struct member *member);
+/* The member id. It borrows from the seat, or is in the arena. */
+struct span seat_view_id(const struct seat_view *view, struct arena *arena);
 /* Views of all members in their order, then of the candidates in the order of their joins. They
  * live until the end of this input. */
 struct seat_view *seat_views(struct coordinator *c, const struct live_group *live, int32_t *count);

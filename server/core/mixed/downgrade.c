@@ -75,7 +75,7 @@ static int32_t end_of_chunk(const struct group *group, int32_t from)
          to < group->members_count && to - from < LIMIT_CHUNK_MEMBERS && bytes < LIMIT_CHUNK_BYTES;
          to++) {
         const struct member *member = group->members[to];
-        bytes += member->bytes + weight_of_holding(member->consumer->holding);
+        bytes += member_bytes(member) + weight_of_holding(member->consumer->holding);
     }
     return to;
 }

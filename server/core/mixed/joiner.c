@@ -183,7 +183,7 @@ static bool is_compatible(struct coordinator *c,
         if (blocker == NULL) {
             return true;
         }
-        join_request_add_blocker(c, blockers, name, blocker->member_id);
+        join_request_add_blocker(c, blockers, name, MEMBER_ID(blocker));
     }
     join_request_log_misfit(c, call,
                             "No assignor of this client is supported by all classic members: "
@@ -271,6 +271,7 @@ enum consumer_member_change joiner_compare(const struct joiner *joiner,
     bool is_same = change == MEMBER_SAME && old->consumer->is_classic &&
                    old->session_timeout_ms == record->session_timeout_ms &&
                    join_request_has_same_names(request, old) &&
-                   consumer_protocol_version(old->protocols->at[0].metadata) == joiner->version;
+                   consumer_protocol_version(member_protocols(old)->at[0].metadata) ==
+                       joiner->version;
     return change == MEMBER_SAME && !is_same ? MEMBER_OTHER : change;
 }

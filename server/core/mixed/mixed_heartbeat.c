@@ -51,7 +51,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct call
         return;
     }
     consumer_live_look(c, live);
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call);
         return;

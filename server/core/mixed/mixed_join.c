@@ -37,7 +37,7 @@ static void answer(struct coordinator *c,
         .protocol_type = SPAN_LITERAL("consumer"),
         .protocol_name = request->protocols[0].name,
         .leader = SPAN_EMPTY,
-        .member_id = member->member_id,
+        .member_id = MEMBER_ID(member),
     };
     consumer_seat_touch(c, seat, member);
     mixed_seat_came(c, seat);
@@ -53,7 +53,7 @@ static void advance(struct coordinator *c,
                     const struct joiner *joiner)
 {
     const struct group *group = live->slot->facts;
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     bool has_advanced = (call->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     bool is_settled = consumer_is_settled(group, member) && (call->done & STEP_CHANGED) == 0;
     if (has_advanced || is_settled) {
@@ -113,7 +113,7 @@ static void go_on(struct coordinator *c,
         group->consumer->assignment_epoch < call->epoch && (call->done & STEP_AWAITED) == 0;
     if (error != KAFKA_NONE) {
         refuse(c, call, error); /* the member was removed or replaced meanwhile */
-    } else if (is_overtaken(seat_find(live, member->member_id), call)) {
+    } else if (is_overtaken(seat_of(live, member), call)) {
         refuse(c, call, KAFKA_REBALANCE_IN_PROGRESS);
     } else if (is_waiting) {
         wait_for_target(c, live, call);
@@ -169,7 +169,7 @@ static void join(struct coordinator *c,
                  struct joiner *joiner)
 {
     const struct member *old = joiner->old;
-    struct seat *seat = old == NULL ? NULL : seat_find(live, old->member_id);
+    struct seat *seat = old == NULL ? NULL : seat_of(live, old);
     struct record_consumer_member record = joiner_record(joiner, live->slot->facts, call);
     bool raises = old == NULL ||
                   joiner_compare(joiner, live->slot->facts, call, &record) == MEMBER_SUBSCRIBES ||
@@ -211,12 +211,12 @@ void mixed_join(struct coordinator *c, struct group_slot *slot, struct call *cal
     }
     bool gets_id = request->member_id.len == 0 && span_is_null(request->group_instance_id) &&
                    call->api_version >= 4;
-    struct seat *seat = joiner.old == NULL ? NULL : seat_find(live, joiner.old->member_id);
+    struct seat *seat = joiner.old == NULL ? NULL : seat_of(live, joiner.old);
     if (gets_id) {
         join_refuse(c, call, KAFKA_MEMBER_ID_REQUIRED, joiner.member_id);
     } else if (seat != NULL && seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
-    } else if (seat != NULL && span_equal(joiner.old->member_id, joiner.member_id)) {
+    } else if (seat != NULL && member_has_id(joiner.old, joiner.member_id)) {
         rejoin(c, live, seat, call, &joiner);
     } else {
         join(c, live, call, &joiner);

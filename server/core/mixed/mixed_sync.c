@@ -61,7 +61,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
         refuse(c, call, error);
         return;
     }
-    struct seat *seat = seat_find(live, member->member_id);
+    struct seat *seat = seat_of(live, member);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call);
         return;
@@ -80,11 +80,12 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     struct sync_group_response *response = reply_new(call, sync_group_response_schema());
     response->protocol_type = SPAN_LITERAL("consumer");
     response->protocol_name = span_is_null(request->protocol_name)
-                                  ? arena_copy(call->arena, member->protocols->at[0].name)
+                                  ? arena_copy(call->arena, member_protocols(member)->at[0].name)
                                   : request->protocol_name;
     struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
-    *telling = (struct telling){response, consumer_owned(member),
-                                consumer_protocol_version(member->protocols->at[0].metadata)};
+    struct span metadata = member_protocols(member)->at[0].metadata;
+    *telling =
+        (struct telling){response, consumer_owned(member), consumer_protocol_version(metadata)};
     call->response = telling;
     consumer_reply_share(c, call, &telling->owned, tell);
 }

@@ -246,7 +246,7 @@ static void propose_chunk(struct coordinator *c,
     }
     struct seat *seat = NULL;
     for (int32_t i = from; progress.steps >= count && i < to; i++) {
-        seat = seat_find_behind(live, seat, group->members[i]->member_id);
+        seat = seat_find_behind(live, seat, MEMBER_ID(group->members[i]));
         seat_add_share(seat); /* the last turn has enough else to do */
     }
     struct buf records = BUF_EMPTY;

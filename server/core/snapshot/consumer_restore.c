@@ -69,7 +69,7 @@ static bool subscription_is_sound(const struct group *group,
     }
     bool has_regex = !span_is_null(row->regex);
     return (!has_regex || consumer_pattern(group, row->regex) != NULL) &&
-           (row->is_classic || facts->protocols->count == 0);
+           (row->is_classic || member_protocols(facts)->count == 0);
 }
 
 static struct held_run *read_held(struct state *state,
@@ -173,7 +173,7 @@ bool consumer_restore_member(struct state *state,
                    .starts_latest = row->starts_latest,
                    .first_version = row->first_version},
     };
-    struct member_facts whole = member_facts_of(facts);
+    struct member_facts whole = MEMBER_FACTS(facts);
     whole.consumer = &consumer;
     struct member *member = member_new(editions, group, &whole);
     consumer_add_member(editions, group, member);

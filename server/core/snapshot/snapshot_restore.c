@@ -371,6 +371,7 @@ int state_restore(struct state *state, struct span snapshot)
     struct state *fresh = state_new();
     fresh->editions.current = state->editions.current;
     bool is_whole = snapshot_read(fresh, snapshot) == SNAPSHOT_WHOLE;
+    shared_close(&fresh->editions);
     if (is_whole) {
         exchange_rows(state, fresh);
         owners_change_tell_all(state, NULL);

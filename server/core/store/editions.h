@@ -19,6 +19,7 @@ struct editions {
     void **held;      /* memory that they may still read; freed when the last one is released */
     size_t count;
     size_t cap;
+    struct shared **recent; /* shared.h */
 };
 
 void editions_close(struct editions *editions);

@@ -46,7 +46,7 @@ static void oust(const struct beat *beat, struct seat *seat, const struct member
                 effect_text(effects, member_instance_id(holder)),
                 effect_text(effects, beat->request->member_id),
                 effect_text(effects, beat->call->client_host),
-                effect_text(effects, holder->member_id),
+                effect_text(effects, MEMBER_ID(holder)),
                 effect_text(effects, member_client_host(holder)));
     seat_flag(c, seat, CAUSE_JOIN);
     gate_wait(c, beat->live, beat->call);
@@ -65,7 +65,7 @@ static void take_name(const struct beat *beat,
 {
     struct coordinator *c = beat->c;
     struct call *call = beat->call;
-    struct seat *seat = seat_find(beat->live, holder->member_id);
+    struct seat *seat = seat_of(beat->live, holder);
     if (seat->removal != CAUSE_NONE || batch_has_seat(beat->live, seat)) {
         gate_wait(c, beat->live, call);
     } else if (!consumer_is_worker(holder) && !holder->consumer->is_away) {
@@ -141,7 +141,7 @@ void beat_join_undo(struct beat *beat)
         .member = member->id,
         .epoch = batch_next_epoch(beat->live),
         .cause = CAUSE_LEAVE,
-        .member_id = member->member_id,
+        .member_id = MEMBER_ID(member),
         .instance_id = member_instance_id(member),
         .rack_id = member->consumer->rack_id,
         .client_id = member_client_id(member),

@@ -174,7 +174,7 @@ static void dismiss_if_lost(const struct beat *beat)
         lost_topic_of_worker(c->state, beat->member) != LOST_TOPIC_NONE) {
         effects_log(&c->effects, EFFECT_INFO, "topic_deleted_under_worker group=%s member=%s",
                     effect_text(&c->effects, beat->group->name),
-                    effect_text(&c->effects, beat->member->member_id));
+                    effect_text(&c->effects, MEMBER_ID(beat->member)));
         seat_flag(c, beat->seat, CAUSE_TOPICS);
     }
 }
@@ -205,7 +205,7 @@ void worker_beat_handle(struct coordinator *c, struct call *call)
     beat->group = slot->facts;
     beat->member = member;
     beat->live = live_of(c, slot);
-    beat->seat = seat_find(beat->live, member->member_id);
+    beat->seat = seat_of(beat->live, member);
     consumer_live_look(c, beat->live);
     dismiss_if_lost(beat);
     if (!live_waits_for_removal(c, slot, member, call)) {

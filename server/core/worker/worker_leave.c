@@ -85,6 +85,6 @@ void worker_leave_handle(struct coordinator *c, struct call *call)
         reply_ok(c, call);
     } else if (!is_done && !seating_holds(c, slot, call) &&
                !live_waits_for_removal(c, slot, member, call)) {
-        leave(c, seat_find(slot->live, member->member_id), member, call);
+        leave(c, seat_of(slot->live, member), member, call);
     }
 }

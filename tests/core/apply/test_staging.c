@@ -49,9 +49,9 @@ Test(staging, chunks_come_before_the_closing_record)
     close_generation(g, 1, "c");
     const struct group *group = trial_facts(&t, g);
     cr_assert_eq(group->members_count, 3);
-    cr_assert(span_equal(group->members[0]->member_id, text("a")));
-    cr_assert(span_equal(group->members[1]->member_id, text("b")));
-    cr_assert(span_equal(group->members[2]->member_id, text("c")));
+    cr_assert(span_equal(MEMBER_ID(group->members[0]), text("a")));
+    cr_assert(span_equal(MEMBER_ID(group->members[1]), text("b")));
+    cr_assert(span_equal(MEMBER_ID(group->members[2]), text("c")));
     close_generation(g, 2, "d");
     cr_assert_eq(trial_facts(&t, g)->members_count, 1, "chunks are used once");
 }

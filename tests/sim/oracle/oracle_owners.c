@@ -376,7 +376,7 @@ static void check_target(struct life *life, const struct group *group, const str
     const char *was = book_get(life->oracle->book, key);
     if (was != NULL && strcmp(was, value) != 0 && !is_same_target(life, was, value)) {
         life_fail(life, "the target of %.*s at epoch %d was \"%s\" and now is \"%s\"",
-                  (int)member->member_id.len, (const char *)member->member_id.data,
+                  (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data,
                   group->consumer->assignment_epoch, was, value);
     }
     if (was == NULL) {
@@ -412,11 +412,11 @@ static void check_named(struct life *life, const struct group *group, const stru
     }
     snprintf(key, sizeof key, "rises/member epoch/%" PRIu64 "/%" PRIu64, group->id, member->id);
     int64_t was = book_number(life->oracle->book, key, 0);
-    named_key(key, group, member->member_id);
+    named_key(key, group, MEMBER_ID(member));
     int64_t named = book_number(life->oracle->book, key, 0);
     if (member->consumer->epoch > was && was > named) {
         life_fail(life, "%.*s goes from epoch %" PRId64 " to %d, and its client has named %" PRId64,
-                  (int)member->member_id.len, (const char *)member->member_id.data, was,
+                  (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data, was,
                   member->consumer->epoch, named);
     }
 }
@@ -439,7 +439,7 @@ static void scan(struct life *life, const struct group *group)
             }
         }
         life_trace(life, "  %.*s (%" PRIu64 ") epoch %d before %d: has %d, gives up %d%s",
-                   (int)member->member_id.len, (const char *)member->member_id.data, member->id,
+                   (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data, member->id,
                    member->consumer->epoch, member->consumer->previous_epoch,
                    (int)held_runs_partitions(lists[0].at, lists[0].count),
                    (int)held_runs_partitions(lists[1].at, lists[1].count),
@@ -487,7 +487,7 @@ void owners_apply(struct life *life,
         if (member != NULL) {
             char key[KEY];
             char id[TEXT];
-            oracle_text(id, member->member_id);
+            oracle_text(id, MEMBER_ID(member));
             snprintf(key, sizeof key, "removed/%s", id);
             book_set_number(life->oracle->book, key, removed->cause);
             snprintf(key, sizeof key, "removed_ms/%s", id);
@@ -522,8 +522,8 @@ void owners_check_commit(struct life *life,
         const struct member *other = group->members[i];
         if (other != member && held_by(other, topic->id, partition) != NULL) {
             life_fail(life, "commit %" PRIu64 " of %s was accepted, but %.*s holds the partition",
-                      op->id, op->member_id, (int)other->member_id.len,
-                      (const char *)other->member_id.data);
+                      op->id, op->member_id, (int)MEMBER_ID(other).len,
+                      (const char *)MEMBER_ID(other).data);
         }
     }
 }
@@ -580,7 +580,7 @@ static const struct group *group_at(const struct machine *machine, struct span n
 static void left_key(char key[KEY], const struct group *group, const struct member *member)
 {
     char id[TEXT];
-    oracle_text(id, member->member_id);
+    oracle_text(id, MEMBER_ID(member));
     snprintf(key, KEY, "left/%" PRIu64 "/%s", group->id, id);
 }
 

@@ -1,0 +1,62 @@
+#include "server/core/store/shared.h"
+
+#include <stdlib.h>
+
+#include "server/core/store/hash.h"
+
+enum { PLACES = 2048, HASHED_BYTES = 128 };
+
+static struct shared **place_of(struct shared **table, enum shared_kind kind, uint64_t hash)
+{
+    return &table[(size_t)kind * PLACES + hash_end(hash) % PLACES];
+}
+
+uint64_t shared_hash(uint64_t hash, struct span bytes)
+{
+    bytes.len = bytes.len < HASHED_BYTES ? bytes.len : HASHED_BYTES;
+    return hash_span(hash, bytes);
+}
+
+void *shared_find(const struct editions *editions, enum shared_kind kind, uint64_t hash)
+{
+    return editions->recent == NULL ? NULL : *place_of(editions->recent, kind, hash);
+}
+
+void shared_add(struct editions *editions,
+                enum shared_kind kind,
+                uint64_t hash,
+                struct shared *shared)
+{
+    if (editions->recent == NULL) {
+        editions->recent = memory_new((size_t)SHARED_KINDS * PLACES * sizeof(struct shared *));
+    }
+    struct shared **place = place_of(editions->recent, kind, hash);
+    if (*place != NULL) {
+        (*place)->place = NULL;
+    }
+    *shared = (struct shared){.users = 1, .made = editions->current, .place = place};
+    *place = shared;
+}
+
+void shared_release(struct editions *editions, const struct shared *held)
+{
+    struct shared *shared = (struct shared *)(uintptr_t)held;
+    if (--shared->users > 0) {
+        return;
+    }
+    if (shared->place != NULL) {
+        *shared->place = NULL;
+    }
+    editions_drop(editions, shared, shared->made);
+}
+
+void shared_close(struct editions *editions)
+{
+    for (size_t i = 0; editions->recent != NULL && i < (size_t)SHARED_KINDS * PLACES; i++) {
+        if (editions->recent[i] != NULL) {
+            editions->recent[i]->place = NULL;
+        }
+    }
+    free(editions->recent);
+    editions->recent = NULL;
+}
