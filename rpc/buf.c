@@ -16,12 +16,14 @@ void buf_close(struct buf *buf)
 void buf_grow(struct buf *buf, size_t more)
 {
     ensure(more < SIZE_MAX / 2 - buf->len);
-    size_t cap = buf->cap < CAP_MIN ? CAP_MIN : buf->cap;
-    while (cap <= buf->len + more) {
+    size_t odd = buf->cap % 2; /* mapping_move_early() */
+    size_t cap = buf->cap < CAP_MIN ? CAP_MIN : buf->cap + odd;
+    while (cap - odd <= buf->len + more) {
         cap *= 2;
     }
-    buf->data = mapping_grow(buf->data, buf->cap, cap);
-    buf->cap = cap;
+    buf->data = odd ? realloc(buf->data, cap) : mapping_grow(buf->data, buf->cap, cap);
+    ensure(buf->data != NULL);
+    buf->cap = cap - odd;
 }
 
 void buf_append(struct buf *buf, const void *data, size_t len)

@@ -4,6 +4,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/limits.h"
+#include "rpc/mapping.h"
 #include "rpc/value.h"
 
 enum { COPY_BYTES = 64 << 10 }; /* copy_again() may pause after so many */
@@ -28,6 +29,13 @@ struct encoder {
 
 static void encode_fields(struct encoder *e, const struct kafka_schema *schema, const uint8_t *in);
 
+static inline void step(struct encoder *e, size_t bytes)
+{
+    if (pace_step(e->pace, bytes)) {
+        mapping_move_early(e->buf);
+    }
+}
+
 /* Writes a count or length. [n] is -1 for null. */
 static void put_length(struct encoder *e, const struct kafka_field *f, bool is_short, int64_t n)
 {
@@ -51,7 +59,7 @@ static void encode_span(struct encoder *e,
     ensure(in->len <= (kind == KIND_string ? RPC_STRING_BYTES_MAX : INT32_MAX));
     put_length(e, f, kind == KIND_string, span_is_null(*in) ? -1 : (int64_t)in->len);
     buf_append(e->buf, in->data, in->len);
-    pace_step(e->pace, in->len);
+    step(e, in->len);
 }
 
 static void note_error(struct encoder *e, const struct kafka_field *f, int16_t value)
@@ -132,7 +140,7 @@ static bool copy_again(struct encoder *e, const struct written *array)
         uint8_t *to = buf_reserve(e->buf, part);
         memcpy(to, e->buf->data + last->at + at, part);
         e->buf->len += part;
-        pace_step(e->pace, part);
+        step(e, part);
     }
     return true;
 }
@@ -152,7 +160,7 @@ __attribute__((noinline)) static void encode_numbers(struct encoder *e,
         }
         *at = 0; /* no tagged fields */
         e->buf->len += (size_t)(at - begin) + e->is_flexible;
-        pace_steps(e->pace, 1);
+        step(e, 0);
     }
 }
 
@@ -177,7 +185,7 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
             array.items = NULL;
         }
         array.element_bytes = bytes;
-        pace_steps(e->pace, 1);
+        step(e, 0);
     }
     if (array.count > 0) {
         e->last = array;
@@ -192,7 +200,7 @@ static void encode_list(struct encoder *e, const struct kafka_field *f, const ui
     for (int32_t n = encode_count(e, f, in); n > 0; n--) {
         encode_simple(e, &item_field, kind, item);
         item += value_size(kind);
-        pace_steps(e->pace, 1);
+        step(e, 0);
     }
 }
 

@@ -34,3 +34,13 @@ void *mapping_grow(void *block, size_t bytes, size_t new_bytes)
     ensure(block != NULL);
     return block;
 }
+
+void mapping_move_early(struct buf *buf)
+{
+    if (buf->len >= MAPPING_EARLY_BYTES && buf->cap < MAPPED_BYTES && buf->cap % 2 == 0 &&
+        buf->len < buf->cap) {
+        buf->data = realloc(HAS_ASAN ? buf->data : move_to_mapping(buf->data, buf->len), buf->cap);
+        ensure(buf->data != NULL);
+        buf->cap--;
+    }
+}

@@ -1,5 +1,6 @@
 #include "server/http/page.h"
 
+#include "rpc/mapping.h"
 #include "server/http/answer.h"
 #include "server/http/exchange.h"
 #include "server/http/shape.h"
@@ -55,7 +56,9 @@ void page_end_list(struct exchange *exchange)
 void page_add(struct exchange *exchange, json_t *item)
 {
     put(exchange, item);
-    pace_steps(exchange->pace, 1);
+    if (pace_steps(exchange->pace, 1)) {
+        mapping_move_early(&exchange->text);
+    }
 }
 
 void page_answer(struct exchange *exchange, bool any, uint64_t major, uint64_t minor)

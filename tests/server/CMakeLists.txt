@@ -33,6 +33,12 @@ add_executable(check_heap_sweep check_heap_sweep.c
 target_link_libraries(check_heap_sweep PRIVATE shell)
 add_test(NAME server.heap_sweep COMMAND check_heap_sweep)
 
+add_executable(check_growth check_growth.c)
+target_link_libraries(check_growth PRIVATE shell)
+if(NOT ROSTER_SANITIZE) # a sanitizer has an allocator of its own
+    add_test(NAME server.growth COMMAND check_growth)
+endif()
+
 # One live node each, by its command line, its sockets and its signals.
 foreach(name daemon hostile limits protocol service)
     add_test(NAME server.${name}
