@@ -22,7 +22,7 @@ struct outbuf {
 };
 
 enum {
-    OUTBOX_PIECE_BYTES = 256 << 10,  /* of one write */
+    OUTBOX_PIECE_BYTES = 128 << 10,  /* of one write */
     OUTBOX_WAITING_BYTES = 16384,    /* that libuv gets; its writes do not ask the turn for time */
     OUTBOX_POOL_BUFFERS = 256,       /* buffers that the pool keeps */
     OUTBOX_POOL_BUFFER_BYTES = 16384 /* larger buffers are freed */

@@ -67,7 +67,7 @@ bool turn_puts_off(struct turn *turn, struct turn_wait *wait)
         return true;
     }
     turn->now_us = turn->clocks.monotonic_us();
-    bool is_long = has_used(turn, wait->turns == 0 ? TURN_REQUESTS_US : TURN_LONG_US);
+    bool is_long = has_used(turn, wait->turns == 0 ? TURN_FRESH_US : TURN_LONG_US);
     wait->turns = is_long && wait->turns < TURN_WAITS ? wait->turns + 1 : 0;
     wait->number = turn->number;
     return wait->turns > 0;

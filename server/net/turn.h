@@ -36,6 +36,8 @@ enum {
     TURN_ACCEPTS_US = 1000,
     TURN_REQUESTS_US = 1500, /* for reads and requests */
     TURN_WRITES_US = 2500,
+    /* Work that cannot be divided may take 3 ms, so it wants a turn that has used less. */
+    TURN_FRESH_US = 750,
     /* Connections alone do not make a turn so long. */
     TURN_LONG_US = 3200,
     TURN_WAITS = 4 /* turns for which turn_puts_off() lets work wait, at most */
@@ -73,7 +75,7 @@ bool turn_has_time(struct turn *turn, enum turn_work work);
 /* Counts one piece of work, before it is done. */
 void turn_count(struct turn *turn, enum turn_work work);
 /* For work that cannot be divided, such as a tick of the coordinator: whether it is to wait for a
- * later turn. It does once if this turn has used TURN_REQUESTS_US. It does again only if that turn
+ * later turn. It does once if this turn has used TURN_FRESH_US. It does again only if that turn
  * has used TURN_LONG_US, so busy connections cannot hold it back for long. */
 bool turn_puts_off(struct turn *turn, struct turn_wait *wait);
 

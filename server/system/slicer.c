@@ -95,7 +95,9 @@ static bool advance(struct slicer *slicer, struct chore *chore)
         return false;
     }
     slicer->pauses++;
-    enum lane lane = chore->pace.steps < PACE_LONG_STEPS ? LANE_SHORT : LANE_LONG;
+    enum lane lane = chore->pace.steps < SLICER_NEW_STEPS  ? LANE_NEW
+                     : chore->pace.steps < PACE_LONG_STEPS ? LANE_SHORT
+                                                           : LANE_LONG;
     if (lane == LANE_LONG) {
         leave_party(slicer, chore);
     }

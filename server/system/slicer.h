@@ -17,7 +17,8 @@
 #include "rpc/pace.h"
 
 enum {
-    SLICER_SLICE_STEPS = 2048, /* after its first slice a chore is not new any more */
+    SLICER_SLICE_STEPS = 512,  /* a step that waits for memory takes over a microsecond */
+    SLICER_NEW_STEPS = 2048,   /* after so many a chore is not new any more */
     SLICER_TURN_US = 500,      /* after this time a turn begins no further slice */
     SLICER_SHORT_CHORES = 64,  /* while so many wait with their memory, no new one begins */
     SLICER_PARTY_CHORES = 16,  /* new or short ones of a party; its further ones queue */

@@ -90,7 +90,7 @@ Test(slicer, a_turn_takes_slices_until_its_time_is_up)
 
 Test(slicer, lanes_begin_at_so_many_steps)
 {
-    const int64_t steps[] = {SLICER_SLICE_STEPS - 1, SLICER_SLICE_STEPS, PACE_LONG_STEPS - 1,
+    const int64_t steps[] = {SLICER_NEW_STEPS - 1, SLICER_NEW_STEPS, PACE_LONG_STEPS - 1,
                              PACE_LONG_STEPS};
     for (int i = 0; i < 4; i++) {
         struct work work;
@@ -172,7 +172,7 @@ Test(slicer, of_a_burst_only_so_many_have_begun)
     static struct work works[COUNT];
     int most = 0;
     for (int i = 0; i < COUNT; i++) {
-        add(&works[i], 5 * SLICER_SLICE_STEPS);
+        add(&works[i], 5 * SLICER_NEW_STEPS);
     }
     while (ended < COUNT) {
         int begun = 0;

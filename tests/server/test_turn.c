@@ -96,7 +96,7 @@ Test(turn, work_that_cannot_be_divided_waits_out_long_turns)
 {
     struct turn_wait wait = {0};
     turn_init(&turn, clocks);
-    now_us += TURN_REQUESTS_US - 1;
+    now_us += TURN_FRESH_US - 1;
     cr_assert_not(turn_puts_off(&turn, &wait));
     now_us++;
     cr_assert(turn_puts_off(&turn, &wait));
