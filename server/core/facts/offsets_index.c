@@ -15,9 +15,15 @@ enum { CLEARED_PLACES = 64 };
 /* From this size on, an index seldom lies in the processor's cache. */
 enum { UNCACHED_PLACES = 128 << 10 };
 
-static uint32_t home_of(const struct offsets_index *index, uint64_t topic, int32_t partition)
+static uint32_t hash_of(uint64_t topic, int32_t partition)
 {
-    return (uint32_t)key_hash_pair(topic, (uint32_t)partition) & (index->cap - 1);
+    return (uint32_t)key_hash_pair(topic, (uint32_t)partition);
+}
+
+static uint32_t hash_of_row(const struct offsets *offsets, uint32_t row)
+{
+    const struct offset_row *key = offsets_at(offsets, row);
+    return hash_of(key->topic, key->partition);
 }
 
 static uint32_t behind(const struct offsets_index *index, uint32_t at)
@@ -25,29 +31,43 @@ static uint32_t behind(const struct offsets_index *index, uint32_t at)
     return (at + 1) & (index->cap - 1);
 }
 
+/* The row of a place that is not free. */
+static uint32_t row_at(const struct offsets_index *index, uint32_t at)
+{
+    return (index->places[at] & (index->cap - 1)) - 1;
+}
+
 uint32_t offsets_index_find(const struct offsets *offsets, uint64_t topic, int32_t partition)
 {
     const struct offsets_index *index = offsets->many->index;
-    uint32_t at = home_of(index, topic, partition);
-    for (; index->places[at] != 0; at = behind(index, at)) {
-        if (offsets_is_row(offsets_at(offsets, index->places[at] - 1), topic, partition)) {
-            return index->places[at] - 1;
+    uint32_t hash = hash_of(topic, partition);
+    for (uint32_t at = hash & (index->cap - 1); index->places[at] != 0; at = behind(index, at)) {
+        if ((index->places[at] ^ hash) < index->cap &&
+            offsets_is_row(offsets_at(offsets, row_at(index, at)), topic, partition)) {
+            return row_at(index, at);
         }
     }
     return offsets->count;
 }
 
 /* The place that the row has, or the free one where it belongs. */
-static uint32_t place_of(const struct offsets_index *index,
-                         const struct offsets *offsets,
-                         uint32_t row)
+static uint32_t place_of(const struct offsets_index *index, uint32_t hash, uint32_t row)
 {
-    const struct offset_row *key = offsets_at(offsets, row);
-    uint32_t at = home_of(index, key->topic, key->partition);
-    while (index->places[at] != 0 && index->places[at] != row + 1) {
+    uint32_t at = hash & (index->cap - 1);
+    while (index->places[at] != 0 && row_at(index, at) != row) {
         at = behind(index, at);
     }
     return at;
+}
+
+/* Enters [row] under this [number]. */
+static void put(struct offsets_index *index,
+                const struct offsets *offsets,
+                uint32_t row,
+                uint32_t number)
+{
+    uint32_t hash = hash_of_row(offsets, row);
+    index->places[place_of(index, hash, row)] = (hash & ~(index->cap - 1)) | (number + 1);
 }
 
 /* Clears up to [most] further places. If [index] is NULL, it makes one of [cap] places. */
@@ -75,7 +95,7 @@ static struct offsets_index *build(struct offsets_index *index,
         index = clear(index, cap, cap);
     }
     for (; most > 0 && index->count < offsets->count; most--, index->count++) {
-        index->places[place_of(index, offsets, index->count)] = index->count + 1;
+        put(index, offsets, index->count, index->count);
     }
     return index;
 }
@@ -85,8 +105,7 @@ static void expect_rows(const struct offsets_index *index, const struct offsets 
 {
     for (uint32_t row = index->count; row < index->count + BUILT_ROWS && row < offsets->count;
          row++) {
-        const struct offset_row *key = offsets_at(offsets, row);
-        __builtin_prefetch(&index->places[home_of(index, key->topic, key->partition)]);
+        __builtin_prefetch(&index->places[hash_of_row(offsets, row) & (index->cap - 1)]);
     }
 }
 
@@ -119,8 +138,7 @@ static void vacate(struct offsets_index *index, const struct offsets *offsets, u
 {
     uint32_t mask = index->cap - 1;
     for (uint32_t at = behind(index, hole); index->places[at] != 0; at = behind(index, at)) {
-        const struct offset_row *key = offsets_at(offsets, index->places[at] - 1);
-        uint32_t home = home_of(index, key->topic, key->partition);
+        uint32_t home = hash_of_row(offsets, row_at(index, at)) & mask;
         if (((at - home) & mask) >= ((at - hole) & mask)) {
             index->places[hole] = index->places[at];
             hole = at;
@@ -134,9 +152,9 @@ void offsets_index_remove(struct offsets *offsets, uint32_t row)
     uint32_t last = offsets->count - 1;
     struct offsets_index *index = offsets->many->index;
     for (; index != NULL && row < index->count; index = index->larger) {
-        vacate(index, offsets, place_of(index, offsets, row));
+        vacate(index, offsets, place_of(index, hash_of_row(offsets, row), row));
         if (row != last) {
-            index->places[place_of(index, offsets, last)] = row + 1;
+            put(index, offsets, last, row);
         }
         index->count = index->count < last ? index->count : last;
     }

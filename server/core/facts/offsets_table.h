@@ -25,7 +25,9 @@ struct offsets_index {
     uint32_t count;               /* it has the rows with lower numbers than this */
     uint32_t cap;                 /* a power of two */
     uint32_t cleared;             /* so many places are written; all, before it gets a row */
-    uint32_t places[];            /* the number of a row + 1; 0: free */
+    /* 0: free. The bits below [cap] are the number of a row + 1. Those above are of its hash, so a
+     * search seldom reads another row than the one that it wants. */
+    uint32_t places[];
 };
 
 /* What a group needs once it has had more than OFFSETS_SEARCHED_MAX rows. */

@@ -53,6 +53,29 @@ Test(offsets, keeps_rows_by_topic_and_partition)
     close_offsets(&offsets);
 }
 
+/* All rows are given the key that is searched, so a search finds any row that it reads. */
+Test(offsets, a_search_seldom_reads_other_rows)
+{
+    enum { ROWS = 3000, SEARCHES = 200 };
+    static struct offset_row *rows[ROWS];
+    struct offsets offsets = {0};
+    for (int32_t p = 0; p < ROWS; p++) {
+        put(&offsets, 1, p);
+    }
+    for (uint32_t at = 0; at < ROWS; at++) {
+        rows[at] = offsets_edit(&editions, &offsets, at);
+    }
+    int found = 0;
+    for (int32_t p = ROWS; p < ROWS + SEARCHES; p++) {
+        for (int at = 0; at < ROWS; at++) {
+            rows[at]->partition = (uint32_t)p & 0xffff;
+        }
+        found += offsets_find(&offsets, 1, p) != NULL;
+    }
+    cr_assert_leq(found, 1);
+    close_offsets(&offsets);
+}
+
 Test(offsets, is_empty_again_after_the_last_row)
 {
     struct offsets offsets = {0};
