@@ -78,6 +78,8 @@ static void add_children(struct state *state,
     state_grow_topic(state, topic, first + record->children);
     for (int32_t i = 0; i < record->children; i++) {
         lineage_add_child(topic->lineage, first + i, parents, record->shards_count);
+        state_rehash_topic(state, topic,
+                           lineage_hash(topic->id, first + i, &topic->lineage->shards[first + i]));
     }
 }
 

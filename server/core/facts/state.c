@@ -421,11 +421,10 @@ void state_grow_topic(struct state *state, struct topic *topic, int32_t partitio
 
 void state_update_topic(struct state *state, struct topic *topic)
 {
+    uint64_t head = topic_head_hash(topic);
     topic->version = state->totals.index;
     state_touch_topics(state);
-    state->rows_hash -= topic->hash;
-    topic->hash = topic_hash(topic);
-    state->rows_hash += topic->hash;
+    state_rehash_topic(state, topic, topic_head_hash(topic) - head);
 }
 
 void state_remove_node(struct state *state, uint64_t id)

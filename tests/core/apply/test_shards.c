@@ -67,6 +67,20 @@ Test(shards, of_a_plain_topic_cost_nothing)
     cr_assert_eq(lineage_latest(facts(), 3), 0);
 }
 
+/* The hash would be wrong afterwards if apply had read the false offset. */
+Test(shards, are_split_without_a_look_at_the_others)
+{
+    struct record_shards_sealed record = {topic, ENDS({1, 10}), 1, 2};
+    struct buf records = BUF_EMPTY;
+    record_append(&records, RECORD_SHARDS_SEALED, &record);
+    facts()->high_offsets[3] = 7;
+    state_apply(t.state, ++t.index, t.term, t.stamp_ms, buf_span(&records), NULL, 0);
+    facts()->high_offsets[3] = 0;
+    cr_assert_eq(facts()->partitions_count, 6);
+    cr_assert_eq(facts()->hash, topic_hash(facts()));
+    buf_close(&records);
+}
+
 Test(shards, have_parents_and_children)
 {
     uint64_t version = facts()->version;
