@@ -26,8 +26,8 @@ static void check_size(struct coordinator *c, struct group_slot *slot)
 void takeover_slice(struct coordinator *c)
 {
     int32_t groups = 0;
-    int64_t members = 0;
-    while (groups < LIMIT_SLICE_GROUPS && members < LIMIT_SLICE_MEMBERS) {
+    int64_t seats = 0;
+    while (groups < LIMIT_SLICE_GROUPS && seats < LIMIT_SLICE_SEATS) {
         struct group_slot *slot = state_next_group(c->state, &c->takeover_at);
         if (slot == NULL) {
             c->takeover_pending = false;
@@ -38,7 +38,7 @@ void takeover_slice(struct coordinator *c)
             seating_begin(c, slot);
             check_size(c, slot);
         } else if (slot->facts->members_count > 0 || slot->facts->pending_count > 0) {
-            members += slot->facts->members_count;
+            seats += TAKEOVER_GROUP_SEATS + slot->facts->members_count;
             live_mark(c, live_of(c, slot));
             check_size(c, slot);
         }

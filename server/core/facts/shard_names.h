@@ -44,15 +44,16 @@ struct shard_digits {
  * too, and does not link the core. */
 static inline bool shard_names_is_legal(struct span name)
 {
-    static const bool is_sign[256] = {['.'] = true, ['_'] = true, [':'] = true, ['@'] = true,
-                                      ['+'] = true, ['='] = true, ['~'] = true, ['-'] = true};
     if (name.len == 0 || name.len > LIMIT_SHARD_NAME_BYTES) {
         return false;
     }
-    bool is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
+    /* Without a table or a branch, so that the compiler looks at many bytes at once. */
+    uint8_t is_legal = name.len > 2 || memcmp(name.data, "..", name.len) != 0;
     for (size_t i = 0; i < name.len; i++) {
-        unsigned c = name.data[i];
-        is_legal &= ((c | 0x20) - 'a' < 26) | (c - '0' < 10) | is_sign[c];
+        uint8_t c = name.data[i];
+        is_legal &= (uint8_t)(((uint8_t)((c | 0x20) - 'a') < 26) | ((uint8_t)(c - '0') < 10) |
+                              (c == '.') | (c == '_') | (c == ':') | (c == '@') | (c == '+') |
+                              (c == '=') | (c == '~') | (c == '-'));
     }
     return is_legal;
 }

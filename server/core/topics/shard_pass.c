@@ -2,7 +2,8 @@
 
 #include "server/core/facts/lineage.h"
 
-enum { WORK_PER_TURN = 20000 };
+/* To find the next topic or group takes as long as to look at FIND_WORK shards. */
+enum { WORK_PER_TURN = 20000, FIND_WORK = 5 };
 
 /* ---- The shards ---- */
 
@@ -43,7 +44,7 @@ static void collect(struct coordinator *c, struct shard_pass *pass)
 {
     while (pass->work > 0) {
         const struct topic *topic = next_topic(c, pass);
-        pass->work--;
+        pass->work -= FIND_WORK;
         if (topic == NULL) {
             pass->at_topic = 0;
             pass->stage = PASS_ASKING;
@@ -129,6 +130,7 @@ bool shard_pass_turn(struct coordinator *c, struct shard_pass *pass)
             pass->stage = PASS_IDLE;
         } else {
             ask_group(c, pass, slot);
+            pass->work -= FIND_WORK;
         }
     }
     return pass->stage == PASS_IDLE;

@@ -8,6 +8,7 @@
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/record.h"
+#include "server/core/takeover.h"
 #include "tests/core/limits.h"
 
 enum { SESSION_MS = 10000, NAME_BYTES = 16 };
@@ -132,11 +133,15 @@ static void check_shares(void)
     ensure(turns_for_target(LIMIT_SLICE_SHARES + 1) == 2);
 }
 
-static void check_groups(int groups, int first, int second)
+/* [empty] groups stand before those with a member. */
+static void check_groups(int empty, int groups, int first, int second)
 {
     begin();
+    for (int i = 0; i < empty; i++) {
+        add_group(i);
+    }
     for (int i = 0; i < groups; i++) {
-        add_undecided(i, 1);
+        add_undecided(empty + i, 1);
     }
     lead();
     tick(0);
@@ -150,8 +155,8 @@ static void check_groups(int groups, int first, int second)
  * same turn. */
 static bool reaches_next(int members)
 {
-    static char ids[LIMIT_SLICE_MEMBERS][NAME_BYTES];
-    static struct record_member records[LIMIT_SLICE_MEMBERS];
+    static char ids[LIMIT_SLICE_SEATS][NAME_BYTES];
+    static struct record_member records[LIMIT_SLICE_SEATS];
     struct record_member_protocol protocol = {SPAN_LITERAL("range"), SPAN_LITERAL("x")};
     begin();
     for (int i = 0; i < members; i++) {
@@ -206,11 +211,13 @@ static void check_deadlines(int count, int first, int second)
 
 int main(void)
 {
+    enum { LIVE_GROUPS = LIMIT_SLICE_SEATS / (TAKEOVER_GROUP_SEATS + 1) };
     check_shares();
-    check_groups(LIMIT_SLICE_GROUPS, LIMIT_SLICE_GROUPS, 0);
-    check_groups(LIMIT_SLICE_GROUPS + 1, LIMIT_SLICE_GROUPS, 1);
-    ensure(reaches_next(LIMIT_SLICE_MEMBERS - 1));
-    ensure(!reaches_next(LIMIT_SLICE_MEMBERS));
+    check_groups(LIMIT_SLICE_GROUPS - 1, 2, 1, 1);
+    check_groups(0, LIVE_GROUPS, LIVE_GROUPS, 0);
+    check_groups(0, LIVE_GROUPS + 1, LIVE_GROUPS, 1);
+    ensure(reaches_next(LIMIT_SLICE_SEATS - TAKEOVER_GROUP_SEATS - 1));
+    ensure(!reaches_next(LIMIT_SLICE_SEATS - TAKEOVER_GROUP_SEATS));
     check_deadlines(LIMIT_DEADLINES, LIMIT_DEADLINES, 0);
     check_deadlines(LIMIT_DEADLINES + 1, LIMIT_DEADLINES, 1);
     printf("ok\n");
