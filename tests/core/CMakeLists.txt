@@ -82,6 +82,10 @@ if(NOT ROSTER_SANITIZE) # a sanitizer has an allocator of its own
     add_test(NAME core.memory COMMAND check_memory)
 endif()
 
+add_executable(check_lines call/check_lines.c)
+target_link_libraries(check_lines PRIVATE core_rig core)
+add_test(NAME core.lines COMMAND check_lines)
+
 add_executable(check_heartbeats classic/check_heartbeats.c)
 target_link_libraries(check_heartbeats PRIVATE core_rig core core_allocations)
 add_test(NAME core.classic.heartbeats COMMAND check_heartbeats)

@@ -1,5 +1,7 @@
 #include "server/core/access/acl_change.h"
 
+#include <stdio.h>
+
 #include "rpc/errors.h"
 #include "server/core/call/confirm.h"
 #include "server/core/records/feature_level.h"
@@ -42,15 +44,23 @@ struct span acl_change_text(int16_t error)
     }
 }
 
+static void describe(struct effects *effects, const void *record, char line[AUDIT_SENTENCE_BYTES])
+{
+    const struct record_acl *change = record;
+    const struct acl *acl = &ACL_OF(change);
+    snprintf(line, AUDIT_SENTENCE_BYTES,
+             "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
+             change->is_deleted ? "acl_deleted" : "acl_created",
+             acl_word(ACL_FIELD_RESOURCE, acl->resource), effect_text(effects, acl->name),
+             acl_word(ACL_FIELD_PATTERN, acl->pattern),
+             acl_word(ACL_FIELD_PERMISSION, acl->permission),
+             acl_word(ACL_FIELD_OPERATION, acl->operation), effect_text(effects, acl->principal),
+             effect_text(effects, acl->host));
+}
+
 void acl_change_add(struct audit *audit, int32_t item, const struct acl *acl, bool is_deleted)
 {
+    struct record_acl record = {.is_deleted = is_deleted, ACL_FIELDS(acl)};
     audit->is_spread = true;
-    audit_add(
-        audit, item, RECORD_ACL, &(struct record_acl){.is_deleted = is_deleted, ACL_FIELDS(acl)},
-        "%s %s=%s pattern=%s permission=%s operation=%s principal=%s from=%s",
-        is_deleted ? "acl_deleted" : "acl_created", acl_word(ACL_FIELD_RESOURCE, acl->resource),
-        effect_text(audit->effects, acl->name), acl_word(ACL_FIELD_PATTERN, acl->pattern),
-        acl_word(ACL_FIELD_PERMISSION, acl->permission),
-        acl_word(ACL_FIELD_OPERATION, acl->operation), effect_text(audit->effects, acl->principal),
-        effect_text(audit->effects, acl->host));
+    audit_add_described(audit, item, RECORD_ACL, &record, describe);
 }

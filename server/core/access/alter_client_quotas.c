@@ -51,30 +51,25 @@ static const char *read_entry(struct call *call,
     return fault;
 }
 
-static void add(struct coordinator *c,
-                struct audit *audit,
-                int32_t item,
-                const struct alter_client_quotas_request_entry *entry,
-                struct change *change)
+static void describe(struct effects *effects, const void *record, char line[AUDIT_SENTENCE_BYTES])
 {
-    char text[AUDIT_SENTENCE_BYTES] = "";
-    size_t len = 0;
-    for (int32_t i = 0; i < entry->entity_count; i++) {
-        const struct client_quota_part *part = &entry->entity[i];
-        len += (size_t)snprintf(
-            text + len, sizeof text - len, " %.*s=%s", REPLY_SPAN(part->entity_type),
-            span_is_null(part->entity_name) ? "<default>"
-                                            : effect_text(&c->effects, part->entity_name));
+    const struct record_quota *change = record;
+    int32_t count;
+    const struct client_quota_part *parts =
+        quota_entity_parts(&QUOTA_ENTITY_OF(change), &effects->arena, &count);
+    size_t len = (size_t)snprintf(line, AUDIT_SENTENCE_BYTES, "quota_changed");
+    for (int32_t i = 0; i < count; i++) {
+        struct span name = parts[i].entity_name;
+        len += (size_t)snprintf(line + len, AUDIT_SENTENCE_BYTES - len, " %.*s=%s",
+                                REPLY_SPAN(parts[i].entity_type),
+                                span_is_null(name) ? "<default>" : effect_text(effects, name));
     }
     for (int key = 0; key < QUOTA_KEYS; key++) {
         if (change->values[key] >= 0) {
-            len += (size_t)snprintf(text + len, sizeof text - len, " %s=%g", quota_entity_keys[key],
-                                    change->values[key]);
+            len += (size_t)snprintf(line + len, AUDIT_SENTENCE_BYTES - len, " %s=%g",
+                                    quota_entity_keys[key], change->values[key]);
         }
     }
-    struct record_quota record = {QUOTA_ENTITY_FIELDS(&change->entity), .values = change->values,
-                                  .values_count = QUOTA_KEYS};
-    audit_add(audit, item, RECORD_QUOTA, &record, "quota_changed%s", text);
 }
 
 _Static_assert(LIMIT_QUOTAS == 10000 && LIMIT_CHANGES == 1000, "the texts below say so");
@@ -120,7 +115,9 @@ void alter_client_quotas_handle(struct coordinator *c, struct call *call)
         } else if (state_totals(c->state)->feature_level < FEATURE_LEVEL_ACCESS) {
             refuse_item(call, response, i, KAFKA_UNSUPPORTED_VERSION);
         } else if (!request->validate_only) {
-            add(c, audit, i, &request->entries[i], &change);
+            struct record_quota record = {QUOTA_ENTITY_FIELDS(&change.entity),
+                                          .values = change.values, .values_count = QUOTA_KEYS};
+            audit_add_described(audit, i, RECORD_QUOTA, &record, describe);
         }
     }
     audit->is_spread = true;

@@ -29,9 +29,9 @@ struct audit *audit_new(struct coordinator *c, const struct call *call, void *re
     struct audit *audit = calloc(1, sizeof *audit);
     ensure(audit != NULL);
     audit->effects = &c->effects;
-    audit->call = call;
     audit->who = call->principal == NULL ? NULL : principal_hold(call->principal);
     buf_append(&audit->client_id, call->client_id.data, call->client_id.len);
+    buf_append(&audit->client_host, call->client_host.data, call->client_host.len);
     audit->response = response;
     return audit;
 }
@@ -44,8 +44,21 @@ void audit_free(struct audit *audit)
     free(audit->changes);
     principal_release(audit->who);
     buf_close(&audit->client_id);
+    buf_close(&audit->client_host);
     buf_close(&audit->records);
+    buf_close(&audit->proposed);
     free(audit);
+}
+
+static void add(struct audit *audit, int32_t item, enum record_type type, const void *record)
+{
+    if (audit->count == audit->cap) {
+        audit->cap = audit->cap == 0 ? 8 : 2 * audit->cap;
+        audit->changes = realloc(audit->changes, sizeof *audit->changes * (size_t)audit->cap);
+        ensure(audit->changes != NULL);
+    }
+    audit->changes[audit->count++] = (struct audit_change){.at = audit->records.len, .item = item};
+    record_append(&audit->records, type, record);
 }
 
 void audit_add(struct audit *audit,
@@ -58,23 +71,39 @@ void audit_add(struct audit *audit,
     char line[LINE_BYTES];
     va_list args;
     va_start(args, format);
-    int len = vsnprintf(line, sizeof line, format, args);
+    ensure(vsnprintf(line, sizeof line, format, args) >= 0);
     va_end(args);
-    ensure(len >= 0);
-    if ((size_t)len < sizeof line) {
-        snprintf(line + len, sizeof line - (size_t)len, " client=%s host=%s",
-                 effect_text(audit->effects, audit->call->client_id),
-                 effect_text(audit->effects, audit->call->client_host));
+    add(audit, item, type, record);
+    audit->changes[audit->count - 1].line = strdup(line);
+    ensure(audit->changes[audit->count - 1].line != NULL);
+}
+
+void audit_add_described(struct audit *audit,
+                         int32_t item,
+                         enum record_type type,
+                         const void *record,
+                         audit_describe *describe)
+{
+    audit->describe = describe;
+    add(audit, item, type, record);
+}
+
+static void write_line(const struct audit *audit, int32_t i, char line[LINE_BYTES])
+{
+    const struct audit_change *change = &audit->changes[i];
+    if (change->line != NULL) {
+        memcpy(line, change->line, strlen(change->line) + 1);
+    } else {
+        struct reader reader =
+            reader_of(span_of(audit->proposed.data + change->at, audit->proposed.len - change->at));
+        struct record record;
+        ensure(record_read(&reader, &audit->effects->arena, &record) == 1);
+        audit->describe(audit->effects, record.body, line);
     }
-    if (audit->count == audit->cap) {
-        audit->cap = audit->cap == 0 ? 8 : 2 * audit->cap;
-        audit->changes = realloc(audit->changes, sizeof *audit->changes * (size_t)audit->cap);
-        ensure(audit->changes != NULL);
-    }
-    char *copy = strdup(line);
-    ensure(copy != NULL);
-    audit->changes[audit->count++] = (struct audit_change){.line = copy, .item = item};
-    record_append(&audit->records, type, record);
+    size_t len = strlen(line);
+    snprintf(line + len, LINE_BYTES - len, " client=%s host=%s",
+             effect_text(audit->effects, buf_span(&audit->client_id)),
+             effect_text(audit->effects, buf_span(&audit->client_host)));
 }
 
 static enum audit_kind kind_of(struct span action)
@@ -107,7 +136,10 @@ static struct span value_of(const char *text, uint8_t value[LINE_BYTES])
 
 static void tell(const struct audit *audit, int32_t i, enum audit_outcome outcome)
 {
-    const char *line = audit->changes[i].line;
+    char line[LINE_BYTES];
+    write_line(audit, i, line);
+    effects_log(audit->effects, EFFECT_INFO, "%s%s", line,
+                outcome == AUDIT_UNKNOWN ? " outcome=unknown" : "");
     const char *key = strchr(line, ' ') + 1;
     const char *equals = strchr(key, '=');
     struct span action = span_of(line, (size_t)(key - 1 - line));
@@ -124,12 +156,6 @@ static void tell(const struct audit *audit, int32_t i, enum audit_outcome outcom
     effects_audit(audit->effects, &event);
 }
 
-static void log_done(const struct audit *audit, int32_t i)
-{
-    effects_log(audit->effects, EFFECT_INFO, "%s", audit->changes[i].line);
-    tell(audit, i, AUDIT_DONE);
-}
-
 void audit_tell(struct coordinator *c, int32_t lines)
 {
     c->told_ms = c->now_ms;
@@ -139,11 +165,11 @@ void audit_tell(struct coordinator *c, int32_t lines)
                 return;
             }
             if (audit->changes[audit->told].is_done) {
-                log_done(audit, audit->told);
+                tell(audit, audit->told, AUDIT_DONE);
             }
         }
         if (audit->waiting != NULL) {
-            reply_spread(c, audit->waiting, audit->response);
+            (audit->is_spread ? reply_spread : reply_items)(c, audit->waiting, audit->response);
         }
         c->untold = audit->next;
         audit_free(audit);
@@ -179,7 +205,6 @@ static void drop(void *data)
 {
     struct audit *audit = data;
     for (int32_t i = 0; i < audit->count && !audit->is_void; i++) {
-        effects_log(audit->effects, EFFECT_INFO, "%s outcome=unknown", audit->changes[i].line);
         tell(audit, i, AUDIT_UNKNOWN);
     }
     audit_free(audit);
@@ -195,6 +220,9 @@ void audit_propose(struct coordinator *c, struct audit *audit, struct call *call
     }
     if (call != NULL && audit->count > 0) {
         call->is_audited = true;
+    }
+    if (audit->describe != NULL) {
+        buf_append(&audit->proposed, audit->records.data, audit->records.len);
     }
     struct proposal *proposal = proposal_make(c, call, &audit->records, done);
     proposal->data = audit;
@@ -221,7 +249,7 @@ static void items_done(struct coordinator *c,
             ++*audit->counter;
         }
     }
-    if (audit->is_spread && count > 0) {
+    if (count > (audit->is_spread ? 0 : LIMIT_SLICE_LINES)) {
         spread(c, audit, call);
         return;
     }
@@ -246,7 +274,7 @@ void audit_log(const struct audit *audit, const struct verdict *verdicts, int co
     ensure(count == audit->count);
     for (int32_t i = 0; i < count; i++) {
         if (verdicts[i].error == KAFKA_NONE) {
-            log_done(audit, i);
+            tell(audit, i, AUDIT_DONE);
         }
     }
 }

@@ -24,7 +24,8 @@
 enum { AUDIT_NO_ITEM = -1 };
 
 struct audit_change {
-    char *line;
+    char *line;   /* without the client; NULL: audit.describe makes it */
+    size_t at;    /* where its record begins */
     bool is_done; /* it has taken effect */
     int32_t item; /* as given to audit_add() */
 };
@@ -33,13 +34,20 @@ struct audit_change {
  * changed since the handler looked at them. */
 typedef void audit_refuse_item(struct call *call, void *response, int32_t item, int16_t error);
 
+/* Writes the line of a change. */
+typedef void audit_describe(struct effects *effects,
+                            const void *record,
+                            char line[AUDIT_SENTENCE_BYTES]);
+
 struct audit {
     struct effects *effects;
-    const struct call *call; /* the lines name its client; only for the handler */
-    struct principal *who;   /* these two are the call's, and outlive it */
+    struct principal *who; /* these three are the call's, and outlive it */
     struct buf client_id;
+    struct buf client_host;
     void *response;     /* in the call's arena: valid as long as the call waits */
     struct buf records; /* a handler may add records without a line */
+    audit_describe *describe;
+    struct buf proposed; /* a copy of the records, for [describe] */
     struct audit_change *changes;
     int32_t count;
     int32_t cap;
@@ -67,6 +75,13 @@ void audit_add(struct audit *audit,
                const void *record,
                const char *format,
                ...) __attribute__((format(printf, 5, 6)));
+/* The same for a line that takes long to write. That is left to the turn that logs it. All changes
+ * of an audit have the same [describe]. */
+void audit_add_described(struct audit *audit,
+                         int32_t item,
+                         enum record_type type,
+                         const void *record,
+                         audit_describe *describe);
 
 /* Proposes all changes as one entry of the log; [done] finds the audit in proposal->data. [call]
  * waits for it, and gets INVALID_REQUEST if the changes are too large for one entry. Without any
@@ -77,7 +92,8 @@ void audit_propose(struct coordinator *c,
                    proposal_fn *done);
 
 /* Does the same, and then sends the response. [refuse_item] corrects it where apply refused a
- * change. Both may be NULL, if nobody waits for the changes. */
+ * change. Both may be NULL, if nobody waits for the changes. More than LIMIT_SLICE_LINES lines are
+ * logged over the next turns, and the response waits for the last. */
 void audit_propose_items(struct coordinator *c,
                          struct audit *audit,
                          struct call *call,
@@ -85,7 +101,7 @@ void audit_propose_items(struct coordinator *c,
 
 /* Logs the lines of the changes that took effect. [verdicts] has one for each change. */
 void audit_log(const struct audit *audit, const struct verdict *verdicts, int count);
-/* Logs up to [lines] of the audits that are spread, in order, and answers their calls. */
+/* Logs up to [lines] of the audits that wait for it, in order, and answers their calls. */
 void audit_tell(struct coordinator *c, int32_t lines);
 
 #endif
