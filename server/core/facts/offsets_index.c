@@ -7,7 +7,8 @@
 #include "server/core/store/key.h"
 
 /* A larger index gets so many rows with each new one. It is begun when three quarters of the places
- * are taken, and so it is complete at four fifths. */
+ * are taken, and so it is complete at four fifths. One that lies outside of the processor's cache
+ * gets half as many, and is begun earlier. */
 enum { BUILT_ROWS = 16 };
 /* Its rows land all over its places. If their memory were fresh, each of the first thousands would
  * make the kernel find a page. So each new row before that clears so many places, in order. */
@@ -101,10 +102,11 @@ static struct offsets_index *build(struct offsets_index *index,
 }
 
 /* Asks for the places of the rows that build() adds next, so that it waits for all at once. */
-static void expect_rows(const struct offsets_index *index, const struct offsets *offsets)
+static void expect_rows(const struct offsets_index *index,
+                        const struct offsets *offsets,
+                        uint32_t most)
 {
-    for (uint32_t row = index->count; row < index->count + BUILT_ROWS && row < offsets->count;
-         row++) {
+    for (uint32_t row = index->count; row < index->count + most && row < offsets->count; row++) {
         __builtin_prefetch(&index->places[hash_of_row(offsets, row) & (index->cap - 1)]);
     }
 }
@@ -115,17 +117,18 @@ void offsets_index_add(struct offsets *offsets)
     uint32_t count = offsets->count;
     struct offsets_index *index = build(many->index, 4 * OFFSETS_SEARCHED_MAX, offsets, count);
     many->index = index;
-    if (count <= index->cap / 4 * 3) {
-        if (count > OFFSETS_FIRST_ROWS &&
-            count > index->cap / 4 * 3 - 2 * index->cap / CLEARED_PLACES) {
+    bool is_uncached = index->cap >= UNCACHED_PLACES;
+    uint32_t full = index->cap / 16 * (is_uncached ? 11 : 12);
+    if (count <= full) {
+        if (count > OFFSETS_FIRST_ROWS && count > full - 2 * index->cap / CLEARED_PLACES) {
             index->larger = clear(index->larger, 2 * index->cap, CLEARED_PLACES);
         }
         return;
     }
-    if (index->larger != NULL && index->cap >= UNCACHED_PLACES) {
-        expect_rows(index->larger, offsets);
+    uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : is_uncached ? BUILT_ROWS / 2 : BUILT_ROWS;
+    if (index->larger != NULL && is_uncached) {
+        expect_rows(index->larger, offsets, most);
     }
-    uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : BUILT_ROWS;
     index->larger = build(index->larger, 2 * index->cap, offsets, most);
     if (index->larger->count == count) {
         many->index = index->larger;
