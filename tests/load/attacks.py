@@ -539,6 +539,7 @@ def _(e, measured):
             old = e.cluster.wait_leader()
             ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
             e.cluster.wait_leader(other_than=old)
+            time.sleep(2)  # one node frees the groups meanwhile, and the other takes them over
 
 
 @attack("ConsumerGroupHeartbeat", "18 members get a partition of each of 40,000 topics, and leave",
