@@ -112,6 +112,12 @@ bool dispatch_puts_tick_off(void *ctx)
     return turn_puts_off(dispatch->turn, &dispatch->tick_wait);
 }
 
+void dispatch_applied_large(void *ctx)
+{
+    struct dispatch *dispatch = ctx;
+    dispatch->turn->is_heavy = true;
+}
+
 void dispatch_admit(struct dispatch *dispatch, struct call *call)
 {
     admission_add(&dispatch->admission, call);

@@ -96,5 +96,6 @@ bool dispatch_admits(void *ctx, const struct conn *conn);
 void dispatch_reply(void *ctx, struct call *call, const void *response);
 void dispatch_make(void *ctx, struct call *call);
 bool dispatch_puts_tick_off(void *ctx);
+void dispatch_applied_large(void *ctx);
 
 #endif

@@ -328,7 +328,7 @@ bool server_open(struct server *server,
     struct conns_limits conns_limits = limits_of(config);
     driver_init(&server->driver, &server->loop, &core_limits, (uint64_t)config->node_id,
                 (struct driver_events){dispatch_reply, dispatch_make, dispatch_puts_tick_off,
-                                       &server->dispatch});
+                                       dispatch_applied_large, &server->dispatch});
     dispatch_init(&server->dispatch, &server->driver, config->cluster_id,
                   (uint64_t)config->node_id);
     conns_init(&server->conns, &server->loop, &conns_limits, &events, &server->dispatch);

@@ -26,12 +26,16 @@
 struct coordinator;
 struct state;
 
+enum { DRIVER_LARGE_BYTES = 4096 };
+
 /* Who carries out EFFECT_REPLY and EFFECT_MAKE. None of these may give the driver an input. */
 struct driver_events {
     void (*reply)(void *ctx, struct call *call, const void *response);
     void (*make)(void *ctx, struct call *call);
     /* Whether a tick is to wait for the next turn of the loop. May be NULL. */
     bool (*puts_tick_off)(void *ctx);
+    /* A proposal of DRIVER_LARGE_BYTES or more has been applied. May be NULL. */
+    void (*applied_large)(void *ctx);
     void *ctx;
 };
 

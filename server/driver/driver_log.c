@@ -45,6 +45,9 @@ static void on_apply(void *ctx, const struct raftlog_entry *entry)
     coordinator_apply(driver->coordinator, &applied, now_ms);
     need_level(state_totals(driver_state(driver))->feature_level);
     driver_end_input(driver, now_ms);
+    if (entry->data.len >= DRIVER_LARGE_BYTES && driver->events.applied_large != NULL) {
+        driver->events.applied_large(driver->events.ctx);
+    }
 }
 
 static void on_winning(void *ctx, uint64_t term)

@@ -24,6 +24,7 @@ void turn_begin(struct turn *turn)
     turn->asked_us = turn->clocks.monotonic_us();
     turn->began_us = turn->clocks.cpu_us();
     turn->used_us = 0;
+    turn->is_heavy = false;
     memset(turn->done, 0, sizeof turn->done);
     turn->number++;
 }
@@ -67,7 +68,8 @@ bool turn_puts_off(struct turn *turn, struct turn_wait *wait)
         return true;
     }
     turn->now_us = turn->clocks.monotonic_us();
-    bool is_long = has_used(turn, wait->turns == 0 ? TURN_FRESH_US : TURN_LONG_US);
+    bool needs_fresh = wait->turns == 0 || turn->is_heavy;
+    bool is_long = has_used(turn, needs_fresh ? TURN_FRESH_US : TURN_LONG_US);
     wait->turns = is_long && wait->turns < TURN_WAITS ? wait->turns + 1 : 0;
     wait->number = turn->number;
     return wait->turns > 0;

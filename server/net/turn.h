@@ -56,6 +56,7 @@ struct turn {
     int64_t now_us;
     int64_t first_us[TURN_WORKS]; /* when the first piece of each kind was counted */
     bool has_worked;              /* since [now_us] */
+    bool is_heavy;                /* whoever has applied a large proposal in this turn sets it */
     int32_t done[TURN_WORKS];
     uint32_t number;
 };
@@ -75,8 +76,9 @@ bool turn_has_time(struct turn *turn, enum turn_work work);
 /* Counts one piece of work, before it is done. */
 void turn_count(struct turn *turn, enum turn_work work);
 /* For work that cannot be divided, such as a tick of the coordinator: whether it is to wait for a
- * later turn. It does once if this turn has used TURN_FRESH_US. It does again only if that turn
- * has used TURN_LONG_US, so busy connections cannot hold it back for long. */
+ * later turn. It does once if this turn has used TURN_FRESH_US. It does again only if that turn has
+ * used as much and is heavy, or has used TURN_LONG_US. So busy connections cannot hold it back for
+ * long. */
 bool turn_puts_off(struct turn *turn, struct turn_wait *wait);
 
 #endif

@@ -102,6 +102,10 @@ Test(turn, work_that_cannot_be_divided_waits_out_long_turns)
     cr_assert(turn_puts_off(&turn, &wait));
     cr_assert(turn_puts_off(&turn, &wait), "it is still the same turn");
     turn_begin(&turn);
+    now_us += TURN_FRESH_US;
+    turn.is_heavy = true;
+    cr_assert(turn_puts_off(&turn, &wait));
+    turn_begin(&turn);
     now_us += TURN_LONG_US - 1;
     cr_assert_not(turn_puts_off(&turn, &wait));
     for (int waits = 0; waits <= TURN_WAITS; waits++) {
