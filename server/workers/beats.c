@@ -19,6 +19,9 @@
 
 /* An answer with more shards is written by a chore. */
 enum { SHORT_ANSWER_ITEMS = 8 };
+/* A beat that stores more is a large call (driver/admission.h). It may be hurried while it waits.
+ */
+enum { SHORT_BEAT_ITEMS = 500 };
 
 struct beat {
     struct call call; /* must be the first field: on_answered() */
@@ -127,10 +130,13 @@ static void send_beat(struct round *round, struct beat *beat)
     beat->round = round;
     beat->call = exchange_new_call(round->exchange, WORKER_CALL_WorkerBeat, &beat->request.call);
     beat->call.answered = on_answered;
-    if (server->stop_phase == STOP_RUNNING) {
-        driver_request(&server->driver, &beat->call);
-    } else {
+    const struct worker_beat_request *request = &beat->request.call;
+    if (server->stop_phase != STOP_RUNNING) {
         on_answered(&beat->call, &stopped);
+    } else if (request->progress_count + request->finished_count > SHORT_BEAT_ITEMS) {
+        dispatch_admit(&server->dispatch, &beat->call);
+    } else {
+        driver_request(&server->driver, &beat->call);
     }
 }
 
