@@ -124,6 +124,7 @@ add_library(core STATIC
     facts/group_shards.c
     facts/group_subscribes.c
     facts/group_version.c
+    facts/heads.c
     facts/kafka_cluster.c
     facts/lineage.c
     facts/lineage_edit.c

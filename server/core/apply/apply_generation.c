@@ -6,9 +6,6 @@
 #include "server/core/apply/chronicle.h"
 #include "server/core/facts/rehearsal.h"
 
-/* Members lie all over the heap. A loop asks for the memory of one that is so far ahead. */
-enum { AHEAD = 8, AHEAD_BYTES = 384 };
-
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
  * members of the old one. */
 static void add_members(struct state *state,
@@ -73,18 +70,13 @@ void apply_rehearse(struct state *state,
 static void admit_members(struct apply *apply, struct group *group, struct group *next)
 {
     struct state *state = apply->state;
-    for (int32_t i = 0; i < next->members_count; i++) {
-        struct member *member = next->members[i];
-        if (i + AHEAD < next->members_count) {
-            memory_fetch(next->members[i + AHEAD], AHEAD_BYTES);
-        }
-        if (member->id == 0) {
-            apply->verdict.id = state->next_id++;
-            group_number_member(next, member, apply->verdict.id);
-        }
-        if (group->pending_count > 0) {
-            group_remove_pending(&state->editions, group, MEMBER_ID(member));
-        }
+    uint64_t count = group_number_members(next, state->next_id);
+    if (count > 0) {
+        state->next_id += count;
+        apply->verdict.id = state->next_id - 1;
+    }
+    for (int32_t i = 0; i < next->members_count && group->pending_count > 0; i++) {
+        group_remove_pending(&state->editions, group, MEMBER_ID(next->members[i]));
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_edit.h"
+#include "server/core/facts/heads.h"
 #include "server/core/store/hash.h"
 
 uint64_t pending_hash(const struct pending_member *pending, uint64_t group)
@@ -85,13 +86,25 @@ void group_assign_member(struct group *group, struct member *member, struct memb
     count_member(group, member, 1);
 }
 
-void group_number_member(struct group *group, struct member *member, uint64_t id)
+uint64_t group_number_members(struct group *group, uint64_t first_id)
 {
-    count_member(group, member, -1);
-    member->id = id;
-    member_rehash(member, group->id);
-    count_member(group, member, 1);
-    group_index_add_id(group, member);
+    enum { AHEAD = 8 };
+    struct heads heads = {.group = group->id};
+    uint64_t id = first_id;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        struct member *member = group->members[i];
+        if (i + AHEAD < group->members_count) {
+            memory_fetch(group->members[i + AHEAD], 2 * sizeof *member);
+        }
+        if (member->id == 0) {
+            member->id = id++;
+            group->members_changes++;
+            group_index_add_id(group, member);
+            heads_add(&heads, member);
+        }
+    }
+    group_edit_annex(group)->parts += heads_end(&heads);
+    return id - first_id;
 }
 
 /* Moves members together. The array stays as large as it is. */

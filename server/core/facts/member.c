@@ -53,7 +53,7 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
     return hash;
 }
 
-static uint64_t hash_head(const struct member *member, uint64_t group)
+uint64_t member_hash_before_protocols(const struct member *member, uint64_t group)
 {
     const struct member_profile *profile = member->profile;
     uint64_t hash = hash_begin(2);
@@ -67,10 +67,17 @@ static uint64_t hash_head(const struct member *member, uint64_t group)
     hash = hash_word(hash, (uint64_t)(uint32_t)member->session_timeout_ms << 32 |
                                (uint32_t)member->rebalance_timeout_ms);
     hash = hash_word(hash, (uint64_t)profile->late_ms << 1 | profile->joined_without_id);
-    hash = hash_word(hash, (uint64_t)profile->protocols->count);
-    for (int32_t i = 0; i < profile->protocols->count; i++) {
-        hash = hash_span(hash, profile->protocols->at[i].name);
-        hash = hash_span(hash, profile->protocols->at[i].metadata);
+    return hash_word(hash, (uint64_t)profile->protocols->count);
+}
+
+/* heads.c computes the same. */
+static uint64_t hash_head(const struct member *member, uint64_t group)
+{
+    const struct member_protocols *protocols = member_protocols(member);
+    uint64_t hash = member_hash_before_protocols(member, group);
+    for (int32_t i = 0; i < protocols->count; i++) {
+        hash = hash_span(hash, protocols->at[i].name);
+        hash = hash_span(hash, protocols->at[i].metadata);
     }
     return hash;
 }
@@ -97,12 +104,6 @@ uint64_t member_hash(const struct member *member)
 uint64_t member_hash_anew(const struct member *member, uint64_t group)
 {
     return hash_rest(hash_head(member, group), member, member_assignment(member));
-}
-
-void member_rehash(struct member *member, uint64_t group)
-{
-    member->hashed =
-        awaits_assignment(member) ? hash_head(member, group) : member_hash_anew(member, group);
 }
 
 /* ---- Life ---- */
@@ -200,7 +201,8 @@ struct member *member_new(struct editions *editions,
     memory_put(&at, id_end);
     at = member->id_end + id_bytes;
     member->consumer = from->consumer == NULL ? NULL : put_consumer(&at, from->consumer);
-    member_rehash(member, group->id);
+    member->hashed = awaits_assignment(member) ? hash_head(member, group->id)
+                                               : member_hash_anew(member, group->id);
     return member;
 }
 

@@ -138,8 +138,8 @@ struct member *member_new(struct editions *editions,
 void member_drop(struct editions *editions, struct member *member); /* NULL is fine */
 /* Computes what member_hash() must return. */
 uint64_t member_hash_anew(const struct member *member, uint64_t group);
-/* Brings member_hash() up to date. */
-void member_rehash(struct member *member, uint64_t group);
+/* For heads.c: the first part of that. */
+uint64_t member_hash_before_protocols(const struct member *member, uint64_t group);
 
 /* The assignment that a classic member is to get, and the hash that it will have then. */
 struct member_share {
@@ -202,8 +202,9 @@ void group_replace_member(struct editions *editions,
 /* Gives an assignment to a member that has none, and takes over [share]. It changes the member in
  * place, also if a snapshot has it: that reads no assignment where the group had none. */
 void group_assign_member(struct group *group, struct member *member, struct member_share share);
-/* Gives its id to a member that was added with the id 0. */
-void group_number_member(struct group *group, struct member *member, uint64_t id);
+/* Gives ids from [first_id] on to the members that were added with the id 0. These are classic, and
+ * have no assignment. Returns how many there were. */
+uint64_t group_number_members(struct group *group, uint64_t first_id);
 /* Replaces all members by those of [from], which has no pending ids. It keeps only its annex. */
 void group_adopt_members(struct editions *editions, struct group *group, struct group *from);
 /* Removes the members with these ids. Returns how many there were. */

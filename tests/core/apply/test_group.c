@@ -23,6 +23,37 @@ TestSuite(group, .init = begin, .fini = end);
 
 #define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
+/* trial_put() checks each member's hash against one that is computed plainly. */
+Test(group, hashes_long_metadata_side_by_side)
+{
+    enum { MEMBERS = 11, PROTOCOLS = 3 };
+    static const size_t lengths[] = {0, 1023, 1024, 1025, 1031, 1032, 4000, 9001};
+    static uint8_t bytes[10000];
+    struct record_member_protocol protocols[MEMBERS][PROTOCOLS];
+    struct record_member members[MEMBERS];
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        bytes[i] = (uint8_t)(i * i / 7 + 1);
+    }
+    for (size_t i = 0; i < MEMBERS; i++) {
+        for (size_t k = 0; k < PROTOCOLS; k++) {
+            protocols[i][k] = (struct record_member_protocol){
+                span_of(&"abc"[k], 1), span_of(bytes + i, lengths[(3 * i + 5 * k) % 8])};
+        }
+        members[i] = (struct record_member){.member_id = span_of(&"mnopqrstuvw"[i], 1),
+                                            .protocols = protocols[i],
+                                            .protocols_count = (int32_t)(1 + i % PROTOCOLS)};
+    }
+    struct record_generation record = {.group = trial_group(&t, "g"),
+                                       .generation = 1,
+                                       .protocol_type = text("consumer"),
+                                       .protocol_name = text("a"),
+                                       .leader = text("m"),
+                                       .members = members,
+                                       .members_count = MEMBERS};
+    cr_assert_eq(trial_put(&t, RECORD_GENERATION, &record).error, 0);
+    cr_assert_eq(trial_facts(&t, record.group)->members_count, MEMBERS);
+}
+
 Test(group, is_made_once)
 {
     struct record_group_created record = {.name = text("g")};
