@@ -111,8 +111,11 @@ bool apply_named_commit(struct state *state,
 
 /* The group's first chunk; NULL: it has none. */
 struct staged *apply_staged_first(const struct state *state, uint64_t group);
-/* Keeps the record at hand as the group's only chunk. */
-struct staged *apply_staged_begin(struct apply *apply, uint64_t group, enum record_type type);
+/* Keeps the record at hand as a chunk, and drops those of other kinds. Returns the group's first.
+ */
+struct staged *apply_staged_add(struct apply *apply, uint64_t group, enum record_type type);
+/* The record of a chunk, which borrows from that. */
+const void *apply_staged_body(const struct staged *staged, struct arena *arena);
 /* Returns the rehearsal (facts/rehearsal.h) of all chunks of this type that are staged for a
  * generation of the group. The caller frees it. */
 struct rehearsal *apply_staged_rehearsal(struct state *state,

@@ -53,11 +53,13 @@ static struct group_slot *find_classic(struct apply *apply, uint64_t group, int3
 static void finish(struct apply *apply, struct group_slot *slot, struct rehearsal *rehearsal)
 {
     struct state *state = apply->state;
-    if (conversion_go_on(rehearsal, state, slot->facts, UINT64_MAX)) {
+    if (rehearsal->error != KAFKA_NONE) {
+        apply->verdict.error = rehearsal->error;
+    } else if (rehearsal->revoked < slot->facts->members_count) {
+        apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
+    } else {
         state_drop_staged(state, slot->facts->id);
         begin(state, state_edit_group(state, slot), &rehearsal->next);
-    } else {
-        apply->verdict.error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     rehearsal_free(&state->editions, rehearsal);
 }
@@ -68,8 +70,34 @@ void apply_consumer_begun(struct apply *apply, const void *body)
     struct state *state = apply->state;
     struct group_slot *slot = find_classic(apply, record->group, record->epoch);
     if (slot != NULL) {
-        finish(apply, slot, conversion_new(state, slot->facts, record->epoch, state->totals.index));
+        struct rehearsal *rehearsal =
+            conversion_new(state, slot->facts, record->epoch, state->totals.index);
+        conversion_take_all(rehearsal, state, slot->facts);
+        finish(apply, slot, rehearsal);
     }
+}
+
+/* What the staged chunks come to. The caller frees it. */
+static struct rehearsal *rehearsal_of(struct state *state,
+                                      const struct group *group,
+                                      const struct record_consumer_upgrade *record)
+{
+    struct staged *first = apply_staged_first(state, group->id);
+    struct rehearsal *rehearsal = first == NULL ? NULL : first->rehearsal;
+    if (first != NULL && conversion_holds(rehearsal, group, record->epoch, record->position)) {
+        first->rehearsal = NULL;
+        return rehearsal;
+    }
+    rehearsal = conversion_new(state, group, record->epoch, record->position);
+    for (const struct staged *staged = first; staged != NULL; staged = staged->next) {
+        if (staged->group == group->id && staged->type == RECORD_CONSUMER_UPGRADE) {
+            struct arena arena;
+            arena_init(&arena, SIZE_MAX);
+            conversion_take_chunk(rehearsal, state, group, apply_staged_body(staged, &arena));
+            arena_close(&arena);
+        }
+    }
+    return rehearsal;
 }
 
 void apply_consumer_upgrade(struct apply *apply, const void *body)
@@ -86,20 +114,19 @@ void apply_consumer_upgrade(struct apply *apply, const void *body)
     }
     const struct group *group = slot->facts;
     if (record->is_first) {
-        apply_staged_begin(apply, group->id, RECORD_CONSUMER_UPGRADE)->rehearsal =
-            conversion_new(state, group, record->epoch, record->position);
+        state_drop_staged(state, group->id);
     }
-    struct staged *first = apply_staged_first(state, group->id);
-    struct rehearsal *rehearsal = first == NULL ? NULL : first->rehearsal;
-    bool holds = conversion_holds(rehearsal, state, group, record->epoch, record->position);
-    if (record->steps > 0) {
-        if (holds) {
-            conversion_go_on(rehearsal, state, group, record->steps);
-        }
-    } else if (holds) {
-        first->rehearsal = NULL;
-        finish(apply, slot, rehearsal);
-    } else {
-        finish(apply, slot, conversion_new(state, group, record->epoch, record->position));
+    if (record->shares_count == 0) {
+        struct rehearsal *whole = rehearsal_of(state, group, record);
+        state_drop_staged(state, group->id);
+        finish(apply, slot, whole);
+        return;
+    }
+    struct staged *first = apply_staged_add(apply, group->id, RECORD_CONSUMER_UPGRADE);
+    if (record->is_first) {
+        first->rehearsal = conversion_new(state, group, record->epoch, record->position);
+    }
+    if (rehearsal_holds(first->rehearsal, group)) {
+        conversion_take_chunk(first->rehearsal, state, group, record);
     }
 }

@@ -152,7 +152,8 @@ void apply_consumer_downgrade(struct apply *apply, const void *body)
         return;
     }
     if (record->is_first) {
-        apply_staged_begin(apply, group->id, RECORD_CONSUMER_DOWNGRADE)->rehearsal =
+        state_drop_staged(state, group->id);
+        apply_staged_add(apply, group->id, RECORD_CONSUMER_DOWNGRADE)->rehearsal =
             begin(state, group, name);
     }
     struct staged *first = apply_staged_first(state, group->id);

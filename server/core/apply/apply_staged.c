@@ -10,8 +10,7 @@ static bool is_of(const struct staged *staged, int32_t generation, enum record_t
     return staged->generation == generation && staged->type == type;
 }
 
-/* The body borrows from the chunk. */
-static const void *body_of(const struct staged *staged, struct arena *arena)
+const void *apply_staged_body(const struct staged *staged, struct arena *arena)
 {
     struct span bytes = span_of(staged->body, staged->len);
     const void *body = record_decode(staged->type, staged->version, bytes, arena);
@@ -45,7 +44,7 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
         if (staged->group == group->id && is_of(staged, generation, type)) {
             struct arena arena; /* all chunks together may exceed the limit of the state's arena */
             arena_init(&arena, SIZE_MAX);
-            apply_rehearse(state, group, rehearsal, type, body_of(staged, &arena));
+            apply_rehearse(state, group, rehearsal, type, apply_staged_body(staged, &arena));
             arena_close(&arena);
         }
     }
@@ -72,9 +71,8 @@ static void stage(struct apply *apply, uint64_t group, int32_t generation, enum 
     state_stage(state, &facts, apply->bytes);
 }
 
-struct staged *apply_staged_begin(struct apply *apply, uint64_t group, enum record_type type)
+struct staged *apply_staged_add(struct apply *apply, uint64_t group, enum record_type type)
 {
-    state_drop_staged(apply->state, group);
     stage(apply, group, 0, type);
     return apply_staged_first(apply->state, group);
 }
@@ -148,7 +146,7 @@ void apply_part(struct apply *apply, const void *body)
     }
     for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
         if (staged->group == group && is_of(staged, 0, RECORD_PART)) {
-            const struct record_part *part = body_of(staged, &state->arena);
+            const struct record_part *part = apply_staged_body(staged, &state->arena);
             buf_append(&apply->whole, part->bytes.data, part->bytes.len);
         }
     }

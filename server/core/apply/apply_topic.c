@@ -70,7 +70,6 @@ void apply_topic_deleted(struct apply *apply, const void *body)
         return;
     }
     state_touch_topics(apply->state);
-    state_touch_names(apply->state, topic->id); /* its shards go with it */
     state_remove_topic(apply->state, (struct topic *)(uintptr_t)topic);
 }
 

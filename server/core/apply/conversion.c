@@ -1,101 +1,39 @@
 #include "server/core/apply/conversion.h"
 
-#include <stdlib.h>
-
-#include "rpc/ensure.h"
+#include "rpc/errors.h"
+#include "server/core/facts/consumer_assignment.h"
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/consumer_protocol.h"
-#include "server/core/facts/shard_names.h"
 #include "server/core/store/names.h"
 
 enum { ARENA_KEPT = 64 << 10 };
 
-static int compare_partitions(const void *a, const void *b)
+/* Returns those of the partitions that no member holds yet. */
+static struct held_runs find_free(const struct group *next, struct runs named, struct arena *arena)
 {
-    const struct held_run *left = a;
-    const struct held_run *right = b;
-    if (left->topic != right->topic) {
-        return left->topic < right->topic ? -1 : 1;
-    }
-    return left->first < right->first ? -1 : left->first > right->first;
-}
-
-static void push(struct buf *runs, struct held_run run)
-{
-    struct held_run *last =
-        runs->len == 0 ? NULL : (struct held_run *)(void *)(runs->data + runs->len) - 1;
-    if (last != NULL && last->topic == run.topic && last->first + last->count == run.first) {
-        last->count += run.count;
-    } else {
-        buf_append(runs, &run, sizeof run);
-    }
-}
-
-/* Returns those of the named partitions that exist, as sorted runs. These may overlap. */
-static struct buf find_partitions(const struct state *state,
-                                  struct rehearsal *rehearsal,
-                                  const struct consumer_protocol_topic_partition *all,
-                                  int32_t all_count)
-{
-    struct buf runs = BUF_EMPTY;
-    for (int32_t i = 0; i < all_count; i++) {
-        const struct consumer_protocol_topic_partition *named = &all[i];
-        const struct topic *topic = state_topic(state, named->topic);
-        if (topic == NULL) {
-            rehearsal->has_missed = true;
-            continue;
-        }
-        rehearsal->topics_filter |= state_topic_bit(topic->id);
-        for (int32_t p = 0; p < named->partitions_count; p++) {
-            int32_t partition = named->partitions[p];
-            if (partition >= 0 && partition < topic->partitions_count &&
-                shard_names_phase(topic, partition) == SHARD_LIVE) {
-                push(&runs, (struct held_run){.topic = topic->id, .first = partition, .count = 1});
-            } else {
-                rehearsal->has_missed = true;
-            }
-        }
-    }
-    if (runs.len > 0) {
-        qsort(runs.data, runs.len / sizeof(struct held_run), sizeof(struct held_run),
-              compare_partitions);
-    }
-    return runs;
-}
-
-/* Returns those of the named partitions that exist, and that no member holds yet. */
-static struct held_runs find_free(const struct state *state,
-                                  struct rehearsal *rehearsal,
-                                  const struct consumer_protocol_topic_partition *all,
-                                  int32_t all_count,
-                                  struct arena *arena)
-{
-    const struct consumer_group *consumer = rehearsal->next.consumer;
-    struct buf named = find_partitions(state, rehearsal, all, all_count);
-    struct buf kept = BUF_EMPTY;
+    const struct consumer_group *consumer = next->consumer;
+    struct run_set kept = run_set_new(arena, named.count);
     struct consumer_owners_place place = {0};
-    struct held_run at = {.epoch = consumer->assignment_epoch, .position = consumer->last_position};
-    for (size_t i = 0; i < named.len / sizeof at; i++) {
-        struct held_run run = ((const struct held_run *)(const void *)named.data)[i];
-        if (at.topic != run.topic || at.first < run.first) { /* else its beginning is named twice */
-            at.topic = run.topic;
-            at.first = run.first;
-        }
-        for (int32_t end = run.first + run.count; at.first < end; at.first += at.count) {
+    for (int32_t i = 0; i < named.count; i++) {
+        struct run at = named.at[i];
+        for (int32_t end = at.first + at.count; at.first < end; at.first += at.count) {
             struct consumer_owners_stretch owner =
                 consumer_owners_from(consumer->owners, at.topic, at.first, &place);
             at.count = (owner.end < end ? owner.end : end) - at.first;
             if (owner.member == 0) {
-                push(&kept, at);
+                run_set_push(&kept, arena, at);
             }
         }
     }
-    struct held_runs runs = {(const void *)arena_copy(arena, buf_span(&kept)).data,
-                             (int32_t)(kept.len / sizeof at)};
-    buf_close(&named);
-    buf_close(&kept);
-    return runs;
+    struct held_run *held = arena_alloc_raw(arena, (size_t)kept.count * sizeof *held);
+    for (int32_t i = 0; i < kept.count; i++) {
+        const struct run *run = &kept.runs[i];
+        held[i] = (struct held_run){run->topic, run->first,
+                                    run->count, consumer->assignment_epoch,
+                                    false,      consumer->last_position};
+    }
+    return (struct held_runs){held, kept.count};
 }
 
 static struct runs targets_of(const struct held_run *held, int32_t count, struct arena *arena)
@@ -112,6 +50,7 @@ static bool convert_member(struct state *state,
                            struct rehearsal *rehearsal,
                            const struct member *old,
                            struct span metadata,
+                           struct runs assigned,
                            struct arena *arena)
 {
     struct editions *editions = &state->editions;
@@ -136,8 +75,7 @@ static bool convert_member(struct state *state,
     facts.consumer = &consumer;
     struct member *member = member_new(editions, next, &facts);
     consumer_add_member(editions, next, member);
-    struct held_runs held = find_free(state, rehearsal, assignment.assigned_partitions,
-                                      assignment.assigned_partitions_count, arena);
+    struct held_runs held = find_free(next, assigned, arena);
     struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
     consumer_step_compare(&step, member, arena);
     consumer_step_member(editions, next, member, &step);
@@ -151,13 +89,10 @@ static bool convert_member(struct state *state,
 static void keep_revoked(struct state *state,
                          struct rehearsal *rehearsal,
                          const struct member *member,
-                         struct span metadata,
+                         struct runs told,
                          struct arena *arena)
 {
-    struct consumer_protocol_subscription subscription;
-    ensure(consumer_protocol_read_subscription(metadata, arena, &subscription));
-    struct held_runs left = find_free(state, rehearsal, subscription.owned_partitions,
-                                      subscription.owned_partitions_count, arena);
+    struct held_runs left = find_free(&rehearsal->next, told, arena);
     if (left.count == 0) {
         return;
     }
@@ -180,59 +115,80 @@ struct rehearsal *conversion_new(struct state *state,
                                  uint64_t position)
 {
     struct rehearsal *rehearsal = rehearsal_new(group, RECORD_CONSUMER_UPGRADE);
-    /* If this proposal has changed the topics, it may do so again under the same version. */
-    rehearsal->topics_version = state->topics_version_before;
     consumer_begin(&state->editions, &rehearsal->next, epoch);
     rehearsal->next.consumer->last_position = position;
     return rehearsal;
 }
 
-/* If all named partitions were there, new topics and partitions change nothing. Only the deletion
- * of a named topic or of its shards does, and both touch the topic's bit. */
-static bool finds_the_same(const struct rehearsal *rehearsal, const struct state *state)
-{
-    if (rehearsal->has_missed) {
-        return rehearsal->topics_version == state->totals.topics_version;
-    }
-    for (uint64_t bits = rehearsal->topics_filter; bits != 0; bits &= bits - 1) {
-        if (state->touched[__builtin_ctzll(bits)] > rehearsal->topics_version) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool conversion_holds(const struct rehearsal *rehearsal,
-                      const struct state *state,
                       const struct group *group,
                       int32_t epoch,
                       uint64_t position)
 {
     return rehearsal_holds(rehearsal, group) && rehearsal->next.consumer != NULL &&
-           finds_the_same(rehearsal, state) && rehearsal->next.generation == epoch &&
+           rehearsal->next.generation == epoch &&
            rehearsal->next.consumer->last_position == position;
 }
 
-bool conversion_go_on(struct rehearsal *rehearsal,
+static bool is_second(const struct rehearsal *rehearsal, const struct group *group)
+{
+    return rehearsal->next.members_count == group->members_count;
+}
+
+/* The member whose step comes next; NULL: no step does. */
+static const struct member *next_member(const struct rehearsal *rehearsal,
+                                        const struct group *group)
+{
+    int32_t at = is_second(rehearsal, group) ? rehearsal->revoked : rehearsal->next.members_count;
+    return rehearsal->error == KAFKA_NONE && at < group->members_count ? group->members[at] : NULL;
+}
+
+static void take_step(struct rehearsal *rehearsal,
                       struct state *state,
                       const struct group *group,
-                      uint64_t steps)
+                      struct runs runs,
+                      struct arena *arena)
 {
-    struct group *next = &rehearsal->next;
-    bool is_read = true;
+    const struct member *member = next_member(rehearsal, group);
+    if (is_second(rehearsal, group)) {
+        keep_revoked(state, rehearsal, rehearsal->next.members[rehearsal->revoked++], runs, arena);
+    } else if (!convert_member(state, rehearsal, member, group_member_metadata(group, member), runs,
+                               arena)) {
+        rehearsal->error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    }
+    arena_reset(arena, ARENA_KEPT);
+}
+
+void conversion_take_all(struct rehearsal *rehearsal,
+                         struct state *state,
+                         const struct group *group)
+{
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    for (; steps > 0 && is_read && rehearsal->revoked < group->members_count; steps--) {
-        bool is_first = next->members_count < group->members_count;
-        int32_t at = is_first ? next->members_count : rehearsal->revoked++;
-        struct span metadata = group_member_metadata(group, group->members[at]);
-        if (is_first) {
-            is_read = convert_member(state, rehearsal, group->members[at], metadata, &arena);
-        } else {
-            keep_revoked(state, rehearsal, next->members[at], metadata, &arena);
-        }
-        arena_reset(&arena, ARENA_KEPT);
+    for (const struct member *member; (member = next_member(rehearsal, group)) != NULL;) {
+        struct run_set set =
+            consumer_assignment_read(state, group, member, is_second(rehearsal, group), &arena);
+        take_step(rehearsal, state, group, (struct runs){set.runs, set.count}, &arena);
     }
     arena_close(&arena);
-    return is_read;
+}
+
+void conversion_take_chunk(struct rehearsal *rehearsal,
+                           struct state *state,
+                           const struct group *group,
+                           const struct record_consumer_upgrade *chunk)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    for (int32_t i = 0; i < chunk->shares_count && rehearsal->error == KAFKA_NONE; i++) {
+        const struct record_share *share = &chunk->shares[i];
+        const struct member *member = next_member(rehearsal, group);
+        struct runs runs = {runs_read(&arena, share->runs, share->runs_count), share->runs_count};
+        if (member == NULL || member->id != share->member || runs.at == NULL) {
+            rehearsal->error = KAFKA_REBALANCE_IN_PROGRESS;
+        } else {
+            take_step(rehearsal, state, group, runs, &arena);
+        }
+    }
+    arena_close(&arena);
 }

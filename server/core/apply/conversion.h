@@ -11,17 +11,21 @@ struct rehearsal *conversion_new(struct state *state,
                                  const struct group *group,
                                  int32_t epoch,
                                  uint64_t position);
-/* Whether there is a rehearsal, and a new one would come to the same result. */
+/* Whether there is a rehearsal, and a new one would begin in the same way. */
 bool conversion_holds(const struct rehearsal *rehearsal,
-                      const struct state *state,
                       const struct group *group,
                       int32_t epoch,
                       uint64_t position);
-/* Takes up to [steps] further steps. Each member needs one for what it is assigned. When all have
- * had that, each needs one for what it has to give up. False: a member cannot be read. */
-bool conversion_go_on(struct rehearsal *rehearsal,
-                      struct state *state,
-                      const struct group *group,
-                      uint64_t steps);
+/* Each member needs a step for what it is assigned. When all have had that, each needs one for what
+ * it has to give up. If a step fails, the rehearsal has its error. This one takes all steps, with
+ * the partitions that exist now. */
+void conversion_take_all(struct rehearsal *rehearsal,
+                         struct state *state,
+                         const struct group *group);
+/* This one takes the next steps with the shares of a record 115, and looks at no topic. */
+void conversion_take_chunk(struct rehearsal *rehearsal,
+                           struct state *state,
+                           const struct group *group,
+                           const struct record_consumer_upgrade *chunk);
 
 #endif

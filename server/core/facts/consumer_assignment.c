@@ -2,6 +2,7 @@
 
 #include "rpc/codec.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/facts/topic.h"
 
 /* Writes the partitions of the topic with which [runs] begins. Returns how many runs the topic has.
@@ -53,4 +54,44 @@ struct span consumer_assignment_write(const struct state *state,
     struct span copy = arena_copy(arena, buf_span(&bytes));
     buf_close(&bytes);
     return copy;
+}
+
+static struct run_set find_runs(const struct state *state,
+                                const struct consumer_protocol_topic_partition *all,
+                                int32_t count,
+                                struct arena *arena)
+{
+    struct run_set runs = {0}; /* in no order */
+    for (const struct consumer_protocol_topic_partition *named = all; count-- > 0; named++) {
+        const struct topic *topic = state_topic(state, named->topic);
+        for (int32_t i = 0; topic != NULL && i < named->partitions_count; i++) {
+            int32_t partition = named->partitions[i];
+            if (partition >= 0 && partition < topic->partitions_count &&
+                shard_names_phase(topic, partition) == SHARD_LIVE) {
+                run_set_push(&runs, arena, (struct run){topic->id, partition, 1});
+            }
+        }
+    }
+    return runs.count < 2 ? runs : run_set_of_any(arena, runs.runs, runs.count);
+}
+
+struct run_set consumer_assignment_read(const struct state *state,
+                                        const struct group *group,
+                                        const struct member *member,
+                                        bool is_owned,
+                                        struct arena *arena)
+{
+    struct consumer_protocol_subscription subscription;
+    struct consumer_protocol_assignment assignment;
+    if (is_owned && consumer_protocol_read_subscription(group_member_metadata(group, member), arena,
+                                                        &subscription)) {
+        return find_runs(state, subscription.owned_partitions, subscription.owned_partitions_count,
+                         arena);
+    }
+    if (!is_owned &&
+        consumer_protocol_read_assignment(member_assignment(member), arena, &assignment)) {
+        return find_runs(state, assignment.assigned_partitions,
+                         assignment.assigned_partitions_count, arena);
+    }
+    return (struct run_set){0};
 }

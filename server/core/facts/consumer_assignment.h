@@ -1,5 +1,5 @@
-/* Tells a classic member of a server-assigned group what it owns, in the bytes of an assignment of
- * the consumer protocol. */
+/* Translates between runs of partitions, and the lists of the consumer protocol that classic
+ * members use. */
 #ifndef SERVER_CORE_FACTS_CONSUMER_ASSIGNMENT_H
 #define SERVER_CORE_FACTS_CONSUMER_ASSIGNMENT_H
 
@@ -13,5 +13,13 @@ struct span consumer_assignment_write(const struct state *state,
                                       int16_t version,
                                       struct arena *arena,
                                       struct pace *pace);
+
+/* Those partitions that exist, of a classic group's member: of its assignment, or of what its
+ * subscription says that it owns ([is_owned]). Empty if that cannot be read. */
+struct run_set consumer_assignment_read(const struct state *state,
+                                        const struct group *group,
+                                        const struct member *member,
+                                        bool is_owned,
+                                        struct arena *arena);
 
 #endif

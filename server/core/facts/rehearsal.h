@@ -18,11 +18,10 @@ struct rehearsal {
     struct member_share *shares;
     int32_t shares_count;
     /* Of an upgrade (apply/conversion.h), which also has its members in [next]. */
-    int32_t revoked;        /* so many have had their second step */
-    uint64_t topics_filter; /* state_topic_bit() of each topic that they have named */
-    bool has_missed;        /* they have named a partition that is not there */
+    int32_t revoked; /* so many have had their second step */
+    int16_t error;   /* of the step that could not be taken; no further one is */
+    /* Of a downgrade, which has its members there, too. [next] has its protocol name. */
     uint64_t topics_version;
-    /* Of a downgrade, which has that version and its members, too. [next] has its protocol name. */
     uint64_t step_parts; /* the group's, when the rehearsal began */
 };
 

@@ -41,6 +41,7 @@ struct live_group {
 
     /* The gate (live/gate.h). */
     uint32_t gates;           /* proposals in flight that keep it closed */
+    bool is_upgrading;        /* they are chunks of an upgrade, which list partitions */
     bool is_shared;           /* all of these replace static members */
     struct call_list waiting; /* calls, until it opens */
     struct deadline waiting_due;

@@ -1,11 +1,13 @@
 #include <stdlib.h>
 
 #include "rpc/errors.h"
+#include "server/core/call/reply.h"
 #include "server/core/call/room.h"
 #include "server/core/consumer/applicant.h"
 #include "server/core/consumer/consumer_join.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_reply.h"
+#include "server/core/facts/consumer_assignment.h"
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/cause.h"
@@ -168,6 +170,7 @@ static void upgraded(struct coordinator *c,
                      const struct decision *decision)
 {
     const struct group *group = live->slot->facts;
+    live->is_upgrading = false;
     if (decision->error == KAFKA_NONE) {
         effects_log(&c->effects, EFFECT_INFO, "group_upgraded group=%s epoch=%d members=%d",
                     effect_text(&c->effects, group->name), group->generation, group->members_count);
@@ -175,6 +178,8 @@ static void upgraded(struct coordinator *c,
     }
     if (decision->call != NULL && decision->error == KAFKA_NONE) {
         call_decide(c, decision->call);
+    } else if (decision->call != NULL && decision->error == KAFKA_REBALANCE_IN_PROGRESS) {
+        reply_error(c, decision->call, KAFKA_COORDINATOR_NOT_AVAILABLE);
     } else if (decision->call != NULL) {
         refuse_upgrade(c, decision->call, "The group is a classic one that cannot be upgraded.");
     }
@@ -202,7 +207,7 @@ static void propose(struct coordinator *c,
 
 struct progress {
     uint64_t position;
-    int32_t steps; /* of record 115, so far */
+    int32_t steps; /* shares that the chunks have listed so far */
 };
 
 /* Where the chunk ends that begins with this member. */
@@ -224,7 +229,26 @@ static void call_off(struct coordinator *c, struct live_group *live)
     struct buf records = BUF_EMPTY;
     struct record_members_staged nothing = {.group = live->slot->facts->id};
     record_append(&records, RECORD_MEMBERS_STAGED, &nothing);
+    live->is_upgrading = false;
     gate_propose(c, live, &records, NULL, NULL);
+}
+
+static struct record_share *shares_of(struct coordinator *c,
+                                      const struct group *group,
+                                      int32_t from,
+                                      int32_t to,
+                                      bool is_owned)
+{
+    struct arena *arena = &c->effects.arena;
+    struct record_share *shares = arena_alloc_raw(arena, (size_t)(to - from) * sizeof *shares);
+    for (int32_t i = from; i < to; i++) {
+        const struct member *member = group->members[i];
+        struct run_set set = consumer_assignment_read(c->state, group, member, is_owned, arena);
+        shares[i - from] = (struct record_share){.member = member->id,
+                                                 .runs = runs_write(arena, set.runs, set.count),
+                                                 .runs_count = set.count};
+    }
+    return shares;
 }
 
 static decision_fn chunk_applied;
@@ -255,10 +279,12 @@ static void propose_chunk(struct coordinator *c,
         .epoch = epoch_of(group),
         .position = progress.position,
         .is_first = progress.steps == 0,
-        .steps = (uint64_t)(to - from),
+        .shares = shares_of(c, group, from, to, progress.steps >= count),
+        .shares_count = to - from,
     };
     record_append(&records, RECORD_CONSUMER_UPGRADE, &record);
     progress.steps += to - from;
+    live->is_upgrading = true;
     struct proposal *proposal =
         gate_propose(c, live, &records, to == from ? upgraded : chunk_applied, NULL);
     proposal->call = call;

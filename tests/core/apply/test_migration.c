@@ -183,128 +183,89 @@ static void restore_into(struct trial *other)
     buf_close(&bytes);
 }
 
-/* Lets [change] happen between the chunks of an upgrade and its end. A node that has started from a
- * snapshot meanwhile has done no work ahead, and must come to the same facts. */
-static void upgrade_in_chunks(void (*change)(void))
+/* Stages what member "a" is assigned, and then what "b" is. */
+static struct record_consumer_upgrade stage_assigned(void)
 {
     classic_group(subscription(3), subscription(1));
-    assign(assignment("red", (const int32_t[]){0, 6, -1}, "green", (const int32_t[]){0, -1},
-                      SPAN_NULL),
+    assign(assignment("red", (const int32_t[]){0, -1}, "red", NONE, SPAN_NULL),
            assignment("blue", (const int32_t[]){1, -1}, "red", NONE, SPAN_NULL));
-    struct record_consumer_upgrade record = {g, 3, t.index + 1, true, 1};
-    for (int i = 0; i < 3; i++, record.is_first = false) {
+    struct record_share shares[] = {{id_of("a"), &(struct record_run){red, 0, 1}, 1},
+                                    {id_of("b"), &(struct record_run){blue, 1, 1}, 1}};
+    struct record_consumer_upgrade record = {g, 3, t.index + 1, true, shares, 1};
+    for (int i = 0; i < 2; i++, record.is_first = false, record.shares++) {
         cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
         cr_assert_null(trial_facts(&t, g)->consumer);
     }
-    if (change != NULL) {
-        change();
-    }
+    return (struct record_consumer_upgrade){g, 3, record.position, false, NULL, 0};
+}
+
+/* Also stages what they say they own. "a" names a partition of "b", and one that is free. */
+static struct record_consumer_upgrade stage_all(void)
+{
+    struct record_consumer_upgrade end = stage_assigned();
+    struct record_share shares[] = {{id_of("a"), &(struct record_run){blue, 0, 2}, 1},
+                                    {id_of("b"), NULL, 0}};
+    struct record_consumer_upgrade record = {g, 3, end.position, false, shares, 2};
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    return end;
+}
+
+/* A node that has started from a snapshot has done no work ahead, and must come to the same facts.
+ */
+static void end_upgrade(const struct record_consumer_upgrade *end, int16_t error)
+{
     struct trial other;
     restore_into(&other);
-    record.steps = 0;
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
-    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, end).error, error);
+    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, end).error, error);
     cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
-    cr_assert_eq(consumer_held_run(trial_facts(&t, g), red, 0)->position, record.position);
+    cr_assert_null(apply_staged_first(t.state, g));
+    cr_assert_eq(trial_facts(&t, g)->consumer != NULL, error == KAFKA_NONE);
     trial_close(&other);
 }
 
-static void add_green(void)
+Test(migration, chunks_say_what_the_members_hold)
 {
-    trial_topic(&t, "green", 1);
-}
-
-static void split_red(void)
-{
-    struct record_shard_end end = {.partition = 5};
-    struct record_shards_sealed record = {red, &end, 1, 2};
-    cr_assert_eq(trial_put(&t, RECORD_SHARDS_SEALED, &record).error, 0);
-}
-
-static void remove_b(void)
-{
-    struct record_members_removed record = {
-        .group = g, .members = &(uint64_t){id_of("b")}, .members_count = 1};
-    cr_assert_eq(trial_put(&t, RECORD_MEMBERS_REMOVED, &record).error, 0);
-}
-
-Test(migration, chunks_only_do_work_ahead)
-{
-    upgrade_in_chunks(NULL);
+    struct record_consumer_upgrade end = stage_all();
+    end_upgrade(&end, KAFKA_NONE);
+    cr_assert_eq(consumer_held_run(trial_facts(&t, g), red, 0)->position, end.position);
     cr_assert_eq(consumers_owner(&t, g, blue, 1), id_of("b"));
+    cr_assert_eq(consumers_owner(&t, g, blue, 0), id_of("a"));
+    cr_assert_eq(consumer_revoking(trial_member(&t, g, "a")).count, 1);
 }
 
-Test(migration, a_new_topic_between_chunks_counts)
+/* The group gets the very members that were made ahead. */
+Test(migration, work_ahead_outlasts_a_topic_that_a_member_has)
 {
-    upgrade_in_chunks(add_green);
-    cr_assert_eq(consumer_owned(trial_member(&t, g, "a")).count, 2);
-}
-
-Test(migration, a_split_between_chunks_counts)
-{
-    upgrade_in_chunks(split_red);
-    cr_assert_eq(consumers_owner(&t, g, red, 6), id_of("a"));
-}
-
-Test(migration, a_member_that_leaves_between_chunks_is_gone)
-{
-    upgrade_in_chunks(remove_b);
-    cr_assert_eq(consumers_owner(&t, g, blue, 1), 0);
-}
-
-/* Like upgrade_in_chunks(), but all partitions that the members name are there. Returns whether the
- * work that was done ahead still counts after [change]. */
-static bool work_outlasts(void (*change)(void))
-{
-    classic_group(subscription(0), subscription(0));
-    assign(assignment("red", (const int32_t[]){0, -1}, "red", NONE, SPAN_NULL),
-           assignment("red", (const int32_t[]){1, -1}, "red", NONE, SPAN_NULL));
-    struct record_consumer_upgrade record = {g, 3, t.index + 1, true, 4};
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
-    change();
-    bool holds = conversion_holds(apply_staged_first(t.state, g)->rehearsal, t.state,
-                                  trial_facts(&t, g), record.epoch, record.position);
-    struct trial other;
-    restore_into(&other);
-    record.is_first = false;
-    record.steps = 0;
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
-    cr_assert_eq(trial_put(&other, RECORD_CONSUMER_UPGRADE, &record).error, 0);
-    cr_assert_eq(state_totals(other.state)->hash, state_totals(t.state)->hash);
-    trial_close(&other);
-    return holds;
-}
-
-static void delete_red(void)
-{
+    struct record_consumer_upgrade end = stage_all();
+    const struct consumer_group *ahead = apply_staged_first(t.state, g)->rehearsal->next.consumer;
     cr_assert_eq(trial_put(&t, RECORD_TOPIC_DELETED, &(struct record_topic_deleted){red}).error, 0);
+    trial_topic(&t, "red", 1);
+    end_upgrade(&end, KAFKA_NONE);
+    cr_assert_eq(trial_facts(&t, g)->consumer, ahead);
+    cr_assert_eq(consumers_owner(&t, g, red, 0), id_of("a"), "as if it was deleted afterwards");
 }
 
-static void change_others(void)
+Test(migration, an_upgrade_needs_all_chunks)
 {
-    add_green();
-    split_red();
-    cr_assert_eq(trial_put(&t, RECORD_TOPIC_DELETED, &(struct record_topic_deleted){blue}).error,
-                 0);
+    struct record_consumer_upgrade end = stage_assigned();
+    end_upgrade(&end, KAFKA_REBALANCE_IN_PROGRESS);
 }
 
-Test(migration, work_ahead_outlasts_changes_of_what_no_member_has)
+Test(migration, chunks_of_other_members_upgrade_nothing)
 {
-    cr_assert(work_outlasts(change_others));
-}
-
-Test(migration, work_ahead_ends_with_a_topic_that_a_member_has)
-{
-    cr_assert_not(work_outlasts(delete_red));
+    struct record_consumer_upgrade end = stage_all();
+    struct record_members_removed record = {
+        .group = g, .members = &(uint64_t){id_of("a")}, .members_count = 1};
+    cr_assert_eq(trial_put(&t, RECORD_MEMBERS_REMOVED, &record).error, 0);
+    end_upgrade(&end, KAFKA_REBALANCE_IN_PROGRESS);
 }
 
 Test(migration, an_upgrade_has_no_ownership_epoch_of_the_future)
 {
-    usual_group();
-    struct record_consumer_upgrade record = {g, 3, t.index + 2, true, 0};
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, KAFKA_INVALID_REQUEST);
-    record.steps = 3; /* the state is freed with work that was done ahead */
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &record).error, 0);
+    struct record_consumer_upgrade end = stage_all(); /* the state is freed with the work ahead */
+    end.position = t.index + 2;
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_UPGRADE, &end).error, KAFKA_INVALID_REQUEST);
 }
 
 Test(migration, of_two_that_have_a_partition_the_first_has_it)
@@ -545,6 +506,11 @@ Test(migration, a_step_between_chunks_of_a_downgrade_counts)
 Test(migration, a_new_member_calls_a_downgrade_off)
 {
     cr_assert_eq(downgrade_in_chunks(c_joins, "range"), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+static void add_green(void)
+{
+    trial_topic(&t, "green", 1);
 }
 
 Test(migration, a_new_topic_calls_a_downgrade_off)
