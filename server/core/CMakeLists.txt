@@ -101,6 +101,7 @@ add_library(core STATIC
     consumer/patterns.c
     consumer/reconcile.c
     consumer/screen.c
+    consumer/step_record.c
     consumer/study.c
     consumer/target.c
     consumer/topic_changes.c
@@ -108,6 +109,7 @@ add_library(core STATIC
     facts/acl.c
     facts/acl_host.c
     facts/acls.c
+    facts/amendments.c
     facts/combinations.c
     facts/consumer_assignment.c
     facts/consumer_check.c
@@ -125,6 +127,7 @@ add_library(core STATIC
     facts/group_subscribes.c
     facts/group_version.c
     facts/heads.c
+    facts/holding.c
     facts/kafka_cluster.c
     facts/lineage.c
     facts/lineage_edit.c

@@ -103,12 +103,14 @@ enum {
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10,  /* of a chunk of a larger decision */
     LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
-    LIMIT_UPGRADE_BYTES = 64 << 10, /* of the members in a chunk of an upgrade */
+    LIMIT_UPGRADE_BYTES = 32 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
-    LIMIT_STEP_RUNS = 5000,         /* that a member gains in one step (consumer/reconcile.h) */
+    LIMIT_STEP_RUNS = 5000,         /* that one step gains or revokes (consumer/reconcile.h) */
+    LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
+    LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
-    LIMIT_REMOVED_MEMBERS = 1500,   /* that one record removes; each takes the leader 2 µs */
+    LIMIT_REMOVED_MEMBERS = 500,    /* that one record removes; each takes the leader 2 µs */
     LIMIT_UPGRADE_RUNS = 5000,      /* or topics, of a member of a classic group that is upgraded */
     LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
     LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
@@ -126,6 +128,8 @@ enum {
     LIMIT_SLICE_LOOKS = 20000,   /* members and shards, to compare groups with the topics */
     LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, to find out who may have them */
     LIMIT_SLICE_CATALOG = 5000,  /* topics, to copy their names for regular expressions */
+    LIMIT_SLICE_OWNERS = 8000,   /* runs, by the sweep of a table of owners, ... */
+    LIMIT_SWEEP_MS = 1,          /* ... which waits so long between two slices */
     LIMIT_EXPIRE_ROWS = 1000,    /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass (topics/shard_pass.h) */
 

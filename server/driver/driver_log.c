@@ -171,7 +171,8 @@ static bool is_costly(struct span records)
 {
     int type = records.len == 0 ? 0 : records.data[0];
     return type == RECORD_GROUP_CREATED || type == RECORD_CONSUMER_MEMBER ||
-           type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_CURRENT;
+           type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_CURRENT ||
+           type == RECORD_CONSUMER_STEP;
 }
 
 bool driver_log_open(struct driver *driver,

@@ -29,8 +29,8 @@ target_link_options(core_allocations INTERFACE
 
 core_test(store test_deadline.c test_ids.c test_table.c)
 core_test(records test_record.c)
-core_test(facts test_acls.c test_flooding.c test_member.c test_offsets.c test_run_set.c test_runs.c
-    test_state_hash.c)
+core_test(facts test_acls.c test_flooding.c test_member.c test_offsets.c test_owners.c
+    test_run_set.c test_runs.c test_state_hash.c)
 core_test(apply
     test_commits.c
     test_consumer_current.c
@@ -105,6 +105,9 @@ add_test(NAME core.consumer.slices COMMAND check_slices)
 add_executable(check_giants consumer/check_giants.c)
 target_link_libraries(check_giants PRIVATE core)
 add_test(NAME core.consumer.giants COMMAND check_giants)
+add_executable(check_scattered consumer/check_scattered.c)
+target_link_libraries(check_scattered PRIVATE core)
+add_test(NAME core.consumer.scattered COMMAND check_scattered)
 
 add_executable(check_patterns consumer/check_patterns.c)
 target_link_libraries(check_patterns PRIVATE core)
@@ -116,8 +119,8 @@ add_executable(measure_groups consumer/measure_groups.c)
 target_link_libraries(measure_groups PRIVATE core core_allocations)
 add_test(NAME core.consumer.beats COMMAND measure_groups 300 3 200)
 # All members expire at once: as many as one record removes, and one more.
-add_test(NAME core.consumer.removed COMMAND measure_groups 1500 1 1)
-add_test(NAME core.consumer.removed_next COMMAND measure_groups 1501 1 1)
+add_test(NAME core.consumer.removed COMMAND measure_groups 500 1 1)
+add_test(NAME core.consumer.removed_next COMMAND measure_groups 501 1 1)
 # Behaviour 52: a group settles within ten heartbeats of a second each.
 add_test(NAME core.consumer.settles COMMAND measure_groups 450 1 3000 9)
 

@@ -388,6 +388,64 @@ attack("ConsumerGroupHeartbeat", "the first one among 9,000 classic members, whi
        is_long=True)(functools.partial(upgrade_of_many, new_topics))
 
 
+@attack("ConsumerGroupHeartbeat", "the first one among 9,000 classic members, whose topics go",
+        is_long=True)
+def _(e, measured):
+    def delete():
+        with e.connect() as client:
+            for name in names:
+                client.send(groups.DELETE_TOPICS, 1, array([string(name)]) + int32(0))
+                skim(client)
+
+    group, names = e.new_name(), [e.new_name() for _ in range(300)]
+    e.add_topics(names, 30)
+    joined = e.gather(group, 9000, groups.subscription(e.topics[:10]))
+    with e.connect() as client:
+        shares = {member: groups.assignment([(names[i % 300], i // 300)])
+                  for i, member in enumerate(joined.members)}
+        if client.sync(group, joined.generation, joined.member, shares, "i0")[0] != 0:
+            raise RuntimeError("the group takes no assignment")
+    with measured(), concurrent.futures.ThreadPoolExecutor(1) as pool:
+        deleting = pool.submit(delete)
+        members = e.subscribe(group, [{"names": e.topics[:10]}])
+        deleting.result()
+    e.dismiss(group, members)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+    if not members:
+        raise RuntimeError("the group has not taken the member")
+
+
+@attack("ConsumerGroupHeartbeat", "one member gathers 180,000 scattered runs, and leaves",
+        is_long=True)
+def _(e, measured):
+    """Classic members hold every second partition, and leave one after the other. So the new member
+    gets neighbours under different ownership epochs."""
+    def go_to(partitions, answer):
+        deadline = time.monotonic() + PATIENCE_S
+        while len(answer.assigned or ()) < partitions:
+            if answer.error != 0 or time.monotonic() > deadline:
+                raise RuntimeError(f"the member gets no share: error {answer.error}")
+            answer = client.beat(group, "m", answer.epoch)
+        return answer
+
+    group, every_second = e.new_name(), [(t, p) for t in e.wide[:2] for p in range(0, 90_000, 2)]
+    joined = e.gather(group, 18, groups.subscription([]))
+    shares = {member: groups.assignment(every_second[5000 * i:5000 * (i + 1)])
+              for i, member in enumerate(joined.members)}
+    port = e.cluster.ports[e.cluster.wait_leader()]
+    with e.connect() as classic, consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+        classic.sync(group, joined.generation, joined.member, shares, "i0")
+        with measured():
+            answer = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.wide[:2])
+            for i, member in enumerate(joined.members):
+                answer = go_to(10_000 * i + 4000, answer)
+                classic.leave(group, [(member, None)])
+            go_to(2 * e.width, answer)
+            client.beat(group, "m", consumers.LEAVE)
+            time.sleep(0.2)  # for the sweep
+
+
 def upgrade_of_one(make_partitions, is_taken, e, measured):
     group, partitions = e.new_name(), make_partitions(e)
     joined = e.gather(group, 1, groups.subscription(sorted({topic for topic, _ in partitions})))

@@ -3,11 +3,6 @@
 #include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_edit.h"
 
-static bool is_before(const struct held_run *a, const struct held_run *b)
-{
-    return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
-}
-
 static struct held_runs merge(struct arena *arena, struct held_runs a, struct held_runs b)
 {
     if (b.count == 0) {
@@ -15,8 +10,9 @@ static struct held_runs merge(struct arena *arena, struct held_runs a, struct he
     }
     struct held_run *all = arena_alloc_raw(arena, (size_t)(a.count + b.count) * sizeof *all);
     for (int32_t i = 0, k = 0, n = 0; n < a.count + b.count; n++) {
-        all[n] =
-            k == b.count || (i < a.count && is_before(&a.at[i], &b.at[k])) ? a.at[i++] : b.at[k++];
+        all[n] = k == b.count || (i < a.count && held_run_is_before(&a.at[i], &b.at[k]))
+                     ? a.at[i++]
+                     : b.at[k++];
     }
     return (struct held_runs){all, a.count + b.count};
 }

@@ -22,8 +22,8 @@ enum role { ROLE_FOLLOWING, ROLE_SETTLING, ROLE_LEADING };
 struct live_groups {
     struct live_group *first;
     struct live_group *unfinished; /* those whose members still get their seats (live/seating.h) */
-    bool is_void;            /* all groups and rests are of an earlier leadership (the same) */
-    struct seat *seats_left; /* of those that are freed already */
+    bool is_void;             /* all groups and rests are of an earlier leadership (the same) */
+    struct seat *seats_left;  /* of those that are freed already */
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
     int64_t looked;      /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
@@ -65,9 +65,10 @@ struct coordinator {
     struct call_list spreading; /* Their answers are ready: reply_spread(). */
     struct call *lodgers;       /* These have waited in live groups: struct lodging. */
     struct call **lodgers_last;
-    struct audit *untold;       /* Their lines are still to be logged: audit_tell(). */
-    int64_t told_ms;            /* when some were last */
-    struct call_list orphans;   /* Their group was deleted. They are decided again after apply. */
+    struct audit *untold;     /* Their lines are still to be logged: audit_tell(). */
+    int64_t told_ms;          /* when some were last */
+    int64_t swept_ms;         /* when state_sweep_owners() ran last */
+    struct call_list orphans; /* Their group was deleted. They are decided again after apply. */
     const struct call *unconfirmed; /* the call that is being decided, if some of its answers need a
                                      * proof first (call/confirm.h); NULL: none do */
 

@@ -8,6 +8,7 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/consumer/step_record.h"
 #include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/shard_names.h"
@@ -47,6 +48,10 @@ static struct view view_of(const struct coordinator *c,
 static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
 {
     struct view *view = ctx;
+    if (view->owners_place.met >= LIMIT_STEP_OWNERS) {
+        *end = INT32_MAX;
+        return false;
+    }
     struct consumer_owners_stretch owner =
         consumer_owners_from(view->group->consumer->owners, id, partition, &view->owners_place);
     if (owner.member != 0 ? owner.member != view->member->id : id > view->lost_topic) {
@@ -87,22 +92,15 @@ static int32_t subscribed(struct view *view, uint64_t id)
     return is_named ? topic.partitions_count : -1;
 }
 
-static struct run_set wanted_of(struct view *view, struct arena *arena)
+/* The run at [at] of the target, as far as it counts. [*end] stays from one run to the next. */
+static inline struct run wanted_at(struct view *view, struct runs target, int32_t at, int32_t *end)
 {
-    struct runs target = consumer_target_of(view->group, view->member);
-    struct run_set set = run_set_new(arena, target.count);
-    int32_t end = 0;
-    for (int32_t i = 0; i < target.count; i++) {
-        struct run run = target.at[i];
-        if (i == 0 || target.at[i - 1].topic != run.topic) {
-            end = subscribed(view, run.topic);
-        }
-        if (run.first + run.count > end) {
-            run.count = end - run.first;
-        }
-        run_set_push(&set, arena, run);
+    struct run run = target.at[at];
+    if (at == 0 || target.at[at - 1].topic != run.topic) {
+        *end = subscribed(view, run.topic);
     }
-    return set;
+    run.count = run.first + run.count > *end ? *end - run.first : run.count;
+    return run;
 }
 
 struct run_set consumer_advance_wanted(const struct coordinator *c,
@@ -111,21 +109,93 @@ struct run_set consumer_advance_wanted(const struct coordinator *c,
                                        struct arena *arena)
 {
     struct view view = view_of(c, group, member);
-    return wanted_of(&view, arena);
+    struct runs target = consumer_target_of(group, member);
+    struct run_set set = run_set_new(arena, target.count);
+    for (int32_t i = 0, end = 0; i < target.count; i++) {
+        run_set_push(&set, arena, wanted_at(&view, target, i, &end));
+    }
+    return set;
 }
 
-static struct run_set forgotten_of(struct view *view, struct arena *arena)
+/* A walk through what the member owns. */
+struct walk {
+    struct held_runs rest;
+    int32_t passed; /* partitions of its first run */
+};
+
+static inline struct run walk_peek(const struct walk *walk)
 {
-    struct held_runs owned = consumer_owned(view->member);
-    struct run_set set = run_set_new(arena, owned.count);
+    const struct held_run *run = walk->rest.at;
+    return walk->rest.count == 0
+               ? (struct run){UINT64_MAX, 0, 0}
+               : (struct run){run->topic, run->first + walk->passed, run->count - walk->passed};
+}
+
+static inline void walk_on(struct walk *walk, int32_t partitions)
+{
+    walk->passed += partitions;
+    if (walk->passed == walk->rest.at->count) {
+        *walk = (struct walk){{walk->rest.at + 1, walk->rest.count - 1}, 0};
+    }
+}
+
+static inline int32_t least(int32_t a, int32_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Finds the surplus and what is lacking. A large member mostly has its target, so this is the only
+ * pass over all of its runs, and copies none that it keeps. */
+static void compare(struct view *view, struct reconcile_input *input, struct arena *arena)
+{
+    struct runs target = consumer_target_of(view->group, view->member);
+    struct walk walk = {consumer_owned(view->member), 0};
+    input->surplus = run_set_new(arena, walk.rest.count);
+    input->lacking = run_set_new(arena, least(target.count, LIMIT_STEP_RUNS + 1));
+    for (int32_t i = 0, end = 0;
+         i < target.count && (walk.rest.count > 0 || input->lacking.count <= LIMIT_STEP_RUNS);
+         i++) {
+        for (struct run wanted = wanted_at(view, target, i, &end); wanted.count > 0;) {
+            struct run owned = walk_peek(&walk);
+            int32_t gap = owned.topic == wanted.topic  ? owned.first - wanted.first
+                          : owned.topic < wanted.topic ? -INT32_MAX
+                                                       : INT32_MAX;
+            if (gap < 0) {
+                owned.count = least(owned.count, -gap);
+                run_set_push(&input->surplus, arena, owned);
+                walk_on(&walk, owned.count);
+                continue;
+            }
+            int32_t count = least(wanted.count, gap == 0 ? owned.count : gap);
+            if (gap == 0) {
+                walk_on(&walk, count);
+            } else if (input->lacking.count <= LIMIT_STEP_RUNS) {
+                run_set_push(&input->lacking, arena,
+                             (struct run){wanted.topic, wanted.first, count});
+            }
+            wanted.first += count;
+            wanted.count -= count;
+        }
+    }
+    for (struct run owned; (owned = walk_peek(&walk)).count > 0; walk_on(&walk, owned.count)) {
+        run_set_push(&input->surplus, arena, owned);
+    }
+}
+
+/* One step needs no more than LIMIT_STEP_RUNS of them. */
+static struct run_set forgotten_of(struct view *view,
+                                   const struct run_set *surplus,
+                                   struct arena *arena)
+{
+    struct run_set set = {0};
     bool is_subscribed = false;
-    for (int32_t i = 0; i < owned.count; i++) {
-        const struct held_run *run = &owned.at[i];
-        if (i == 0 || owned.at[i - 1].topic != run->topic) {
+    for (int32_t i = 0; i < surplus->count && set.count < LIMIT_STEP_RUNS; i++) {
+        const struct run *run = &surplus->runs[i];
+        if (i == 0 || run[-1].topic != run->topic) {
             is_subscribed = subscribed(view, run->topic) >= 0;
         }
         if (!is_subscribed) {
-            run_set_push(&set, arena, (struct run){run->topic, run->first, run->count});
+            run_set_push(&set, arena, *run);
         }
     }
     return set;
@@ -181,9 +251,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
     struct reconcile_input input = {
         .epoch = member->consumer->epoch,
         .state = member->consumer->state,
-        .owned = set_of(consumer_owned(member), arena),
         .revoking = set_of(consumer_revoking(member), arena),
-        .target = wanted_of(&view, arena),
         .target_epoch = group->consumer->assignment_epoch,
         .is_reported = report->is_given,
         .reported = report->partitions,
@@ -191,44 +259,15 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .is_free = is_free,
         .ctx = &view,
     };
+    compare(&view, &input, arena);
     if (input.revoking.count > 0) { /* otherwise its target says all */
-        input.forgotten = forgotten_of(&view, arena);
+        input.forgotten = forgotten_of(&view, &input.surplus, arena);
     }
-    if (seat != NULL) {
+    if (seat != NULL && input.surplus.count + input.revoking.count > 0) {
         input.unacknowledged = consumer_report_unacknowledged(c->state, seat, member, arena);
         input.is_let_go = input.is_let_go || has_heard(seat, member, &input);
     }
     return reconcile(&input, arena);
-}
-
-/* ---- Its record ---- */
-
-struct record_consumer_current consumer_advance_record(const struct group *group,
-                                                       const struct member *member,
-                                                       const struct reconcile_outcome *outcome,
-                                                       struct arena *arena)
-{
-    bool is_same_epoch = outcome->epoch == member->consumer->epoch;
-    return (struct record_consumer_current){
-        .group = group->id,
-        .member = member->id,
-        .epoch = outcome->epoch,
-        .previous_epoch =
-            is_same_epoch ? member->consumer->previous_epoch : member->consumer->epoch,
-        .state = (int8_t)outcome->state,
-        .owned = runs_write(arena, outcome->owned.runs, outcome->owned.count),
-        .owned_count = outcome->owned.count,
-        .revoking = runs_write(arena, outcome->revoking.runs, outcome->revoking.count),
-        .revoking_count = outcome->revoking.count,
-    };
-}
-
-static bool owns_other(const struct member *member, const struct reconcile_outcome *outcome)
-{
-    struct held_runs owned = consumer_owned(member);
-    return outcome->gained.count > 0 ||
-           held_runs_partitions(owned.at, owned.count) !=
-               runs_partitions(outcome->owned.runs, outcome->owned.count);
 }
 
 /* ---- The answer ---- */
@@ -293,7 +332,8 @@ void consumer_advance(struct coordinator *c,
         answer(c, seat, member, call);
         return;
     }
-    bool goes_on = outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch;
+    bool goes_on = outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch ||
+                   outcome.is_next_portion;
     if (goes_on && member->consumer->state == CONSUMER_UNREVOKED) {
         /* The client is in time, however long the record of that takes. */
         consumer_seat_expect(c, seat,
@@ -303,10 +343,9 @@ void consumer_advance(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    struct record_consumer_current record =
-        consumer_advance_record(group, member, &outcome, call->arena);
-    if (batch_add(c, live, call, seat, RECORD_CONSUMER_CURRENT, &record)) {
+    if (step_record_add(c, live, call, seat, member, &outcome, false)) {
         seat->share->doubted_epoch = outcome.has_doubts ? outcome.epoch : 0;
-        call->done |= STEP_ADVANCED | (owns_other(member, &outcome) ? STEP_ASSIGNED : 0);
+        call->done |=
+            STEP_ADVANCED | (outcome.gained.count + outcome.lost.count > 0 ? STEP_ASSIGNED : 0);
     }
 }

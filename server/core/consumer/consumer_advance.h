@@ -26,10 +26,5 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
                                                const struct member *member,
                                                struct arena *arena,
                                                const struct consumer_report *report);
-/* The record of that step. */
-struct record_consumer_current consumer_advance_record(const struct group *group,
-                                                       const struct member *member,
-                                                       const struct reconcile_outcome *outcome,
-                                                       struct arena *arena);
 
 #endif

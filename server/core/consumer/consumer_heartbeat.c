@@ -12,6 +12,7 @@
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/dismissal.h"
+#include "server/core/consumer/step_record.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/gate.h"
@@ -127,29 +128,12 @@ static void go_away(struct coordinator *c,
                     const struct member *member,
                     struct call *call)
 {
-    struct held_runs owned = consumer_owned(member);
     if (!batch_is_open(live) || batch_has_seat(live, seat)) {
         gate_wait(c, live, call);
         return;
     }
-    struct record_consumer_current record = {
-        .group = live->slot->facts->id,
-        .member = member->id,
-        .epoch = member->consumer->epoch,
-        .previous_epoch = member->consumer->previous_epoch,
-        .state = CONSUMER_STABLE,
-        .is_away = true,
-        .owned = arena_alloc(call->arena, (size_t)owned.count * sizeof *record.owned),
-        .owned_count = owned.count,
-    };
-    for (int32_t i = 0; i < owned.count; i++) {
-        record.owned[i] = (struct record_run){
-            .topic = owned.at[i].topic,
-            .first = (uint64_t)owned.at[i].first,
-            .count = (uint64_t)owned.at[i].count,
-        };
-    }
-    if (batch_add(c, live, call, seat, RECORD_CONSUMER_CURRENT, &record)) {
+    struct reconcile_outcome outcome = {.state = CONSUMER_STABLE, .epoch = member->consumer->epoch};
+    if (step_record_add(c, live, call, seat, member, &outcome, true)) {
         consumer_seat_log_left(c, seat, true);
         call->done |= STEP_LEFT;
     }

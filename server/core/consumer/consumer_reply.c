@@ -6,17 +6,20 @@
 #include "server/core/call/audit.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/calls.h"
 #include "server/core/consumer/applicant.h"
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/screen.h"
+
+enum { COPIED_AT_ONCE = 1024 }; /* runs */
 
 /* ---- Partitions ---- */
 
 /* An answer that lists a share: consumer_reply_share(). */
 struct telling {
     struct consumer_group_heartbeat_response *response;
-    struct held_runs owned;
+    struct consumer_reply_share share;
     bool is_screened;
 };
 
@@ -77,7 +80,7 @@ static void fill_owner_epochs(struct coordinator *c,
                               const struct telling *telling)
 {
     struct consumer_group_heartbeat_response *response = telling->response;
-    struct held_runs owned = telling->owned;
+    struct held_runs owned = telling->share.owned;
     int32_t most = (int32_t)held_runs_partitions(owned.at, owned.count);
     size_t place = 0;
     response->owner_epochs =
@@ -98,7 +101,7 @@ static void fill_owner_epochs(struct coordinator *c,
 
 static void fill_assignment(struct coordinator *c, struct call *call, const struct telling *telling)
 {
-    struct held_runs owned = telling->owned;
+    struct held_runs owned = telling->share.owned;
     struct consumer_group_heartbeat_response_assignment *assignment =
         reply_elements(call, consumer_group_heartbeat_response_assignment_schema(), 1);
     int32_t partitions;
@@ -122,7 +125,10 @@ static void fill_assignment(struct coordinator *c, struct call *call, const stru
 static const void *tell(struct coordinator *c, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    const struct telling *telling = call->response;
+    struct telling *telling = (struct telling *)(uintptr_t)call->response;
+    if (!consumer_reply_fetch(c, call, &telling->share)) {
+        return consumer_group_heartbeat_error(call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
     fill_assignment(c, call, telling);
     if (request->include_owner_epochs) {
         fill_owner_epochs(c, call, telling);
@@ -132,16 +138,53 @@ static const void *tell(struct coordinator *c, struct call *call)
 
 void consumer_reply_share(struct coordinator *c,
                           struct call *call,
-                          struct held_runs *owned,
+                          struct span group,
+                          const struct member *member,
+                          struct consumer_reply_share *share,
                           call_maker *make)
 {
-    if (held_runs_partitions(owned->at, owned->count) <= LIMIT_CHEAP_STEPS) {
+    struct held_runs owned = consumer_owned(member);
+    share->owned = owned;
+    if (owned.count > LIMIT_CHEAP_STEPS) {
+        *share = (struct consumer_reply_share){{NULL, owned.count},
+                                               state_group(c->state, group)->facts->id,
+                                               member->id,
+                                               member->consumer->holding->hash};
+        reply_make(c, call, make);
+    } else if (held_runs_partitions(owned.at, owned.count) > LIMIT_CHEAP_STEPS) {
+        struct span runs = span_of(owned.at, (size_t)owned.count * sizeof *owned.at);
+        share->owned.at = (const void *)arena_copy(call->arena, runs).data;
+        reply_make(c, call, make);
+    } else {
         reply_send(c, call, make(c, call));
-        return;
     }
-    struct span runs = span_of(owned->at, (size_t)owned->count * sizeof *owned->at);
-    owned->at = (const void *)arena_copy(call->arena, runs).data;
-    reply_make(c, call, make);
+}
+
+bool consumer_reply_fetch(struct coordinator *c,
+                          struct call *call,
+                          struct consumer_reply_share *share)
+{
+    int32_t count = share->owned.count;
+    if (share->owned.at != NULL || count == 0) {
+        return true;
+    }
+    struct held_run *copy = arena_alloc_raw(call->arena, (size_t)count * sizeof *copy);
+    for (int32_t at = 0; at < count; at += COPIED_AT_ONCE) {
+        const struct group_slot *slot = state_group_by_id(c->state, share->group);
+        const struct member *member =
+            slot == NULL ? NULL : group_member_by_id(slot->facts, share->member);
+        const struct consumer_holding *holding =
+            member == NULL || member->consumer == NULL ? NULL : member->consumer->holding;
+        if (holding == NULL || holding->hash != share->hash) {
+            return false;
+        }
+        size_t size =
+            (size_t)(count - at < COPIED_AT_ONCE ? count - at : COPIED_AT_ONCE) * sizeof *copy;
+        memcpy(copy + at, holding->runs + at, size);
+        pace_step(call->pace, size);
+    }
+    share->owned.at = copy;
+    return true;
 }
 
 /* Whether the client says in this very call that it has exactly what the member owns. */
@@ -182,10 +225,10 @@ void consumer_reply(struct coordinator *c,
     c->counters.heartbeats++;
     if (has_assignment) {
         struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
-        *telling = (struct telling){response, consumer_owned(member), is_screened};
+        *telling = (struct telling){.response = response, .is_screened = is_screened};
         response->member_id = member_id_copy(member, call->arena);
         call->response = telling;
-        consumer_reply_share(c, call, &telling->owned, tell);
+        consumer_reply_share(c, call, applicant_of(call).group_id, member, &telling->share, tell);
     } else {
         reply_send(c, call, response);
     }

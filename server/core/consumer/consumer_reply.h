@@ -9,13 +9,27 @@ void consumer_reply(struct coordinator *c,
                     struct call *call,
                     const struct member *member,
                     bool has_assignment);
-/* Answers a call of either protocol with what [make] returns, which lists the share [*owned]. If
- * that is large, [make] runs in slices, and [*owned] becomes a copy. All else that [make] uses must
- * be in the call's arena. */
+
+/* What a member owns, for an answer that lists it. */
+struct consumer_reply_share {
+    struct held_runs owned; /* its runs are NULL while they have not been copied */
+    uint64_t group;
+    uint64_t member;
+    uint64_t hash; /* of its holding */
+};
+/* Fills in [share], and answers a call of either protocol with what [make] returns. If the share is
+ * large, [make] runs in slices. All else that it uses must be in the call's arena. */
 void consumer_reply_share(struct coordinator *c,
                           struct call *call,
-                          struct held_runs *owned,
+                          struct span group,
+                          const struct member *member,
+                          struct consumer_reply_share *share,
                           call_maker *make);
+/* [make] calls this first. False: a newer call has changed the share, so this one is refused. */
+bool consumer_reply_fetch(struct coordinator *c,
+                          struct call *call,
+                          struct consumer_reply_share *share);
+
 /* To a member that leaves, for good (epoch -1) or to come back (-2). */
 void consumer_reply_left(struct coordinator *c, struct call *call);
 /* This one also answers a beat. [text]: for people; SPAN_NULL: none. */

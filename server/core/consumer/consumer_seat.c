@@ -203,7 +203,8 @@ static void answer_left(struct coordinator *c, struct live_group *live)
 void consumer_seat_removed(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
-    for (struct seat *seat = live->removals, *next; seat != NULL; seat = next) {
+    int32_t left = LIMIT_REMOVED_MEMBERS; /* the record has named only the first seats */
+    for (struct seat *seat = live->removals, *next; seat != NULL && left-- > 0; seat = next) {
         next = seat->next_removal;
         const struct member *member = group_member_by_id(group, seat->member);
         if (member == NULL) {

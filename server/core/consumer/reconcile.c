@@ -7,15 +7,20 @@ static bool has_given_up(const struct reconcile_input *input, const struct run_s
     return runs->count == 0 || (input->is_reported && run_set_is_apart(runs, &input->reported));
 }
 
-static struct run_set take_free(const struct reconcile_input *input,
-                                const struct run_set *wanted,
-                                struct arena *arena)
+static struct run_set portion_of(const struct run_set *set)
 {
-    int32_t count = wanted->count < LIMIT_STEP_RUNS ? wanted->count : LIMIT_STEP_RUNS;
-    struct run_set taken = run_set_new(arena, count);
-    for (int32_t i = 0; i < count; i++) {
-        const struct run *run = &wanted->runs[i];
-        for (int32_t at = run->first, last = at + run->count, end; at < last; at = end) {
+    int32_t count = set->count < LIMIT_STEP_RUNS ? set->count : LIMIT_STEP_RUNS;
+    return (struct run_set){set->runs, count, count};
+}
+
+static struct run_set take_free(const struct reconcile_input *input, struct arena *arena)
+{
+    struct run_set wanted = portion_of(&input->lacking);
+    struct run_set taken = run_set_new(arena, wanted.count);
+    for (int32_t i = 0; i < wanted.count; i++) {
+        const struct run *run = &wanted.runs[i];
+        for (int32_t at = run->first, last = at + run->count, end;
+             at < last && taken.count < LIMIT_STEP_RUNS; at = end) {
             end = at + 1;
             bool is_free = input->is_free(input->ctx, run->topic, at, &end);
             end = end < last ? end : last;
@@ -37,36 +42,50 @@ static int64_t size_of(const struct run_set *set)
 static struct reconcile_outcome wait_for_client(const struct reconcile_input *input,
                                                 struct arena *arena)
 {
+    struct run_set lost = portion_of(&input->forgotten);
     return (struct reconcile_outcome){
-        .is_changed = input->forgotten.count > 0,
+        .is_changed = lost.count > 0,
         .state = CONSUMER_UNREVOKED,
         .epoch = input->epoch,
-        .owned = run_set_minus(arena, &input->owned, &input->forgotten),
-        .revoking = run_set_or(arena, &input->revoking, &input->forgotten),
+        .lost = lost,
+        .revoking = run_set_or(arena, &input->revoking, &lost),
+    };
+}
+
+/* The client has some of the surplus, and nothing of what the member has revoked so far. It may be
+ * about to take over some of that, which stays revoked until keep_doubtful() decides. */
+static struct reconcile_outcome revoke(const struct reconcile_input *input, struct arena *arena)
+{
+    struct run_set nothing = {0};
+    struct run_set lost = portion_of(&input->surplus);
+    struct run_set doubtful =
+        run_set_and(arena, input->is_let_go ? &nothing : &input->revoking, &input->unacknowledged);
+    return (struct reconcile_outcome){
+        .is_changed = true,
+        .state = CONSUMER_UNREVOKED,
+        .epoch = input->epoch,
+        .lost = lost,
+        .revoking = run_set_or(arena, &doubtful, &lost),
+        .is_next_portion = input->revoking.count >= LIMIT_STEP_RUNS,
     };
 }
 
 /* The member goes to the epoch of the target, with what is free of it. */
-static struct reconcile_outcome advance(const struct reconcile_input *input,
-                                        const struct run_set *keep,
-                                        struct arena *arena)
+static struct reconcile_outcome advance(const struct reconcile_input *input, struct arena *arena)
 {
-    bool keeps_some = keep->count > 0; /* a first share may be large, and is not copied */
-    struct run_set wanted = keeps_some ? run_set_minus(arena, &input->target, keep) : input->target;
-    struct reconcile_outcome outcome = {.epoch = input->target_epoch};
-    outcome.gained = take_free(input, &wanted, arena);
-    outcome.owned = !keeps_some                 ? outcome.gained
-                    : outcome.gained.count == 0 ? *keep
-                                                : run_set_or(arena, keep, &outcome.gained);
-    outcome.state =
-        size_of(&outcome.gained) < size_of(&wanted) ? CONSUMER_UNRELEASED : CONSUMER_STABLE;
-    return outcome;
+    struct run_set gained = take_free(input, arena);
+    return (struct reconcile_outcome){
+        .state =
+            size_of(&gained) < size_of(&input->lacking) ? CONSUMER_UNRELEASED : CONSUMER_STABLE,
+        .epoch = input->target_epoch,
+        .gained = gained,
+        .lost = input->surplus,
+    };
 }
 
 static struct reconcile_outcome begin(const struct reconcile_input *input, struct arena *arena)
 {
-    struct run_set nothing = {0};
-    struct reconcile_outcome outcome = advance(input, &nothing, arena);
+    struct reconcile_outcome outcome = advance(input, arena);
     outcome.revoking = run_set_minus(arena, &input->revoking, &outcome.gained);
     outcome.state = outcome.revoking.count > 0 ? CONSUMER_UNREVOKED : outcome.state;
     outcome.is_changed = true;
@@ -76,16 +95,15 @@ static struct reconcile_outcome begin(const struct reconcile_input *input, struc
 /* The client may be about to take over what the member gives up. This needs a next epoch, by which
  * the client shows that it has heard. */
 static void keep_doubtful(const struct reconcile_input *input,
-                          const struct run_set *surplus,
                           struct reconcile_outcome *outcome,
                           struct arena *arena)
 {
     struct run_set nothing = {0};
-    if (outcome->epoch == input->epoch) {
+    if (outcome->epoch == input->epoch || input->unacknowledged.count == 0) {
         return;
     }
     struct run_set given_up =
-        run_set_or(arena, surplus, input->is_let_go ? &nothing : &input->revoking);
+        run_set_or(arena, &input->surplus, input->is_let_go ? &nothing : &input->revoking);
     struct run_set doubtful = run_set_and(arena, &given_up, &input->unacknowledged);
     outcome->revoking = run_set_minus(arena, &doubtful, &outcome->gained);
     if (outcome->revoking.count > 0) {
@@ -102,20 +120,13 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     if (!input->is_let_go && !has_given_up(input, &input->revoking)) {
         return wait_for_client(input, arena);
     }
-    struct run_set keep = run_set_and(arena, &input->owned, &input->target);
-    struct run_set surplus = run_set_minus(arena, &input->owned, &keep);
-    if (!has_given_up(input, &surplus)) {
-        return (struct reconcile_outcome){
-            .is_changed = true,
-            .state = CONSUMER_UNREVOKED,
-            .epoch = input->epoch,
-            .owned = keep,
-            .revoking = surplus,
-        };
+    if (!has_given_up(input, &input->surplus)) {
+        return revoke(input, arena);
     }
-    struct reconcile_outcome outcome = advance(input, &keep, arena);
-    keep_doubtful(input, &surplus, &outcome, arena);
+    struct reconcile_outcome outcome = advance(input, arena);
+    keep_doubtful(input, &outcome, arena);
     outcome.is_changed = outcome.epoch != input->epoch || outcome.state != input->state ||
-                         outcome.gained.count > 0 || surplus.count > 0 || input->revoking.count > 0;
+                         outcome.gained.count > 0 || outcome.lost.count > 0 ||
+                         input->revoking.count > 0;
     return outcome;
 }

@@ -8,8 +8,9 @@
  *                                          there is more to gain later          UNRELEASED
  *                                          it has all of its target             STABLE
  *
- * One step looks at the first LIMIT_STEP_RUNS runs that the member lacks, since each may lie
- * anywhere in the table of owners. The others follow with its next heartbeats.
+ * The function sees only how the member differs from its target. One step gains or revokes at most
+ * LIMIT_STEP_RUNS runs, since each may lie anywhere in the table of owners. The others follow with
+ * its next heartbeats.
  *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.
@@ -38,11 +39,12 @@ typedef bool reconcile_is_free_fn(void *ctx, uint64_t topic, int32_t partition, 
 struct reconcile_input {
     int32_t epoch; /* the member's */
     enum consumer_state state;
-    struct run_set owned;
     struct run_set revoking;
     int32_t target_epoch;
-    struct run_set target;    /* of topics that exist and that the member subscribes to */
-    struct run_set forgotten; /* what it owns of other topics */
+    /* The target counts only for topics that exist and that the member subscribes to. */
+    struct run_set surplus;   /* owned, and not in the target */
+    struct run_set lacking;   /* the other way round; it may end after LIMIT_STEP_RUNS + 1 runs */
+    struct run_set forgotten; /* the surplus of other topics */
     bool is_reported;         /* the request says what the client has; else it may have all */
     struct run_set reported;
     struct run_set unacknowledged; /* owned or revoking, and never reported by the client */
@@ -55,10 +57,11 @@ struct reconcile_outcome {
     bool is_changed; /* the member changes */
     enum consumer_state state;
     int32_t epoch;
-    struct run_set owned; /* what the client is told */
-    struct run_set revoking;
-    struct run_set gained; /* the part of [owned] that is new */
-    bool has_doubts;       /* the client may be about to take over what the member revokes */
+    struct run_set gained;   /* what it owns in addition, ... */
+    struct run_set lost;     /* ... and what it does not own any more */
+    struct run_set revoking; /* all of it */
+    bool is_next_portion;    /* the client has given up as much as one step asks for */
+    bool has_doubts;         /* the client may be about to take over what the member revokes */
 };
 
 /* The sets of the outcome are in the arena. */

@@ -5,6 +5,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/holding.h"
 #include "server/core/facts/owners_change.h"
 #include "server/core/facts/weight.h"
 #include "server/core/store/ids.h"
@@ -57,14 +58,25 @@ static void account(struct group *group, const struct member *member, int32_t si
 
 /* ---- What a member holds ---- */
 
-/* Moves runs in the table of owners. */
-static void move_lists(struct group *group, struct held_lists lists, uint64_t from, uint64_t to)
+static int64_t partitions_of(const struct member *member)
 {
-    for (const struct held_runs *runs = lists.of; runs < lists.of + 2 && from != to; runs++) {
-        for (int32_t i = 0; i < runs->count; i++) {
-            consumer_owners_move(group->consumer->owners, &runs->at[i], from, to);
-        }
-    }
+    return member->consumer->holding == NULL ? 0 : member->consumer->holding->partitions;
+}
+
+/* In the table of owners, [heir] gets all that the member holds, as [has]. NULL: nobody gets it. */
+static void bequeath(struct group *group,
+                     const struct member *member,
+                     uint64_t heir,
+                     const struct consumer_holding *has)
+{
+    struct owners_change change = {
+        .member = member->id,
+        .heir = heir,
+        .had = partitions_of(member),
+        .has = has,
+        .gone = has == NULL ? consumer_lists(member) : (struct held_lists){0},
+    };
+    owners_change_make(group, &change);
 }
 
 static bool is_same_run(const struct held_run *run, const struct held_run *other)
@@ -78,7 +90,7 @@ static struct held_runs rest_of(struct held_runs runs,
                                 struct held_lists others,
                                 struct arena *arena)
 {
-    if (runs.count == 0 || others.of[0].count + others.of[1].count == 0) {
+    if (runs.count == 0 || held_lists_count(others) == 0) {
         return runs;
     }
     struct held_run *rest = arena_alloc_raw(arena, (size_t)runs.count * sizeof *rest);
@@ -92,23 +104,27 @@ static struct held_runs rest_of(struct held_runs runs,
     return (struct held_runs){rest, count};
 }
 
+static struct held_lists lists_of(const struct consumer_step *step)
+{
+    return (struct held_lists){
+        {{step->owned, step->owned_count}, {step->revoking, step->revoking_count}}};
+}
+
+struct held_lists consumer_step_replaced(const struct consumer_step *step,
+                                         const struct member *member)
+{
+    return step->part == NULL ? consumer_lists(member) : *step->part;
+}
+
 void consumer_step_compare(struct consumer_step *step,
                            const struct member *member,
                            struct arena *arena)
 {
-    struct held_lists had = consumer_lists(member);
-    struct held_lists has = {
-        {{step->owned, step->owned_count}, {step->revoking, step->revoking_count}}};
+    struct held_lists had = consumer_step_replaced(step, member);
+    struct held_lists has = lists_of(step);
     for (int i = 0; i < 2; i++) {
         step->gone.of[i] = rest_of(had.of[i], has, arena);
         step->come.of[i] = rest_of(has.of[i], had, arena);
-    }
-}
-
-static void drop_holding(struct editions *editions, const struct consumer_holding *holding)
-{
-    if (holding != NULL) {
-        editions_drop(editions, (void *)(uintptr_t)holding, holding->made);
     }
 }
 
@@ -122,34 +138,9 @@ static void drop_target(struct editions *editions, const struct consumer_target 
 /* Drops what the member has beside its own allocation. */
 static void drop_parts(struct editions *editions, const struct member *member)
 {
-    drop_holding(editions, member->consumer->holding);
+    holding_drop(editions, member->consumer->holding);
     drop_target(editions, member->consumer->target);
     drop_target(editions, member->consumer->staged);
-}
-
-static const struct consumer_holding *new_holding(const struct editions *editions,
-                                                  const struct consumer_step *step)
-{
-    size_t owned = (size_t)step->owned_count;
-    size_t revoking = (size_t)step->revoking_count;
-    if (owned + revoking == 0) {
-        return NULL;
-    }
-    struct consumer_holding *holding =
-        memory_resize(NULL, sizeof *holding + (owned + revoking) * sizeof holding->runs[0]);
-    holding->owned_count = step->owned_count;
-    holding->revoking_count = step->revoking_count;
-    if (owned > 0) {
-        memcpy(holding->runs, step->owned, owned * sizeof holding->runs[0]);
-    }
-    if (revoking > 0) {
-        memcpy(holding->runs + owned, step->revoking, revoking * sizeof holding->runs[0]);
-    }
-    holding->made = editions->current;
-    holding->partitions =
-        (uint32_t)held_runs_partitions(holding->runs, (int32_t)(owned + revoking));
-    holding->hash = consumer_holding_hash(holding);
-    return holding;
 }
 
 /* ---- Members ---- */
@@ -163,8 +154,7 @@ static struct member *edit_member(struct editions *editions,
     if (!editions_holds(editions, member->made)) {
         return (struct member *)(uintptr_t)member;
     }
-    struct member_facts facts = MEMBER_FACTS(member);
-    struct member *copy = member_new(editions, group, &facts);
+    struct member *copy = member_clone(editions, group, member);
     group_replace_member(editions, group, member, copy);
     return copy;
 }
@@ -174,35 +164,8 @@ void consumer_add_member(struct editions *editions, struct group *group, struct 
     group_add_member(group, member);
     combinations_use(&group->consumer->combinations, member->consumer);
     consumer_use_pattern(editions, group, member->consumer->regex);
-    move_lists(group, consumer_lists(member), 0, member->id);
+    ensure(member->consumer->holding == NULL);
     account(group, member, 1);
-}
-
-/* Makes a holding in which the member must give up all that it holds. */
-static const struct consumer_holding *revoke_all(const struct editions *editions,
-                                                 const struct consumer_holding *old)
-{
-    if (old == NULL) {
-        return NULL;
-    }
-    int32_t count = old->owned_count + old->revoking_count;
-    struct consumer_step step = {.revoking = old->runs, .revoking_count = count};
-    struct consumer_holding *holding =
-        (struct consumer_holding *)(uintptr_t)new_holding(editions, &step);
-    const struct held_run *owned = old->runs;
-    const struct held_run *revoking = old->runs + old->owned_count;
-    for (int32_t i = 0, o = 0; i < count; i++) {
-        int32_t r = i - o;
-        bool is_owned =
-            r == old->revoking_count ||
-            (o < old->owned_count &&
-             (owned[o].topic < revoking[r].topic ||
-              (owned[o].topic == revoking[r].topic && owned[o].first < revoking[r].first)));
-        holding->runs[i] = is_owned ? owned[o] : revoking[r];
-        o += is_owned;
-    }
-    holding->hash = consumer_holding_hash(holding);
-    return holding;
 }
 
 static void keep_step(struct consumer_member *next, const struct consumer_member *old)
@@ -232,9 +195,9 @@ void consumer_replace_member(struct editions *editions,
     if (!is_reborn) {
         keep_step(&next, old->consumer);
     } else if (is_same) {
-        next.holding = revoke_all(editions, held);
+        next.holding = holding_revoked(editions, held);
     }
-    move_lists(group, consumer_lists(old), old->id, next.holding == NULL ? 0 : facts->id);
+    bequeath(group, old, facts->id, next.holding);
     next.target = old->consumer->target;
     next.staged = old->consumer->staged;
     whole.consumer = &next;
@@ -247,7 +210,7 @@ void consumer_replace_member(struct editions *editions,
     group_replace_member(editions, group, old, member);
     account(group, member, 1);
     if (is_reborn) {
-        drop_holding(editions, held);
+        holding_drop(editions, held);
     }
 }
 
@@ -280,7 +243,7 @@ int32_t consumer_remove_members(struct editions *editions,
         }
         owners_change_note(group, consumer_lists(member), (struct held_lists){0});
         account(group, member, -1);
-        move_lists(group, consumer_lists(member), member->id, 0);
+        bequeath(group, member, member->id, NULL);
         consumer_leave_pattern(editions, group, member->consumer->regex);
         combinations_leave(&group->consumer->combinations, member->consumer);
         drop_parts(editions, member);
@@ -297,6 +260,11 @@ void consumer_step_member(struct editions *editions,
 {
     struct member *edited = edit_member(editions, group, member);
     const struct consumer_holding *old = edited->consumer->holding;
+    struct owners_change change = {.member = edited->id,
+                                   .heir = edited->id,
+                                   .had = partitions_of(edited),
+                                   .gone = step->gone,
+                                   .come = step->come};
     account(group, edited, -1);
     edited->consumer->epoch = step->epoch;
     edited->consumer->previous_epoch = step->previous_epoch;
@@ -306,12 +274,13 @@ void consumer_step_member(struct editions *editions,
     worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
     worker->version = step->version;
     worker->back_ms = step->back_ms;
-    edited->consumer->holding = new_holding(editions, step);
+    change.has = step->part == NULL ? holding_new(editions, lists_of(step))
+                                    : holding_patch(editions, old, *step->part, lists_of(step));
+    edited->consumer->holding = change.has;
     owners_change_note(group, step->gone, step->come);
-    move_lists(group, step->gone, edited->id, 0);
-    move_lists(group, step->come, 0, edited->id);
+    owners_change_make(group, &change);
     account(group, edited, 1);
-    drop_holding(editions, old);
+    holding_drop(editions, step->part == NULL ? old : NULL);
 }
 
 /* ---- Targets ---- */

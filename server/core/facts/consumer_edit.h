@@ -26,7 +26,7 @@ uint64_t consumer_group_hash(const struct group *group);
 
 /* ---- Members ---- */
 
-/* Adds a member, which brings along what its facts say it holds, and its targets. */
+/* Adds a member that holds nothing yet. */
 void consumer_add_member(struct editions *editions, struct group *group, struct member *member);
 /* Puts a member with [facts] in the place of [old]. It takes over the targets. If it is not reborn,
  * it also takes over its epoch and what it holds.
@@ -59,12 +59,16 @@ struct consumer_step {
     int32_t owned_count;
     const struct held_run *revoking;
     int32_t revoking_count;
+    /* Copies of the member's runs that the lists replace; the others stay. NULL: all. */
+    const struct held_lists *part;
     uint64_t version; /* these two are for workers */
     int32_t back_ms;
     /* The runs that only the member has so far, and those that only the step has. */
     struct held_lists gone;
     struct held_lists come;
 };
+struct held_lists consumer_step_replaced(const struct consumer_step *step,
+                                         const struct member *member);
 /* Fills in [gone] and [come], which are good until the member changes. Call this first. A member
  * with many topics keeps most of them, so all further work goes over these few. */
 void consumer_step_compare(struct consumer_step *step,

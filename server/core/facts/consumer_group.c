@@ -6,24 +6,28 @@
 #include "server/core/facts/topic.h"
 #include "server/core/store/ids.h"
 
-struct held_runs consumer_owned(const struct member *member)
+struct held_lists consumer_holding_lists(const struct consumer_holding *holding)
 {
-    const struct consumer_holding *holding = member->consumer->holding;
-    return holding == NULL ? (struct held_runs){NULL, 0}
-                           : (struct held_runs){holding->runs, holding->owned_count};
-}
-
-struct held_runs consumer_revoking(const struct member *member)
-{
-    const struct consumer_holding *holding = member->consumer->holding;
-    return holding == NULL
-               ? (struct held_runs){NULL, 0}
-               : (struct held_runs){holding->runs + holding->owned_count, holding->revoking_count};
+    if (holding == NULL) {
+        return (struct held_lists){0};
+    }
+    return (struct held_lists){{{holding->runs, holding->owned_count},
+                                {holding->runs + holding->owned_count, holding->revoking_count}}};
 }
 
 struct held_lists consumer_lists(const struct member *member)
 {
-    return (struct held_lists){{consumer_owned(member), consumer_revoking(member)}};
+    return consumer_holding_lists(member->consumer->holding);
+}
+
+struct held_runs consumer_owned(const struct member *member)
+{
+    return consumer_lists(member).of[0];
+}
+
+struct held_runs consumer_revoking(const struct member *member)
+{
+    return consumer_lists(member).of[1];
 }
 
 struct run_set consumer_held(const struct member *member, struct arena *arena)

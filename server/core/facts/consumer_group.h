@@ -41,8 +41,8 @@ enum consumer_state {
     CONSUMER_STATES      /* how many */
 };
 
-/* What a member owns, and what it must give up (revoking). This is one allocation that never
- * changes. */
+/* What a member owns, and what it must give up (revoking). This is one allocation, which only a
+ * step of the member changes. */
 struct consumer_holding {
     int32_t owned_count;
     int32_t revoking_count;
@@ -154,6 +154,7 @@ struct consumer_group {
 struct held_runs consumer_owned(const struct member *member);
 struct held_runs consumer_revoking(const struct member *member);
 struct held_lists consumer_lists(const struct member *member);
+struct held_lists consumer_holding_lists(const struct consumer_holding *holding); /* or NULL */
 
 /* Both together, in the arena. */
 struct run_set consumer_held(const struct member *member, struct arena *arena);

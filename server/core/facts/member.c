@@ -175,9 +175,9 @@ static bool pack_id(const struct member_facts *facts, uint8_t uuid[UUID_PACKED_B
            uuid_text_read(id.data + id.len - UUID_TEXT_BYTES, uuid);
 }
 
-struct member *member_new(struct editions *editions,
-                          const struct group *group,
-                          const struct member_facts *from)
+static struct member *make(struct editions *editions,
+                           const struct group *group,
+                           const struct member_facts *from)
 {
     enum { ALIGN = _Alignof(struct consumer_member) };
     uint8_t uuid[UUID_PACKED_BYTES];
@@ -201,9 +201,27 @@ struct member *member_new(struct editions *editions,
     memory_put(&at, id_end);
     at = member->id_end + id_bytes;
     member->consumer = from->consumer == NULL ? NULL : put_consumer(&at, from->consumer);
+    return member;
+}
+
+struct member *member_new(struct editions *editions,
+                          const struct group *group,
+                          const struct member_facts *from)
+{
+    struct member *member = make(editions, group, from);
     member->hashed = awaits_assignment(member) ? hash_head(member, group->id)
                                                : member_hash_anew(member, group->id);
     return member;
+}
+
+struct member *member_clone(struct editions *editions,
+                            const struct group *group,
+                            const struct member *member)
+{
+    struct member_facts facts = MEMBER_FACTS(member);
+    struct member *copy = make(editions, group, &facts);
+    copy->hashed = member->hashed;
+    return copy;
 }
 
 void member_drop(struct editions *editions, struct member *member)

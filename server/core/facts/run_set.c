@@ -217,6 +217,25 @@ bool run_set_pass(struct run_set *set, struct run run)
     return false;
 }
 
+struct held_lists run_set_meet(struct arena *arena,
+                               const struct run_set *set,
+                               struct held_lists lists)
+{
+    struct held_lists met = {0};
+    for (int list = 0; list < 2 && set->count > 0; list++) {
+        struct held_runs runs = lists.of[list];
+        struct held_run *copies = arena_alloc_raw(arena, (size_t)runs.count * sizeof *copies);
+        struct run_set rest = *set;
+        met.of[list].at = copies;
+        for (const struct held_run *run = runs.at; runs.count-- > 0 && rest.count > 0; run++) {
+            if (run_set_pass(&rest, (struct run){run->topic, run->first, run->count})) {
+                copies[met.of[list].count++] = *run;
+            }
+        }
+    }
+    return met;
+}
+
 bool run_set_is_within(const struct run_set *a, const struct run_set *b)
 {
     int64_t all = 0;

@@ -37,6 +37,10 @@ bool run_set_is_apart(const struct run_set *a, const struct run_set *b);
 /* Whether [set] has a partition of the run. This is for a loop over ascending runs: it drops those
  * of [set] that end before this one begins. */
 bool run_set_pass(struct run_set *set, struct run run);
+/* Copies those runs of each list that have a partition in [set]. */
+struct held_lists run_set_meet(struct arena *arena,
+                               const struct run_set *set,
+                               struct held_lists lists);
 /* Whether each partition of [a] is in [b]. */
 bool run_set_is_within(const struct run_set *a, const struct run_set *b);
 

@@ -103,6 +103,12 @@ int64_t held_runs_partitions(const struct held_run *runs, int32_t count)
     return partitions(runs, sizeof *runs, count);
 }
 
+int64_t held_lists_partitions(struct held_lists lists)
+{
+    return held_runs_partitions(lists.of[0].at, lists.of[0].count) +
+           held_runs_partitions(lists.of[1].at, lists.of[1].count);
+}
+
 /* ---- As records have them ---- */
 
 struct record_run *runs_write(struct arena *arena, const struct run *runs, int32_t count)

@@ -45,6 +45,16 @@ struct held_lists {
     struct held_runs of[2];
 };
 
+static inline bool held_run_is_before(const struct held_run *a, const struct held_run *b)
+{
+    return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
+}
+
+static inline int32_t held_lists_count(struct held_lists lists)
+{
+    return lists.of[0].count + lists.of[1].count;
+}
+
 bool runs_are_ordered(const struct run *runs, int32_t count);
 bool held_runs_are_ordered(const struct held_run *runs, int32_t count);
 
@@ -72,6 +82,7 @@ static inline const struct held_run *held_runs_pass(struct held_runs *runs,
 
 int64_t runs_partitions(const struct run *runs, int32_t count);
 int64_t held_runs_partitions(const struct held_run *runs, int32_t count);
+int64_t held_lists_partitions(struct held_lists lists);
 
 /* Turns runs into those of a record, in the arena. */
 struct record_run *runs_write(struct arena *arena, const struct run *runs, int32_t count);

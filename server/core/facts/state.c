@@ -52,6 +52,7 @@ static void clear_groups(struct state *state, struct editions *editions)
         drop_slot(editions, slot);
     }
     state_sweep_offsets(state, editions, UINT32_MAX);
+    free(state->unswept);
     roll_close(&state->groups);
     deadlines_close(&state->timelines);
     shelf_drop(editions, &state->group_facts);

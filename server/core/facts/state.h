@@ -142,6 +142,11 @@ int state_apply(struct state *state,
                 struct verdict *verdicts,
                 int verdicts_max);
 
+/* Whether a table of owners has stale runs (consumer_owners.h). They only take memory. The sweep
+ * looks at about [most] runs, and changes no fact. */
+bool state_has_stale_owners(const struct state *state);
+void state_sweep_owners(struct state *state, int32_t most);
+
 /* ---- Snapshots (records/snapshot.def) ---- */
 
 /* Keeps the facts as they are now for state_encode(), while apply goes on. It copies a pointer for

@@ -56,7 +56,9 @@ struct state {
     struct staged **staged_last;
     struct acls acls;
     struct quotas quotas;
-    struct remains *remains;    /* for state_sweep_offsets() */
+    struct remains *remains; /* for state_sweep_offsets() */
+    uint64_t *unswept;       /* group.id, for state_sweep_owners() */
+    int32_t unswept_count;
     struct deadlines timelines; /* the one with the oldest rebalance comes first */
 
     struct editions editions;
@@ -135,6 +137,10 @@ struct offsets_sums state_sum_offsets(const struct group *group);
 struct member *member_new(struct editions *editions,
                           const struct group *group,
                           const struct member_facts *from);
+/* The same for a member of the group, whose hash need not be computed again. */
+struct member *member_clone(struct editions *editions,
+                            const struct group *group,
+                            const struct member *member);
 void member_drop(struct editions *editions, struct member *member); /* NULL is fine */
 /* Computes what member_hash() must return. */
 uint64_t member_hash_anew(const struct member *member, uint64_t group);

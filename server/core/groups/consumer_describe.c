@@ -19,6 +19,48 @@ enum { MEMBER_CLASSIC = 0, MEMBER_CONSUMER = 1 };
 /* Roughly what each takes in the reply, without its texts. */
 enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64, TOPIC_BYTES = 32, PARTITION_BYTES = 4 };
 
+enum { COPIED_AT_ONCE = 256 }; /* runs */
+
+/* Before run [done] is copied. NULL: the reading is spoiled. */
+static const struct group *go_on(struct reading *reading, const struct group *group, int32_t done)
+{
+    if (done % COPIED_AT_ONCE != 0) {
+        return group;
+    }
+    pace_steps(reading->pace, done == 0 ? 0 : COPIED_AT_ONCE);
+    const struct group_slot *slot = reading_step(reading, 0);
+    return slot == NULL ? NULL : slot->facts;
+}
+
+/* Copies the [count] runs that the member at this place owns or revokes. */
+static struct run_set held_by(struct reading *reading, int32_t at, int32_t count)
+{
+    struct run_set set = run_set_new(reading->call->arena, count);
+    const struct group *group = NULL;
+    for (int32_t i = 0, owned = 0; i < count && (group = go_on(reading, group, i)) != NULL; i++) {
+        struct held_lists lists = consumer_lists(group->members[at]);
+        const struct held_run *a = &lists.of[0].at[owned], *b = &lists.of[1].at[i - owned];
+        bool is_owned = i - owned == lists.of[1].count ||
+                        (owned < lists.of[0].count && held_run_is_before(a, b));
+        const struct held_run *run = is_owned ? a : b;
+        run_set_push(&set, reading->call->arena, (struct run){run->topic, run->first, run->count});
+        owned += is_owned;
+    }
+    return set;
+}
+
+/* The same for its target. */
+static struct run_set meant_for(struct reading *reading, int32_t at, int32_t count)
+{
+    struct run_set set = run_set_new(reading->call->arena, count);
+    const struct group *group = NULL;
+    for (int32_t i = 0; i < count && (group = go_on(reading, group, i)) != NULL; i++) {
+        run_set_push(&set, reading->call->arena,
+                     consumer_target_of(group, group->members[at]).at[i]);
+    }
+    return set;
+}
+
 static int32_t count_topics(const struct run_set *set)
 {
     int32_t topics = 0;
@@ -68,16 +110,8 @@ static void fill_member(struct reading *reading,
     const struct member *member = group->members[at];
     struct arena *arena = reading->call->arena;
     const struct consumer_member *consumer = member->consumer;
-    struct held_runs owned = consumer_owned(member);
-    struct held_runs revoking = consumer_revoking(member);
-    struct runs target = consumer_target_of(group, member);
-    struct run_set kept = run_set_of_held(arena, owned.at, owned.count);
-    struct run_set given_up = run_set_of_held(arena, revoking.at, revoking.count);
-    struct run_set has = given_up.count == 0 ? kept : run_set_or(arena, &kept, &given_up);
-    struct run_set gets = run_set_new(arena, target.count);
-    for (int32_t i = 0; i < target.count; i++) {
-        run_set_push(&gets, arena, target.at[i]);
-    }
+    int32_t held_count = held_lists_count(consumer_lists(member));
+    int32_t target_count = consumer_target_of(group, member).count;
     out->member_id = reading_copy(reading, MEMBER_ID(member));
     out->instance_id = reading_copy(reading, member_instance_id(member));
     out->rack_id = reading_copy(reading, consumer->rack_id);
@@ -98,7 +132,9 @@ static void fill_member(struct reading *reading,
         out->subscribed_topic_names[i] =
             reading_copy(reading, slot->facts->members[at]->consumer->topics[i]);
     }
+    struct run_set has = held_by(reading, at, held_count);
     fill_assignment(reading, &has, &out->assignment);
+    struct run_set gets = meant_for(reading, at, target_count);
     fill_assignment(reading, &gets, &out->target_assignment);
 }
 

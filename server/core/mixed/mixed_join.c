@@ -13,6 +13,7 @@
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/consumer/step_record.h"
 #include "server/core/consumer/study.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/gate.h"
@@ -78,9 +79,7 @@ static void advance(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    struct record_consumer_current record =
-        consumer_advance_record(group, member, &outcome, call->arena);
-    if (batch_add(c, live, call, seat, RECORD_CONSUMER_CURRENT, &record)) {
+    if (step_record_add(c, live, call, seat, member, &outcome, false)) {
         call->done |= STEP_JOINED | STEP_ADVANCED;
     }
 }

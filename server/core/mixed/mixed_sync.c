@@ -3,6 +3,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
 #include "server/core/call/reply.h"
+#include "server/core/calls.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/facts/consumer_assignment.h"
@@ -38,15 +39,18 @@ static int16_t check(const struct group *group,
 /* An answer that lists a share: consumer_reply_share(). */
 struct telling {
     struct sync_group_response *response;
-    struct held_runs owned;
+    struct consumer_reply_share share;
     int16_t version;
 };
 
 static const void *tell(struct coordinator *c, struct call *call)
 {
-    const struct telling *telling = call->response;
+    struct telling *telling = (struct telling *)(uintptr_t)call->response;
+    if (!consumer_reply_fetch(c, call, &telling->share)) {
+        return sync_group_error(call, KAFKA_REBALANCE_IN_PROGRESS);
+    }
     telling->response->assignment = consumer_assignment_write(
-        c->state, telling->owned, telling->version, call->arena, call->pace);
+        c->state, telling->share.owned, telling->version, call->arena, call->pace);
     return telling->response;
 }
 
@@ -85,7 +89,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     struct telling *telling = arena_alloc_raw(call->arena, sizeof *telling);
     struct span metadata = member_protocols(member)->at[0].metadata;
     *telling =
-        (struct telling){response, consumer_owned(member), consumer_protocol_version(metadata)};
+        (struct telling){.response = response, .version = consumer_protocol_version(metadata)};
     call->response = telling;
-    consumer_reply_share(c, call, &telling->owned, tell);
+    consumer_reply_share(c, call, request->group_id, member, &telling->share, tell);
 }

@@ -87,3 +87,19 @@ const void *record_decode(enum record_type type,
     const void *body = schema == NULL ? NULL : decode(schema, version, &reader, arena);
     return body != NULL && reader_left(&reader) == 0 ? body : NULL;
 }
+
+struct record_consumer_current record_current_of(const struct record_consumer_step *step)
+{
+    return (struct record_consumer_current){
+        .group = step->group,
+        .member = step->member,
+        .epoch = step->epoch,
+        .previous_epoch = step->previous_epoch,
+        .state = step->state,
+        .is_away = step->is_away,
+        .owned = step->owned,
+        .owned_count = step->owned_count,
+        .revoking = step->revoking,
+        .revoking_count = step->revoking_count,
+    };
+}

@@ -38,7 +38,8 @@ static struct run_set take_free(const struct beat *beat,
     for (int32_t i = 0; i < lacking->count && lacking->runs[i].topic < lost && most > 0; i++) {
         const struct run *run = &lacking->runs[i];
         const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
-        for (int32_t p = run->first; p < run->first + run->count && most > 0; p++) {
+        for (int32_t p = run->first;
+             p < run->first + run->count && most > 0 && place.met < LIMIT_STEP_OWNERS; p++) {
             struct consumer_owners_stretch held =
                 consumer_owners_from(owners, run->topic, p, &place);
             if (held.member != 0) {

@@ -1,256 +1,8 @@
 /* Groups and members that are too large for one turn. Their work goes in chunks, one entry after
  * the other, or into chores that pause. */
-#include <stdio.h>
-
-#include "rpc/api.h"
-#include "rpc/codec.h"
-#include "rpc/ensure.h"
-#include "rpc/errors.h"
-#include "server/core/call/internal.h"
 #include "server/core/consumer/group_plan.h"
-#include "server/core/consumer/job.h"
-#include "server/core/coordinator.h"
 #include "server/core/facts/consumer_protocol.h"
-#include "server/core/facts/state.h"
-#include "server/core/records/feature_level.h"
-#include "server/core/records/record.h"
-#include "tests/core/limits.h"
-
-enum { HELD = 8, TOPICS = 2 * LIMIT_TARGET_SHARES + 2, NAMES = LIMIT_STEP_RUNS + 1, TEXT = 16 };
-
-static struct coordinator *core;
-static struct arena arena;
-static uint64_t batch;
-static int64_t now_ms;
-static struct span names[NAMES];
-static struct buf held[HELD]; /* proposals that nobody has committed yet */
-static uint64_t numbers[HELD];
-static struct job *jobs[HELD]; /* that have not run yet */
-static struct call *making;
-static const void *reply;
-static int held_count, jobs_count;
-static int committed[RECORD_TYPES_END]; /* proposals, by their first record; 0: empty ones */
-static int chores, studies;
-static void (*during_pause)(void);
-
-static void drain(void)
-{
-    struct effects *effects = coordinator_effects(core);
-    for (const struct effect *effect; (effect = effects_next(effects)) != NULL;) {
-        ensure(held_count < HELD && jobs_count < HELD);
-        if (effect->kind == EFFECT_PROPOSE) {
-            held[held_count] = BUF_EMPTY;
-            buf_append(&held[held_count], effect->records.data, effect->records.len);
-            numbers[held_count++] = effect->number;
-        } else if (effect->kind == EFFECT_COMPUTE) {
-            jobs[jobs_count++] = effect->job;
-        } else if (effect->kind == EFFECT_MAKE) {
-            making = effect->call;
-        } else if (effect->kind == EFFECT_REPLY) {
-            reply = effect->response;
-        }
-    }
-    effects_reset(effects);
-}
-
-static void commit(struct buf records, uint64_t number)
-{
-    struct applied applied = {.index = ++batch,
-                              .term = 1,
-                              .number = number,
-                              .own = number != 0,
-                              .records = buf_span(&records)};
-    coordinator_apply(core, &applied, now_ms);
-    buf_close(&records);
-    drain();
-}
-
-static void apply(enum record_type type, const void *record)
-{
-    struct buf records = BUF_EMPTY;
-    record_append(&records, type, record);
-    commit(records, 0);
-}
-
-static void commit_next(void)
-{
-    struct buf records = held[0];
-    uint64_t number = numbers[0];
-    held_count--;
-    memmove(held, held + 1, (size_t)held_count * sizeof *held);
-    memmove(numbers, numbers + 1, (size_t)held_count * sizeof *numbers);
-    int type = records.len == 0 ? 0 : records.data[0];
-    bool is_chunk = type == RECORD_CONSUMER_TARGET_STAGED || type == RECORD_CONSUMER_UPGRADE ||
-                    type == RECORD_CONSUMER_DOWNGRADE;
-    ensure(!is_chunk || held_count == 0);
-    committed[type]++;
-    commit(records, number);
-}
-
-static void pause_work(struct pace *pace)
-{
-    void (*act)(void) = during_pause;
-    during_pause = NULL;
-    pace->pause_at = pace->steps + 1000;
-    if (act != NULL) {
-        act();
-    }
-}
-
-static void run_job(void)
-{
-    struct job *job = jobs[--jobs_count];
-    job_assign(job);
-    coordinator_computed(core, job, now_ms);
-    drain();
-}
-
-static void tick(void)
-{
-    now_ms++;
-    coordinator_tick(core, now_ms, now_ms);
-    drain();
-}
-
-/* Does the next thing that the coordinator waits for. */
-static void step(void)
-{
-    if (making != NULL) {
-        struct call *call = making;
-        struct pace pace = {.pause_at = 1000, .pause = pause_work};
-        making = NULL;
-        chores++;
-        studies += call->is_studying;
-        coordinator_made(core, call, coordinator_make(core, call, &pace), now_ms);
-        ensure(pace.pause_at > 1000);
-        drain();
-    } else if (held_count > 0) {
-        commit_next();
-    } else if (jobs_count > 0) {
-        run_job();
-    } else {
-        tick();
-    }
-}
-
-static void send_call(int16_t api_key, int16_t version, const void *request)
-{
-    struct call *call = arena_alloc(&arena, sizeof *call);
-    *call = (struct call){.api_key = api_key,
-                          .api_version = version,
-                          .request = request,
-                          .client_id = SPAN_LITERAL("c"),
-                          .client_host = SPAN_LITERAL("/h"),
-                          .arena = &arena,
-                          .is_sliced = true};
-    reply = NULL;
-    chores = studies = 0;
-    memset(committed, 0, sizeof committed);
-    coordinator_request(core, call, now_ms);
-    drain();
-}
-
-static const void *ask(int16_t api_key, int16_t version, const void *request)
-{
-    send_call(api_key, version, request);
-    while (reply == NULL) {
-        step();
-    }
-    return reply;
-}
-
-static struct span name_of(const char *prefix, int number)
-{
-    char text[TEXT];
-    snprintf(text, sizeof text, "%s%d", prefix, number);
-    return arena_copy(&arena, span_from_cstr(text));
-}
-
-static const struct group *group(const char *name)
-{
-    return state_group(coordinator_state(core), span_from_cstr(name))->facts;
-}
-
-static void add_topic(int number)
-{
-    struct record_topic_created topic = {.name = names[number], .partitions = 1};
-    memcpy(topic.uuid.bytes, &number, sizeof number);
-    topic.uuid.bytes[15] = 1;
-    apply(RECORD_TOPIC_CREATED, &topic);
-}
-
-static void begin(int topics)
-{
-    core = coordinator_new(&test_limits, 1);
-    batch = 0;
-    memset(committed, 0, sizeof committed);
-    apply(RECORD_FEATURE_LEVEL, &(struct record_feature_level){FEATURE_LEVEL_SLICES});
-    for (int i = 0; i < topics; i++) {
-        add_topic(i);
-    }
-}
-
-static void lead(void)
-{
-    coordinator_winning(core, 1, now_ms);
-    coordinator_elected(core, 1, now_ms);
-    drain();
-}
-
-static void end(void)
-{
-    coordinator_check(core);
-    while (held_count > 0) {
-        buf_close(&held[--held_count]);
-    }
-    while (jobs_count > 0) {
-        job_free(jobs[--jobs_count]);
-    }
-    coordinator_free(core);
-}
-
-static uint64_t add_group(const char *name, bool is_classic)
-{
-    apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = span_from_cstr(name)});
-    if (!is_classic) {
-        apply(RECORD_CONSUMER_BEGUN, &(struct record_consumer_begun){group(name)->id, 1});
-    }
-    return group(name)->id;
-}
-
-/* Member [i] names topic [i]. */
-static struct record_consumer_member member_of(const char *name, int i)
-{
-    return (struct record_consumer_member){.group = group(name)->id,
-                                           .epoch = group(name)->generation + 1,
-                                           .member_id = names[i],
-                                           .instance_id = names[i],
-                                           .session_timeout_ms = 45000,
-                                           .topics = &names[i],
-                                           .topics_count = 1};
-}
-
-/* The first heartbeat of a member that names so many topics, the last one first. */
-static struct consumer_group_heartbeat_request *first_beat(int topics)
-{
-    struct consumer_group_heartbeat_request *request =
-        codec_new(&arena, consumer_group_heartbeat_request_schema(), 1);
-    request->group_id = SPAN_LITERAL("g");
-    request->member_id = SPAN_LITERAL("m");
-    request->rebalance_timeout_ms = 60000;
-    request->topic_partitions_count = 0;
-    request->subscribed_topic_names = arena_alloc(&arena, (size_t)topics * sizeof *names);
-    request->subscribed_topic_names_count = topics;
-    for (int i = 0; i < topics; i++) {
-        request->subscribed_topic_names[i] = names[topics - 1 - i];
-    }
-    return request;
-}
-
-static const struct consumer_group_heartbeat_response *beat(const void *request)
-{
-    return ask(API_ConsumerGroupHeartbeat, 1, request);
-}
+#include "tests/core/consumer/giants.h"
 
 /* ---- A member with many topics ---- */
 
@@ -399,6 +151,50 @@ static void check_upgrade_refused(void)
     end();
 }
 
+/* The first one of so many members has the partitions. */
+static void add_holder(int members, struct consumer_protocol_topic_partition *topic)
+{
+    struct buf share = BUF_EMPTY;
+    consumer_protocol_write_assignment(
+        &share, 0,
+        &(struct consumer_protocol_assignment){.assigned_partitions = topic,
+                                               .assigned_partitions_count = 1});
+    add_generation(members, 10, true);
+    struct record_member_assignment row = {.member = group("g")->members[0]->id,
+                                           .assignment = buf_span(&share)};
+    apply(
+        RECORD_ASSIGNMENT,
+        &(struct record_assignment){
+            .group = group("g")->id, .generation = 1, .assignments = &row, .assignments_count = 1});
+    buf_close(&share);
+    lead();
+}
+
+/* A shard is deleted while the chunk that lists it is on its way. Its number must not become free,
+ * since the member will hold it. */
+static void check_upgrade_of_deleted_shard(void)
+{
+    begin(0);
+    apply(RECORD_SHARDS_NAMED,
+          &(struct record_shards_named){
+              .topic = names[0], .uuid = {{1}}, .weight = -1, .names = names, .names_count = 1});
+    uint64_t topic = state_topic(coordinator_state(core), names[0])->id;
+    add_holder(LIMIT_CHUNK_MEMBERS + 1,
+               &(struct consumer_protocol_topic_partition){
+                   .topic = names[0], .partitions = &(int32_t){0}, .partitions_count = 1});
+    send_call(API_ConsumerGroupHeartbeat, 1, first_beat(1));
+    apply(RECORD_SHARDS_DELETED, &(struct record_shards_deleted){topic, names, 1});
+    for (int i = 0; i < 1000; i++) {
+        tick();
+    }
+    ensure(held_count == 1);
+    while (reply == NULL) {
+        step();
+    }
+    ensure(consumer_owner(group("g"), topic, 0) == group("g")->members[0]);
+    end();
+}
+
 /* The only member has every second partition of a topic. */
 static void check_upgrade_scattered(int runs, int16_t error)
 {
@@ -412,20 +208,7 @@ static void check_upgrade_scattered(int runs, int16_t error)
     for (int i = 0; i < runs; i++) {
         topic.partitions[i] = 2 * i;
     }
-    struct buf share = BUF_EMPTY;
-    consumer_protocol_write_assignment(
-        &share, 0,
-        &(struct consumer_protocol_assignment){.assigned_partitions = &topic,
-                                               .assigned_partitions_count = 1});
-    add_generation(1, 10, true);
-    struct record_member_assignment row = {.member = group("g")->members[0]->id,
-                                           .assignment = buf_span(&share)};
-    apply(
-        RECORD_ASSIGNMENT,
-        &(struct record_assignment){
-            .group = group("g")->id, .generation = 1, .assignments = &row, .assignments_count = 1});
-    buf_close(&share);
-    lead();
+    add_holder(1, &topic);
     ensure(beat(first_beat(1))->error_code == error);
     ensure(error != KAFKA_NONE || consumer_owned(group("g")->members[0]).count == runs);
     end();
@@ -749,10 +532,7 @@ static void check_abandoned_plan(void)
 
 int main(void)
 {
-    arena_init(&arena, SIZE_MAX);
-    for (int i = 0; i < NAMES; i++) {
-        names[i] = name_of("t", i);
-    }
+    begin_all();
     check_studies(LIMIT_CHEAP_STEPS, 0);
     check_studies(LIMIT_CHEAP_STEPS + 1, 2);
     check_portions(LIMIT_STEP_RUNS, 1);
@@ -765,6 +545,7 @@ int main(void)
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
     check_upgrade_refused();
+    check_upgrade_of_deleted_shard();
     check_upgrade_scattered(LIMIT_UPGRADE_RUNS, KAFKA_NONE);
     check_upgrade_scattered(LIMIT_UPGRADE_RUNS + 1, KAFKA_GROUP_ID_NOT_FOUND);
     check_downgrade(LIMIT_CHUNK_MEMBERS, NO_MISHAP, 0);

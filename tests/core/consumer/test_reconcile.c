@@ -54,6 +54,22 @@ static bool is_set(const struct run_set *set, const char *text)
     return run_set_is_within(set, &expected) && run_set_is_within(&expected, set);
 }
 
+static struct run_set owned_then; /* after the last step */
+
+static struct reconcile_outcome step(struct reconcile_input input,
+                                     const char *owned_text,
+                                     const char *target_text)
+{
+    struct run_set owned = set_of(owned_text);
+    struct run_set target = set_of(target_text);
+    input.surplus = run_set_minus(&arena, &owned, &target);
+    input.lacking = run_set_minus(&arena, &target, &owned);
+    struct reconcile_outcome outcome = reconcile(&input, &arena);
+    struct run_set kept = run_set_minus(&arena, &owned, &outcome.lost);
+    owned_then = run_set_or(&arena, &kept, &outcome.gained);
+    return outcome;
+}
+
 /* A member at epoch OLD. If [reported] is NULL, the request does not name the client's
  * partitions. */
 static struct reconcile_outcome from(enum consumer_state state,
@@ -66,15 +82,13 @@ static struct reconcile_outcome from(enum consumer_state state,
     struct reconcile_input input = {
         .epoch = OLD,
         .state = state,
-        .owned = set_of(owned),
         .revoking = set_of(revoking),
-        .target = set_of(target),
         .target_epoch = target_epoch,
         .is_reported = reported != NULL,
         .reported = set_of(reported),
         .is_free = is_free,
     };
-    return reconcile(&input, &arena);
+    return step(input, owned, target);
 }
 
 static void expect(struct reconcile_outcome outcome,
@@ -86,7 +100,7 @@ static void expect(struct reconcile_outcome outcome,
     cr_assert(outcome.is_changed);
     cr_assert_eq(outcome.state, state);
     cr_assert_eq(outcome.epoch, epoch);
-    cr_assert(is_set(&outcome.owned, owned));
+    cr_assert(is_set(&owned_then, owned));
     cr_assert(is_set(&outcome.revoking, revoking));
 }
 
@@ -147,7 +161,7 @@ Test(reconcile, unrevoked_waits_whatever_the_target_has_become)
 {
     struct reconcile_outcome outcome = from(CONSUMER_UNREVOKED, "3", "12", "12", NEW, "123");
     cr_assert_not(outcome.is_changed);
-    cr_assert(is_set(&outcome.owned, "3"));
+    cr_assert(is_set(&owned_then, "3"));
 }
 
 Test(reconcile, unrevoked_goes_on_when_the_client_has_given_up)
@@ -210,14 +224,27 @@ Test(reconcile, unrevoked_gives_up_that_as_well)
     struct reconcile_input input = {
         .epoch = OLD,
         .state = CONSUMER_UNREVOKED,
-        .owned = set_of("2ab"),
         .revoking = set_of("1"),
-        .target = set_of("2"),
         .forgotten = set_of("ab"),
         .target_epoch = OLD,
         .is_free = is_free,
     };
-    expect(reconcile(&input, &arena), CONSUMER_UNREVOKED, OLD, "2", "1ab");
+    expect(step(input, "2ab", "2"), CONSUMER_UNREVOKED, OLD, "2", "1ab");
+}
+
+Test(reconcile, a_further_revocation_frees_nothing_that_the_client_may_take_over)
+{
+    struct reconcile_input input = {
+        .epoch = OLD,
+        .state = CONSUMER_UNREVOKED,
+        .revoking = set_of("12"),
+        .unacknowledged = set_of("1"),
+        .is_reported = true,
+        .reported = set_of("34"),
+        .target_epoch = NEW,
+        .is_free = is_free,
+    };
+    expect(step(input, "34", "4"), CONSUMER_UNREVOKED, OLD, "4", "13");
 }
 
 /* ---- R13: incarnations ---- */
@@ -228,12 +255,11 @@ static struct reconcile_outcome born(const char *revoking, const char *target)
         .epoch = 0,
         .state = CONSUMER_STABLE,
         .revoking = set_of(revoking),
-        .target = set_of(target),
         .target_epoch = NEW,
         .is_reported = true,
         .is_free = is_free,
     };
-    return reconcile(&input, &arena);
+    return step(input, "", target);
 }
 
 Test(reconcile, a_new_member_always_gets_the_epoch_of_the_target)
@@ -256,13 +282,11 @@ Test(reconcile, the_rest_is_let_go_when_it_has_answered)
     struct reconcile_input input = {
         .epoch = NEW,
         .state = CONSUMER_UNREVOKED,
-        .owned = set_of("14"),
         .revoking = set_of("23"),
-        .target = set_of("14"),
         .target_epoch = NEW,
         .is_free = is_free,
     };
-    cr_assert_not(reconcile(&input, &arena).is_changed);
+    cr_assert_not(step(input, "14", "14").is_changed);
     input.is_let_go = true;
-    expect(reconcile(&input, &arena), CONSUMER_STABLE, NEW, "14", "");
+    expect(step(input, "14", "14"), CONSUMER_STABLE, NEW, "14", "");
 }

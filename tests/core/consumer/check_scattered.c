@@ -1,0 +1,209 @@
+/* Members of a server-assigned group with very many runs of partitions. Their steps go in portions,
+ * and what they lose at once is swept later. */
+#include "server/core/facts/consumer_owners.h"
+#include "tests/core/consumer/giants.h"
+
+/* The record that gives a member every second partition of topic 0, from [first] on. */
+static struct record_consumer_current scattered(int member, int first, int runs)
+{
+    const struct member *facts = group_find_member(group("g"), names[member]);
+    struct record_run *owned = arena_alloc(&arena, (size_t)runs * sizeof *owned);
+    for (int i = 0; i < runs; i++) {
+        owned[i] = (struct record_run){state_topic(coordinator_state(core), names[0])->id,
+                                       (uint64_t)(first + 2 * i), 1};
+    }
+    return (struct record_consumer_current){.group = group("g")->id,
+                                            .member = facts->id,
+                                            .epoch = group("g")->generation,
+                                            .owned = owned,
+                                            .owned_count = runs};
+}
+
+static void aim(int member, struct record_run *runs, int count)
+{
+    struct record_share share = {group_find_member(group("g"), names[member])->id, runs, count};
+    struct record_consumer_patterns raise = {.group = group("g")->id,
+                                             .seen_epoch = group("g")->generation,
+                                             .epoch = group("g")->generation + 1};
+    apply(RECORD_CONSUMER_PATTERNS, &raise);
+    apply(RECORD_CONSUMER_TARGET,
+          &(struct record_consumer_target){
+              .group = raise.group,
+              .epoch = raise.epoch,
+              .topics_version = state_totals(coordinator_state(core))->topics_version,
+              .shares = &share,
+              .shares_count = 1});
+}
+
+/* Member 0 owns so many even partitions, and has them in its target. Member 1 has nothing. */
+static void add_scattered(int runs)
+{
+    begin(0);
+    apply(RECORD_TOPIC_CREATED,
+          &(struct record_topic_created){.name = names[0], .uuid = {{1}}, .partitions = 100000});
+    add_group("g", false);
+    for (int i = 0; i < 2; i++) {
+        struct record_consumer_member member = member_of("g", i);
+        member.topics = &names[0];
+        member.rebalance_timeout_ms = 1000;
+        member.client_id = SPAN_LITERAL("c");
+        member.client_host = SPAN_LITERAL("/h");
+        apply(RECORD_CONSUMER_MEMBER, &member);
+    }
+    aim(0, scattered(0, 0, runs).owned, runs);
+    struct record_consumer_current current = scattered(0, 0, runs);
+    apply(RECORD_CONSUMER_CURRENT, &current);
+}
+
+/* The client of the member reports [count] even partitions from [first] on; -1: nothing new. */
+static struct consumer_group_heartbeat_request *beat_of(int member, int first, int count)
+{
+    struct consumer_group_heartbeat_request *request =
+        codec_new(&arena, consumer_group_heartbeat_request_schema(), 1);
+    request->group_id = SPAN_LITERAL("g");
+    request->member_id = names[member];
+    request->member_epoch = group_find_member(group("g"), names[member])->consumer->epoch;
+    if (count >= 0) {
+        struct consumer_group_heartbeat_request_topic *topic = arena_alloc(&arena, sizeof *topic);
+        topic->topic_id = (struct uuid){{1}};
+        topic->partitions = arena_alloc(&arena, (size_t)count * sizeof *topic->partitions);
+        while (topic->partitions_count < count) {
+            topic->partitions[topic->partitions_count] = first + 2 * topic->partitions_count;
+            topic->partitions_count++;
+        }
+        request->topic_partitions = topic;
+        request->topic_partitions_count = 1;
+    }
+    return request;
+}
+
+enum loss { LEAVES, IS_REBORN, DROPS_ALL };
+
+/* The record leaves the runs in the table, and so many ticks sweep it, also on a follower. */
+static void check_sweep(enum loss loss, int runs, int ticks)
+{
+    add_scattered(runs);
+    struct record_consumer_current nothing = scattered(0, 0, 0);
+    struct record_consumer_member reborn = member_of("g", 0);
+    reborn.member = nothing.member;
+    reborn.is_reborn = true;
+    if (loss == LEAVES) {
+        apply(RECORD_CONSUMER_REMOVED, &(struct record_consumer_removed){.group = nothing.group,
+                                                                         .members = &nothing.member,
+                                                                         .members_count = 1,
+                                                                         .epoch = reborn.epoch});
+    } else if (loss == IS_REBORN) {
+        apply(RECORD_CONSUMER_MEMBER, &reborn);
+    } else {
+        apply(RECORD_CONSUMER_CURRENT, &nothing);
+    }
+    const struct member *owner = loss == IS_REBORN ? group_find_member(group("g"), names[0]) : NULL;
+    uint64_t topic = state_topic(coordinator_state(core), names[0])->id;
+    for (int i = 0; i <= ticks; i++) {
+        ensure(consumer_owner(group("g"), topic, 2 * (runs - 1)) == owner);
+        ensure((coordinator_next_deadline(core) <= now_ms + LIMIT_SWEEP_MS) == (i < ticks));
+        coordinator_check(core);
+        tick();
+    }
+    ensure((consumer_owners_next_topic(group("g")->consumer->owners, 0) == 0) == (owner == NULL));
+    end();
+}
+
+/* To gain one run more, a member needs a record with all of its runs, or with that one. */
+static void check_step_record(int runs, enum record_type type)
+{
+    add_scattered(runs);
+    aim(0, scattered(0, 0, runs + 1).owned, runs + 1);
+    lead();
+    ensure(beat(beat_of(0, 0, -1))->assignment->topic_partitions->partitions_count == runs + 1);
+    ensure(committed[type] == 1 && (committed_bytes < 64) == (type == RECORD_CONSUMER_STEP));
+    end();
+}
+
+/* The client takes most of its time for each portion, and stays a member. */
+static void check_revocation(int runs, int portions)
+{
+    add_scattered(runs);
+    aim(0, NULL, 0);
+    lead();
+    for (int i = 0, left = runs; i < portions; i++) {
+        beat(beat_of(0, 2 * (runs - left), left));
+        int revoked = left < LIMIT_STEP_RUNS ? left : LIMIT_STEP_RUNS;
+        const struct member *member = group_find_member(group("g"), names[0]);
+        left -= revoked;
+        ensure(consumer_revoking(member).count == revoked && consumer_owned(member).count == left);
+        for (int ms = 0; ms < 900; ms++) {
+            step();
+        }
+    }
+    ensure(beat(beat_of(0, 0, 0))->error_code == KAFKA_NONE);
+    ensure(consumer_owners_count(group("g")->consumer->owners) == 0);
+    end();
+}
+
+/* The target of member 1 is one run, which ends with a free partition. Member 0 still has so many
+ * runs in it. The gaps between them are free, or a third member has them. */
+static void check_crowded_step(int runs, int filled, int gained)
+{
+    add_scattered(runs);
+    struct record_consumer_member third = member_of("g", 2);
+    apply(RECORD_CONSUMER_MEMBER, &third);
+    aim(1, NULL, 0);
+    struct record_consumer_current current = scattered(2, 1, filled);
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    current = scattered(1, 0, 0);
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    struct record_run all = scattered(0, 0, 1).owned[0];
+    all.count = 2 * (uint64_t)runs + (filled == runs);
+    aim(1, &all, 1);
+    lead();
+    beat(beat_of(1, 0, -1));
+    const struct member *member = group_find_member(group("g"), names[1]);
+    ensure(consumer_owned(member).count == gained);
+    end();
+}
+
+static void drop_all(void)
+{
+    struct record_consumer_current nothing = scattered(0, 0, 0);
+    apply(RECORD_CONSUMER_CURRENT, &nothing);
+}
+
+/* The share changes while its answer is made. That must not list a mixture. */
+static void check_overtaken_answer(void)
+{
+    add_scattered(LIMIT_STEP_RUNS);
+    lead();
+    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
+    request->rebalance_timeout_ms = 1000; /* a full request asks for the share */
+    request->subscribed_topic_names = names;
+    request->subscribed_topic_names_count = 1;
+    request->topic_partitions_count = 0;
+    during_pause = drop_all;
+    ensure(beat(request)->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    end();
+}
+
+int main(void)
+{
+    begin_all();
+    check_sweep(LEAVES, LIMIT_FREED_RUNS, 0);
+    check_sweep(LEAVES, LIMIT_FREED_RUNS + 1, 1);
+    check_sweep(LEAVES, LIMIT_SLICE_OWNERS - 1, 1);
+    check_sweep(LEAVES, LIMIT_SLICE_OWNERS + 1, 2);
+    check_sweep(IS_REBORN, LIMIT_FREED_RUNS + 1, 1);
+    check_sweep(DROPS_ALL, LIMIT_FREED_RUNS + 1, 1);
+    check_step_record(LIMIT_CHEAP_STEPS, RECORD_CONSUMER_CURRENT);
+    check_step_record(LIMIT_CHEAP_STEPS + 1, RECORD_CONSUMER_STEP);
+    level = FEATURE_LEVEL_SLICES - 1;
+    check_step_record(LIMIT_CHEAP_STEPS + 1, RECORD_CONSUMER_CURRENT);
+    check_revocation(LIMIT_STEP_RUNS, 1);
+    check_revocation(LIMIT_STEP_RUNS + 1, 2);
+    check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
+    check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
+    check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
+    check_overtaken_answer();
+    arena_close(&arena);
+    puts("pass");
+    return 0;
+}
