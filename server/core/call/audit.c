@@ -13,6 +13,8 @@
 
 /* Even the longest names leave room for the pairs behind them. */
 enum { LINE_BYTES = AUDIT_SENTENCE_BYTES };
+/* Beyond this, the records get the room of a whole proposal, so that they are not copied again. */
+enum { DOUBLED_BYTES = 64 << 10 };
 
 bool audit_refuses(struct coordinator *c, struct call *call, int32_t changes)
 {
@@ -56,6 +58,9 @@ static void add(struct audit *audit, int32_t item, enum record_type type, const 
         audit->cap = audit->cap == 0 ? 8 : 2 * audit->cap;
         audit->changes = realloc(audit->changes, sizeof *audit->changes * (size_t)audit->cap);
         ensure(audit->changes != NULL);
+    }
+    if (audit->records.len > DOUBLED_BYTES && audit->records.cap < LIMIT_PROPOSAL_BYTES) {
+        buf_reserve(&audit->records, LIMIT_PROPOSAL_BYTES / 2 - DOUBLED_BYTES);
     }
     audit->changes[audit->count++] = (struct audit_change){.at = audit->records.len, .item = item};
     record_append(&audit->records, type, record);
