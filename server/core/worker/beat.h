@@ -16,6 +16,10 @@
 #include "server/core/consumer/hold.h"
 #include "server/core/worker/worker_calls.h"
 
+/* One record stores the progress of so many shards, in about a millisecond. A beat with more writes
+ * one record after the other. Its step comes with the last, so no release overtakes progress. */
+enum { BEAT_PORTION = 1000 };
+
 /* This is in the arena of its call. */
 struct beat {
     struct hold hold;
@@ -27,6 +31,9 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
+    bool is_between; /* its last record was a portion, and the next one has not had its turn */
+    int32_t passed;  /* items of its progress that earlier portions have stored or refused, ... */
+    int32_t refused; /* ... and how many of them were refused */
     bool is_permitted; /* its principal may read the topics of its member */
 
     /* The lengths of the lists of its answer, and the hash of the holding that they come from. */
@@ -56,8 +63,9 @@ void beat_join(struct beat *beat, struct group_slot *slot);
 /* Takes the member's topics away, because it is leaving. The call then waits, or is answered. */
 void beat_join_undo(struct beat *beat);
 
-/* Puts progress that is new into the record, and progress that does not count into the response. */
-void beat_progress(struct beat *beat, struct record_worker_beat *record);
+/* Puts progress that is new into the record, and progress that does not count into the response.
+ * Returns the item with which the next portion begins; 0: there is none. */
+int32_t beat_progress(struct beat *beat, struct record_worker_beat *record);
 /* Puts into the record what the worker has released, must release, and may gain. */
 void beat_step(struct beat *beat, struct record_worker_beat *record);
 

@@ -99,15 +99,19 @@ static const char *add(struct tally *tally,
     return why;
 }
 
-void beat_progress(struct beat *beat, struct record_worker_beat *record)
+int32_t beat_progress(struct beat *beat, struct record_worker_beat *record)
 {
     const struct worker_beat_request *request = beat->request;
     struct worker_beat_response *response = beat->response;
     struct tally tally = {.beat = beat, .record = record};
     int32_t count = request->progress_count + request->finished_count;
-    record->progress = arena_alloc_raw(beat->scratch, (size_t)count * sizeof *record->progress);
-    response->refused_count = 0;
-    for (int32_t i = 0; i < count; i++) {
+    size_t most = count < BEAT_PORTION ? (size_t)count : BEAT_PORTION;
+    record->progress = arena_alloc_raw(beat->scratch, most * sizeof *record->progress);
+    response->refused_count = beat->refused;
+    for (int32_t i = beat->passed; i < count; i++) {
+        if (record->progress_count == BEAT_PORTION) {
+            return i;
+        }
         const struct worker_position *position =
             i < request->progress_count ? &request->progress[i] : NULL;
         struct worker_shard shard =
@@ -124,4 +128,5 @@ void beat_progress(struct beat *beat, struct record_worker_beat *record)
         response->refused[response->refused_count++] = (struct worker_refusal){
             arena_copy(beat->call->arena, shard.shard), span_from_cstr(why)};
     }
+    return 0;
 }

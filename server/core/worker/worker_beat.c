@@ -78,7 +78,7 @@ static bool has_news(const struct beat *beat)
 static bool is_throttled(const struct beat *beat)
 {
     const struct worker_beat_request *request = beat->request;
-    if (beat->is_reported) {
+    if (beat->is_reported || beat->passed > 0) {
         return false;
     }
     int64_t steps = request->progress_count + request->released_count + request->finished_count +
@@ -111,11 +111,13 @@ static bool writes(struct beat *beat)
     if (beat->has_written && has_news(beat)) {
         return false; /* the worker hears of one step before it takes the next */
     }
-    if (!beat->is_reported) {
+    int32_t next = beat->is_reported ? 0 : beat_progress(beat, &record);
+    if (next == 0 && !beat->is_reported) {
         hear_loads(beat);
-        beat_progress(beat, &record);
     }
-    beat_step(beat, &record);
+    if (next == 0) {
+        beat_step(beat, &record);
+    }
     if (!record.is_step && record.progress_count == 0) {
         beat->is_reported = true;
         return false;
@@ -126,8 +128,10 @@ static bool writes(struct beat *beat)
                          &record)) {
         beat->c->counters.commits += (uint64_t)record.progress_count;
         beat->call->attempts = 0; /* this record always takes effect */
-        beat->is_reported = true;
-        beat->has_written = true;
+        beat->is_between = next != 0;
+        beat->is_reported = beat->has_written = next == 0;
+        beat->passed = next;
+        beat->refused = next == 0 ? 0 : beat->response->refused_count;
     }
     return true;
 }
@@ -179,9 +183,21 @@ static void dismiss_if_lost(const struct beat *beat)
     }
 }
 
+/* A call that comes from a study waits for room in a batch, as a large one does when it arrives. */
+static const void *study_nothing(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    return call;
+}
+
 void worker_beat_handle(struct coordinator *c, struct call *call)
 {
     struct beat *beat = beat_of(c, call);
+    if (beat->is_between) {
+        beat->is_between = false;
+        reply_after_study(c, call, study_nothing);
+        return;
+    }
     struct refusal wrong = beat_check(beat);
     if (wrong.error != KAFKA_NONE) {
         beat_refuse(beat, wrong);

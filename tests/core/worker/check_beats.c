@@ -12,7 +12,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
-#include "server/core/worker/worker_calls.h"
+#include "server/core/worker/beat.h"
 #include "tests/core/allocations.h"
 #include "tests/core/rig.h"
 
@@ -260,6 +260,33 @@ static void check_long_texts(void)
     end();
 }
 
+/* The first and the last item are refused. The same beat releases a shard of the last portion. */
+static void check_portions(int32_t stored, uint64_t records)
+{
+    static struct worker_position progress[2 * BEAT_PORTION + 3];
+    int32_t count = stored + 2;
+    begin(2, count);
+    memcpy(progress, beat(workers)->shards, (size_t)count * sizeof *progress);
+    for (int i = 0; i < count; i++) {
+        progress[i].shard = arena_copy(&workers[1].arena, progress[i].shard);
+        progress[i].offset = 5;
+        progress[i].owner_epoch += i == 0 || i == count - 1;
+    }
+    struct worker_shard released = {progress[stored].shard, progress[stored].owner_epoch};
+    workers->request.progress = progress;
+    workers->request.progress_count = count;
+    workers->request.released = &released;
+    workers->request.released_count = 1;
+    uint64_t before = coordinator_counters(rig.core)->proposals;
+    const struct worker_beat_response *told = beat(workers);
+    ensure(told->error_code == KAFKA_NONE && told->refused_count == 2);
+    ensure(span_equal(told->refused[0].shard, progress[0].shard));
+    ensure(span_equal(told->refused[1].shard, progress[count - 1].shard));
+    ensure(state_totals(coordinator_state(rig.core))->offsets == (uint64_t)stored);
+    ensure(coordinator_counters(rig.core)->proposals - before == records);
+    end();
+}
+
 static void restore_from_backup(void)
 {
     struct buf bytes = BUF_EMPTY;
@@ -309,6 +336,9 @@ int main(int argc, char **argv)
     check_many_shards();
     check_limits();
     check_long_texts();
+    check_portions(BEAT_PORTION - 1, 1);
+    check_portions(BEAT_PORTION + 1, 2);
+    check_portions(2 * BEAT_PORTION + 1, 3);
     check_restore();
     return 0;
 }
