@@ -32,7 +32,7 @@ with roster.Throwaway() as node:
         for pid in (keeper, worker.pid):  # as systemd does
             os.kill(pid, signal.SIGTERM)
         assert worker.wait() in (0, 128 + signal.SIGTERM), "SIGTERM ends the worker in order"
-        assert not node.client.owners("crew"), "the worker has left"
+        assert not next(node.client.watch("crew")), "the worker has left"
     with working(node) as (worker, keeper, starts):
         assert 0 not in starts, "the next worker goes on where the first one has stopped"
         os.kill(keeper, signal.SIGKILL)

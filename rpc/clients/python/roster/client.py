@@ -1,149 +1,136 @@
-"""Calls to the workers' port of a cluster."""
+"""Calls to the workers' port. Credentials stand in the environment, which the keeper inherits.
+Their files are read for each request or connection, so they can be renewed."""
 
+import base64
 import http.client
-import itertools
 import json
+import logging
+import os
 import ssl
-import threading
 import time
-from urllib.parse import quote, urlsplit
+import weakref
+from pathlib import Path
+from urllib.parse import quote
 
-from . import credentials
-
-HEADERS = {"Content-Type": "application/json", "User-Agent": "roster-python"}
+PATIENCE_S = 10  # A call tries the nodes for so long.
 ANSWER_S = 3  # A node has so long for an answer that it does not hold on purpose.
 HOLD_S = 25  # A node holds no answer for longer.
+log = logging.getLogger("roster")
 
 
-class Unreachable(Exception):
-    """No node has answered as it should. The call may have had its effect, and may be repeated."""
+class Error(Exception):
+    """`status` is that of HTTP. With 503 no leader answered, and the call may have had effect."""
 
-
-class Refused(Exception):
-    """The cluster has said no. `status` is the HTTP status."""
-
-    def __init__(self, status, message):
-        super().__init__(f"{status}: {message}")
+    def __init__(self, status, told):
+        super().__init__(f"{status}: {told.get('message')}")
         self.status = status
 
 
-def path_of(*parts):
-    return "/v1/" + "/".join(quote(part, safe="") for part in parts)
-
-
-def leader_of(node, reply, told):
-    """Credentials go where requests go: only where a node sends them, never from https to http."""
-    to = urlsplit(reply.getheader("Location", ""))
-    is_safe = "code" in told and to.scheme in ("https", urlsplit(node).scheme)
-    return f"{to.scheme}://{to.netloc}" if is_safe else None
-
-
-def rest_after(failures):
-    """The first repetition comes at once, since it usually goes to the leader."""
-    time.sleep(min(0.02 * (failures - 1), 0.25))
-
-
 class Client:
-    """`nodes` is a list of "host:port" or "https://host:port". A call tries them for `patience_s`.
-    It is thread-safe."""
+    """`nodes` is a list of "host:port" or "https://host:port". Threads may share a client."""
 
-    def __init__(self, nodes, patience_s=10):
+    def __init__(self, nodes):
         if isinstance(nodes, str) or not nodes:
             raise ValueError('nodes must be a list like ["roster-1:9095", "roster-2:9095"]')
-        self.nodes = list(map(credentials.url_of, nodes))  # The first one is asked next.
-        self._patience_s = patience_s
-        self._idle = {}  # an open connection for each node
-        self._lock = threading.Lock()
+        is_secured = any(map(setting, ("CA_FILE", "CERT_FILE", "USER", "TOKEN_FILE")))
+        scheme = "https://" if is_secured else "http://"
+        self.nodes = [node if "://" in node else scheme + node for node in nodes]
+        self._links, self._failures = {}, 0
 
     def create_shards(self, topic, names):
         """Makes the shards that do not exist yet, and the topic if need be."""
-        self.call("POST", path_of("topics", topic, "shards"), {"create": names})
+        self.call("POST", f"/v1/topics/{quote(topic, '')}/shards", {"create": names})
 
     def delete_shards(self, topic, names):
         """Asks their owners to stop. Then the shards go, with their progress."""
-        self.call("POST", path_of("topics", topic, "shards"), {"delete": names})
+        self.call("POST", f"/v1/topics/{quote(topic, '')}/shards", {"delete": names})
 
     def owner(self, group, shard):
         """Returns a dict with `address` and `owner_epoch` for "topic/name", or None."""
-        path = path_of("groups", group, "owners", *shard.split("/"))
-        return self.call("GET", path)["owners"].get(shard)
-
-    def owners(self, group):
-        """Returns the owner of each shard that has one."""
-        return self.call("GET", path_of("groups", group, "owners"))["owners"]
+        told = self.call("GET", f"/v1/groups/{quote(group, '')}/owners/{quote(shard)}")
+        return told["owners"].get(shard)
 
     def watch(self, group):
         """Yields all owners, now and after each change. It outlasts any outage."""
-        owners, version, query = {}, None, ""
+        path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={HOLD_S * 1000}&version="
+        owners, version = {}, None
         while True:
-            try:
-                told = self.call("GET", path_of("groups", group, "owners") + query,
-                                 held_s=HOLD_S if query else 0)
-            except Unreachable:
-                continue
-            if told["version"] != version:
-                version = told["version"]
-                query = f"?version={version}&wait_ms={HOLD_S * 1000}"
+            status, told = self._attempt("GET", f"{path}{version or 0}", None, HOLD_S + ANSWER_S)
+            if status not in (200, 503):
+                raise Error(status, told)
+            if status == 200 and told["version"] != version:
                 merged = {**owners, **told["owners"]} if "since" in told else told["owners"]
                 owners = {shard: owner for shard, owner in merged.items() if owner}
+                version = told["version"]
                 yield dict(owners)
 
-    def call(self, method, path, body=None, held_s=0):
-        """Makes any call, at whichever node answers it. Raises Refused or Unreachable."""
-        deadline = time.monotonic() + self._patience_s
-        for attempts in itertools.count(1):
-            try:
-                return self.attempt(method, path, body, held_s + ANSWER_S)
-            except Unreachable:
-                if time.monotonic() > deadline:
-                    raise
-                rest_after(attempts)
+    def call(self, method, path, body=None):
+        """Makes any call, at whichever node answers it. Returns the answer, or raises Error."""
+        deadline = time.monotonic() + PATIENCE_S
+        content = None if body is None else json.dumps(body)
+        while True:
+            status, told = self._attempt(method, path, content, ANSWER_S)
+            if status < 300:
+                return told
+            if status != 503 or time.monotonic() > deadline:
+                raise Error(status, told)
 
-    def attempt(self, method, path, body, timeout_s):
-        """Asks one node. After Unreachable, the next attempt goes to another one."""
-        node = self.nodes[0]
-        content = None if body is None else json.dumps(body).encode()
+    def _attempt(self, method, path, content, timeout_s):
+        """Asks the first node. Any failure counts as 503, and puts another node first."""
+        node, leaders = self.nodes[0], []
         try:
-            reply, text = self._exchange(node, method, path, content, timeout_s)
-            told = json.loads(text or "{}")
-        except (OSError, ValueError, http.client.HTTPException) as error:
-            self._pass_over(node)
-            is_stranger = isinstance(error, ssl.SSLCertVerificationError)
-            advice = " ROSTER_CA_FILE names the CA of the nodes." if is_stranger else ""
-            raise Unreachable(f"{node}: {error}{advice}") from None
-        if reply.status == 307 or reply.status >= 500:
-            self._pass_over(node, leader_of(node, reply, told))
-            raise Unreachable(f"{node}: status {reply.status}")
-        if reply.status >= 300:
-            raise Refused(reply.status, told.get("message"))
-        return told
-
-    def close(self):
-        """Closes the connections that wait for the next call."""
-        while self._idle:
-            self._idle.popitem()[1].close()
+            reply, told = self._exchange(node, method, path, content, timeout_s)
+            if reply.status != 307 and reply.status < 500:
+                self._failures = 0
+                return reply.status, told
+            failure, to = f"{node}: status {reply.status}", reply.getheader("Location", "")
+            # Credentials go only where a node sends them, and never from https to http.
+            if "code" in told and to.startswith(("https://", node[:len("http://")])):
+                leaders = ["/".join(to.split("/")[:3])]
+        except Exception as error:
+            failure = f"{node}: {error}"
+        others = [other for other in self.nodes if other != node]
+        self.nodes = list(dict.fromkeys([*leaders, *others, node]))
+        time.sleep(min(0.02 * self._failures, 0.25))
+        self._failures += 1
+        if self._failures % 100 == 10:
+            log.warning("no leader answers: %s", failure)
+        return 503, {"message": failure}
 
     def _exchange(self, node, method, path, content, timeout_s):
-        scheme, address = node.split("://")
-        link = self._idle.pop(node, None) or (
-            http.client.HTTPConnection(address) if scheme == "http"
-            else http.client.HTTPSConnection(address, context=credentials.tls()))
-        try:
-            if not link.sock:
-                link.timeout = min(timeout_s, ANSWER_S)
-                link.connect()
-            link.sock.settimeout(timeout_s)
-            link.request(method, path, content, {**HEADERS, **credentials.headers()})
-            reply = link.getresponse()
-            text = reply.read()
-        except BaseException:
-            link.close()
-            raise
-        if self._idle.setdefault(node, link) is not link:
-            link.close()
-        return reply, text
+        headers = {"Content-Type": "application/json", "User-Agent": "roster-python", **login()}
+        link = self._links.pop(node, None) or connect(*node.split("://"), min(timeout_s, ANSWER_S))
+        link.sock.settimeout(timeout_s)
+        link.request(method, path, content, headers)
+        reply = link.getresponse()
+        told = json.loads(reply.read() or "{}")
+        self._links[node] = link if link.sock else None
+        return reply, told
 
-    def _pass_over(self, node, leader=None):
-        with self._lock:
-            nodes = [other for other in self.nodes if other != node] + [node]
-            self.nodes = list(dict.fromkeys([leader, *nodes])) if leader else nodes
+
+def setting(name):
+    return os.environ.get("ROSTER_" + name) or None
+
+
+def secret(name):
+    return setting(name) and Path(setting(name)).read_text("utf-8").partition("\n")[0]
+
+
+def login():
+    if setting("TOKEN_FILE"):
+        return {"Authorization": "Bearer " + secret("TOKEN_FILE")}
+    pair = f"{setting('USER')}:{secret('PASSWORD_FILE') or setting('PASSWORD') or ''}"
+    return {"Authorization": b"Basic " + base64.b64encode(pair.encode())} if setting("USER") else {}
+
+
+def connect(scheme, address, timeout_s):
+    if scheme == "http":
+        link = http.client.HTTPConnection(address, timeout=timeout_s)
+    else:
+        context = ssl.create_default_context(cafile=setting("CA_FILE"))
+        if setting("CERT_FILE"):
+            context.load_cert_chain(setting("CERT_FILE"), setting("KEY_FILE"))
+        link = http.client.HTTPSConnection(address, timeout=timeout_s, context=context)
+    link.connect()
+    weakref.finalize(link, link.sock.close)
+    return link

@@ -1,7 +1,7 @@
-"""The keeper, a second process. It kills a worker that works beyond its promise, and it tells the
-cluster when the worker is gone.
+"""The keeper, a second process. It kills a worker that works beyond its promise, and it deletes the
+member when the worker is gone or has left.
 
-It reads lines from a pipe: the time at which to kill (0: never), then the nodes.
+Each line of its pipe has the time at which to kill (0: never), and the nodes. An empty one ends it.
 """
 
 import os
@@ -10,22 +10,26 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 
-from .client import Client, Refused, Unreachable
-from .clock import now
+from .client import Client, Error, log
 
 ROOT = Path(__file__).absolute().parents[__name__.count(".")]
 PROGRAM = f"import sys; sys.path.append(sys.argv[3]); from {__name__} import keep; keep()"
 LOOK_S = 0.1  # Timeouts stand still while the machine sleeps, so the keeper looks at the clock.
-LOG_S = 0.02  # A log that nobody reads delays the end of a worker no longer than this.
 
 
-class Keeper:
-    """The worker's end of the pipe."""
+def now():
+    """All processes share this clock, and it runs while the machine sleeps."""
+    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
-    def __init__(self, client, farewell):
-        self.client, self.last_order, self.is_dismissed = client, None, False
+
+class Keeper(threading.Thread):
+    """The worker's end of the pipe. The thread ends the worker if its keeper is gone."""
+
+    def __init__(self, farewell):
+        super().__init__(daemon=True)
         # Unlike a file object, a bare descriptor is not closed before the process has ended.
         reading, self.pipe = os.pipe()
         self.process = subprocess.Popen(
@@ -34,36 +38,23 @@ class Keeper:
         os.close(reading)
         if not self.process.stdout.readline():
             raise RuntimeError(f"the keeper did not start under {sys.executable}")
-        threading.Thread(target=self.watch, daemon=True).start()
-        self.kill_at(0)
+        self.start()
 
-    def kill_at(self, end):
-        order = f"{end} {' '.join(self.client.nodes)}\n"
-        if order != self.last_order:
-            os.write(self.pipe, order.encode())
-            self.last_order = order
-
-    def dismiss(self):
-        self.is_dismissed = True
-        self.process.kill()
-        self.process.wait()
-        os.close(self.pipe)
-
-    def watch(self):
+    def run(self):
         self.process.communicate()
-        if not self.is_dismissed:
-            try:
-                threading.Timer(LOG_S, os._exit, [1]).start()
-                say("the keeper is gone, so the worker ends")
-            finally:
-                os._exit(1)
+        if self.pipe is not None:
+            threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
+            log.error("the keeper is gone, so the worker ends")
+            os._exit(1)
 
+    def tell(self, end, nodes):
+        os.write(self.pipe, f"{end} {' '.join(nodes)}\n".encode())
 
-def say(message):
-    try:
-        os.write(2, f"roster: {message}\n".encode())
-    except OSError:
-        pass  # Whoever read the log may have ended with the worker.
+    def dismiss(self, wait_s):
+        pipe, self.pipe = self.pipe, None
+        os.write(pipe, b"\n")  # A fork of the worker may keep the pipe open.
+        os.close(pipe)
+        self.join(wait_s)
 
 
 def keep():
@@ -75,8 +66,7 @@ def keep():
     while True:
         left = end - now()  # The clock comes before the pipe, where a later time may wait.
         if select.select([orders], [], [], max(0, min(left, LOOK_S)) if end else None)[0]:
-            order = orders.readline().decode().split()
-            if not order:
+            if not (order := orders.readline().decode().split()):
                 break
             end, nodes = float(order[0]), order[1:]
         elif left <= 0:
@@ -85,9 +75,9 @@ def keep():
                 return  # Nobody in a container can kill its first process. It ends when we do.
             if os.getppid() == worker:
                 os.kill(worker, signal.SIGKILL)
-                say("the worker was killed, because it still worked when its promise ended")
+                log.error("roster: the worker was killed, since it worked beyond its promise")
     try:
         if nodes:
             Client(nodes).call("DELETE", farewell)
-    except (Refused, Unreachable) as error:
-        say(f"the shards of the dead worker wait for the session's end: {error}")
+    except Error as error:
+        log.error("roster: could not leave, so the shards wait for the session's end: %s", error)

@@ -4,7 +4,7 @@ import math
 import operator
 import threading
 
-from .clock import now
+from .keeper import now
 
 
 class Shard:
@@ -15,22 +15,16 @@ class Shard:
     """
 
     def __init__(self, member, shard_id, start):
-        self.id = shard_id
+        self.id, self.owner_epoch = shard_id, start["owner_epoch"]
         self.topic, self.name = shard_id.split("/")
-        self.owner_epoch = start["owner_epoch"]
         self.offset, self.text, self.time_ms = start["offset"], start["text"], start.get("time")
-        # The member uses the rest, under its lock.
-        self._member = member
-        self._dropped = threading.Event()
-        self._saves = self._saves_answered = self._saves_stored = 0
-        self._is_finished = False
-        self._load = None
-        self._rests_until = 0
+        self._member, self._dropped, self._load = member, threading.Event(), None
+        self._saves = self._answered = 0  # how many saves there were, and the cluster has heard
+        self._is_refused = self._is_finished = False
 
     def is_mine(self):
         """Ask before each piece of work. If it is false, save and return."""
-        is_over = self._dropped.is_set() or self._is_finished
-        return not is_over and now() < self._member.stop_at
+        return not (self._dropped.is_set() or self._is_finished) and now() < self._member.stop_at
 
     def sleep(self, seconds):
         """Sleeps, but no longer than the shard is mine. Returns is_mine()."""
@@ -49,13 +43,12 @@ class Shard:
 
     def flush(self):
         """Waits until the cluster has what was saved. Returns False if that is not certain."""
-        member = self._member
-        with member.changed:
+        with self._member.changed:
             saves = self._saves
-            member.hurry()
-            while self._saves_answered < saves and now() < member.stop_at:
-                member.changed.wait(member.stop_at - now())
-            return self._saves_stored >= saves
+            self._member.hurry()
+            while self._answered < saves and now() < self._member.stop_at:
+                self._member.changed.wait(self._member.stop_at - now())
+            return self._answered >= saves and not self._is_refused
 
     def finish(self):
         """Says that this sealed shard has been read to its end. Return afterwards."""
@@ -64,7 +57,3 @@ class Shard:
     def report_load(self, load):
         """Says how much work the shard is, in a unit that the whole group uses."""
         self._load = float(load) if math.isfinite(load) else None
-
-    def _progress(self):
-        progress = {"owner_epoch": self.owner_epoch, "offset": self.offset, "text": self.text}
-        return progress if self.time_ms is None else {**progress, "time": self.time_ms}

@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 
-from .client import Client, path_of
+from .client import Client
 
 
 class Throwaway:
@@ -26,11 +26,10 @@ class Throwaway:
         self.client = Client([self.workers])
 
     def expire(self, member):
-        """Ends a member's session now, without regard to its promise."""
-        self.client.call("POST", path_of("expire", member))
+        """Ends a member's session now, without regard to its promise. Client.owner() names it."""
+        self.client.call("POST", f"/v1/expire/{member}")
 
     def close(self):
-        self.client.close()
         self._process.terminate()
         self._process.communicate()
 

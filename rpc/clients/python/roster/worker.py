@@ -3,7 +3,8 @@
 import signal
 import threading
 
-from .member import REST_S, Member, log
+from .client import log
+from .member import REST_S, Member
 
 
 class Worker:
@@ -22,28 +23,19 @@ class Worker:
 
     def __init__(self, client, group, topics, work, *, address=None, session_ms=None,
                  capacity=None, name=None, back_ms=0):
-        given = {"topics": topics, "address": address, "session_ms": session_ms,
+        about = {"topics": topics, "address": address, "session_ms": session_ms,
                  "capacity": capacity, "name": name}
-        about = {key: value for key, value in given.items() if value is not None}
         self._new_member = lambda: Member(client, group, about, work, back_ms)
-        self._member = self._new_member()
-        self._stopping = threading.Event()
+        self._member, self._stopping, self._error = self._new_member(), threading.Event(), None
         self._thread = threading.Thread(target=self._live, name="roster", daemon=True)
-        self._error = None
-
-    @property
-    def member(self):
-        """The present member's id. A worker that was removed joins again with another one."""
-        return self._member.id
 
     def run(self):
         """Works until SIGTERM, SIGINT or stop(). Other threads than the main one use `with`."""
         handlers = {number: signal.signal(number, lambda *_: self.stop())
                     for number in (signal.SIGTERM, signal.SIGINT)}
-        try:
-            self._thread.start()
-            self._wait()
-        finally:
+        with self:
+            while self._thread.is_alive():
+                self._thread.join(0.5)  # A signal that another thread gets does not wake this one.
             for number, handler in handlers.items():
                 signal.signal(number, handler)
 
@@ -58,11 +50,7 @@ class Worker:
 
     def __exit__(self, *_):
         self.stop()
-        self._wait()
-
-    def _wait(self):
-        while self._thread.is_alive():
-            self._thread.join(0.5)  # A signal that another thread gets does not wake this one.
+        self._thread.join()
         if self._error:
             raise self._error
 
@@ -70,8 +58,8 @@ class Worker:
         try:
             while not self._stopping.is_set():
                 self._member.live()
-                if not self._stopping.wait(REST_S):
-                    self._member = self._new_member()
+                self._member = self._new_member()
+                self._stopping.wait(REST_S)
         except Exception as error:
             log.error("the worker has ended: %s", error)
             self._error = error

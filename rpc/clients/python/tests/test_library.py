@@ -1,6 +1,8 @@
 """What the conformance suite does not reach."""
 
+import multiprocessing
 import queue
+import signal
 import unittest
 
 import roster
@@ -21,16 +23,18 @@ class Library(unittest.TestCase):
         def work(shard):
             if shard.name == "alice":
                 start = shard.offset, shard.text, shard.time_ms
+                shard.save(shard.offset, "x" * 5000)
+                is_refused = not shard.flush()
                 shard.save(7, TEXT, 1700)
                 shard.report_load(1.5)
-                starts.put((*start, shard.flush()))
+                starts.put((*start, is_refused and shard.flush()))
             shard.sleep(3600)
 
         watch = client.watch(GROUP)
         self.assertEqual(next(watch), {})
         with roster.Worker(client, GROUP, ["bots"], work, address="here:80", session_ms=300000):
             self.assertEqual(starts.get(), (0, "", None, True))
-            self.assertEqual(next(o for o in watch if len(o) == 2), client.owners(GROUP))
+            self.assertEqual(next(o for o in watch if len(o) == 2), next(client.watch(GROUP)))
             client.delete_shards("bots", ["bob"])
             self.assertEqual(list(next(o for o in watch if len(o) < 2)), ["bots/alice"])
             owner = client.owner(GROUP, "bots/alice")
@@ -56,19 +60,30 @@ class Library(unittest.TestCase):
                 with worker("b"):
                     self.assertEqual(starts.get(), "b")
 
-    def test_work_that_fails_is_called_again(self):
-        names = queue.Queue()
+    def test_work_that_fails_or_finishes_an_open_shard_is_called_again(self):
+        calls = {"alice": queue.Queue(), "bob": queue.Queue()}
 
         def work(shard):
-            names.put(shard.name)
-            shard.save(-1)
+            calls[shard.name].put(None)
+            if shard.name == "alice":
+                shard.save(-1)
+            shard.finish()
 
         with self.assertLogs("roster"), roster.Worker(self.client, GROUP, ["bots"], work):
-            for _ in range(3):
-                names.get()
+            for name in [*calls] * 2:
+                calls[name].get()
+
+    def test_a_worker_leaves_although_a_fork_has_the_keepers_pipe(self):
+        starts = queue.Queue()
+        with roster.Worker(self.client, GROUP, ["bots"], starts.put, session_ms=1800000):
+            starts.get()
+            fork = multiprocessing.get_context("fork").Process(target=signal.pause, daemon=True)
+            fork.start()
+            self.addCleanup(fork.kill)
+        self.assertEqual(next(self.client.watch(GROUP)), {})
 
     def test_a_mistake_ends_the_worker(self):
-        with self.assertLogs("roster"), self.assertRaisesRegex(roster.Refused, "^400: .*session"):
+        with self.assertLogs("roster"), self.assertRaisesRegex(roster.Error, "^400: .*session"):
             roster.Worker(self.client, GROUP, ["bots"], print, session_ms=1).run()
 
 
