@@ -1,47 +1,37 @@
 'use strict';
-// Calls to the workers' port of a cluster.
+// Calls to the workers' port. Credentials stand in the environment, which the keeper inherits.
+// Their files are read for each request, so they can be renewed.
 
+const { readFileSync } = require('node:fs');
 const http = require('node:http');
 const https = require('node:https');
 const { setTimeout: sleep } = require('node:timers/promises');
-const credentials = require('./credentials');
 
-const HEADERS = { 'Content-Type': 'application/json', 'User-Agent': 'roster-node' };
+const PATIENCE_MS = 10000; // A call tries the nodes for so long.
 const ANSWER_MS = 3000; // A node has so long for an answer that it does not hold on purpose.
 const HOLD_MS = 25000; // A node holds no answer for longer.
+const AGENT = new http.Agent({ keepAlive: true });
+const TLS_AGENT = new https.Agent({ keepAlive: true });
 
-class Unreachable extends Error {}
+const pathOf = (...parts) => `/v1/${parts.map(encodeURIComponent).join('/')}`;
+const warn = (message) => process.emitWarning(message, 'Roster');
 
-class Refused extends Error {
-  constructor(status, message) {
-    super(`${status}: ${message}`);
+class RosterError extends Error {
+  constructor(status, told) {
+    super(`${status}: ${told.message}`);
     this.status = status;
   }
 }
 
-const pathOf = (...parts) => `/v1/${parts.map(encodeURIComponent).join('/')}`;
-
-// Credentials go where requests go: only where a node sends them, never from https to http.
-function leaderOf(node, reply, told) {
-  const [scheme, , address] = reply.headers.location?.split('/') ?? [];
-  const isSafe = told?.code !== undefined && ['https:', node.split('/')[0]].includes(scheme);
-  return isSafe && `${scheme}//${address}`;
-}
-
-// The first repetition comes at once, since it usually goes to the leader.
-const restAfter = (failures) => sleep(Math.min(20 * (failures - 1), 250));
-
 class Client {
-  #agent = new http.Agent({ keepAlive: true });
-  #tlsAgent = new https.Agent({ keepAlive: true });
-  #patienceMs;
+  #failures = 0;
 
-  constructor(nodes, { patienceMs = 10000 } = {}) {
+  constructor(nodes) {
     if (!Array.isArray(nodes) || nodes.length === 0) {
       throw new TypeError("nodes must be a list like ['roster-1:9095', 'roster-2:9095']");
     }
-    this.nodes = nodes.map(credentials.urlOf); // The first one is asked next.
-    this.#patienceMs = patienceMs;
+    const scheme = ['CA_FILE', 'CERT_FILE', 'USER', 'TOKEN_FILE'].some(setting) ? 'https' : 'http';
+    this.nodes = nodes.map((node) => (node.includes('://') ? node : `${scheme}://${node}`));
   }
 
   async createShards(topic, names) {
@@ -57,75 +47,76 @@ class Client {
     return told.owners[shard];
   }
 
-  async owners(group) {
-    return (await this.call('GET', pathOf('groups', group, 'owners'))).owners;
-  }
-
   async *watch(group, { signal } = {}) {
-    let owners, version, query = '';
+    const path = `${pathOf('groups', group, 'owners')}?wait_ms=${HOLD_MS}&version=`;
+    let owners, version;
     while (!signal?.aborted) {
-      let told;
-      try {
-        const path = pathOf('groups', group, 'owners') + query;
-        told = await this.call('GET', path, undefined, query ? HOLD_MS : 0, signal);
-      } catch (error) {
-        if (error instanceof Unreachable || signal?.aborted) continue;
-        throw error;
-      }
-      if (told.version === version) continue;
-      version = told.version;
-      query = `?version=${version}&wait_ms=${HOLD_MS}`;
+      const [status, told] =
+        await this.attempt('GET', path + (version ?? 0), undefined, HOLD_MS + ANSWER_MS, signal);
+      if (status !== 200 && status !== 503) throw new RosterError(status, told);
+      if (status === 503 || told.version === version) continue;
       const merged = 'since' in told ? { ...owners, ...told.owners } : told.owners;
       owners = Object.fromEntries(Object.entries(merged).filter(([, owner]) => owner));
+      version = told.version;
       yield { ...owners };
     }
   }
 
-  async call(method, path, body, heldMs = 0, signal = undefined) {
-    const deadline = performance.now() + this.#patienceMs;
-    for (let attempts = 1; ; attempts++) {
-      try {
-        return await this.attempt(method, path, body, heldMs + ANSWER_MS, signal);
-      } catch (error) {
-        if (!(error instanceof Unreachable) || performance.now() > deadline) throw error;
-        await restAfter(attempts);
-      }
+  async call(method, path, body) {
+    for (const deadline = performance.now() + PATIENCE_MS; ;) {
+      const [status, told] = await this.attempt(method, path, JSON.stringify(body), ANSWER_MS);
+      if (status < 300) return told;
+      if (status !== 503 || performance.now() > deadline) throw new RosterError(status, told);
     }
   }
 
-  // Asks one node. After Unreachable, the next attempt goes to another one.
-  async attempt(method, path, body, timeout, signal) {
+  // Asks the first node. Any failure counts as 503, and puts another node first.
+  async attempt(method, path, content, timeout, signal) {
     const [node] = this.nodes;
-    const content = JSON.stringify(body);
-    let reply, told;
+    let message, leaders = [];
     try {
-      const options = { method, headers: { ...HEADERS, ...credentials.headers() }, timeout, signal };
-      const request = node.startsWith('http:')
-        ? http.request(node + path, { ...options, agent: this.#agent })
-        : https.request(node + path, { ...options, agent: this.#tlsAgent, ...credentials.tls() });
-      request.setTimeout(timeout, () => request.destroy(new Error('no answer in time')));
-      request.end(content);
-      reply = await new Promise((resolve, reject) => {
-        request.on('response', resolve).on('error', reject);
-      });
-      told = JSON.parse(Buffer.concat(await reply.toArray()).toString() || '{}');
+      const reply = await send(node + path, { method, timeout, signal }, content);
+      const told = JSON.parse(Buffer.concat(await reply.toArray()).toString() || '{}');
+      if (reply.statusCode !== 307 && reply.statusCode < 500) {
+        this.#failures = 0;
+        return [reply.statusCode, told];
+      }
+      message = `${node}: status ${reply.statusCode}`;
+      // Credentials go only where a node sends them, and never from https to http.
+      const to = 'code' in told && reply.headers.location && new URL(reply.headers.location);
+      if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) leaders = [to.origin];
     } catch (error) {
-      signal?.throwIfAborted();
-      this.#passOver(node);
-      throw new Unreachable(`${node}: ${error.message}`);
+      message = `${node}: ${error.message}`;
     }
-    if (reply.statusCode === 307 || reply.statusCode >= 500) {
-      this.#passOver(node, leaderOf(node, reply, told));
-      throw new Unreachable(`${node}: status ${reply.statusCode}`);
-    }
-    if (reply.statusCode >= 300) throw new Refused(reply.statusCode, told.message);
-    return told;
-  }
-
-  #passOver(node, leader) {
-    const nodes = [...this.nodes.filter((other) => other !== node), node];
-    this.nodes = leader ? [...new Set([leader, ...nodes])] : nodes;
+    this.nodes = [...new Set([...leaders, ...this.nodes.filter((other) => other !== node), node])];
+    await sleep(Math.min(20 * this.#failures++, 250));
+    if (this.#failures % 100 === 10) warn(`no leader answers: ${message}`);
+    return [503, { message }];
   }
 }
 
-module.exports = { ANSWER_MS, HOLD_MS, Client, Refused, Unreachable, pathOf, restAfter };
+const setting = (name) => process.env[`ROSTER_${name}`] || undefined;
+const file = (name) => setting(name) && readFileSync(setting(name), 'utf8');
+const secret = (name) => file(name)?.split(/\r?\n/)[0];
+
+function login() {
+  if (setting('TOKEN_FILE')) return { Authorization: `Bearer ${secret('TOKEN_FILE')}` };
+  const pair = `${setting('USER')}:${secret('PASSWORD_FILE') ?? setting('PASSWORD') ?? ''}`;
+  return setting('USER') && { Authorization: `Basic ${Buffer.from(pair).toString('base64')}` };
+}
+
+function send(url, options, content) {
+  const headers = { 'Content-Type': 'application/json', 'User-Agent': 'roster-node', ...login() };
+  // In a list, an empty file trusts nobody. Alone it would stand for the machine's authorities.
+  const ca = setting('CA_FILE') && [file('CA_FILE')];
+  const cert = file('CERT_FILE'), key = file('KEY_FILE') ?? cert;
+  const request = url.startsWith('http:')
+    ? http.request(url, { ...options, headers, agent: AGENT })
+    : https.request(url, { ...options, headers, agent: TLS_AGENT, ca, cert, key });
+  request.setTimeout(options.timeout, () => request.destroy(new Error('no answer in time')));
+  return new Promise((resolve, reject) => {
+    request.on('response', resolve).on('error', reject).end(content);
+  });
+}
+
+module.exports = { ANSWER_MS, HOLD_MS, Client, RosterError, pathOf, warn };

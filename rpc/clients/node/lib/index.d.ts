@@ -1,8 +1,5 @@
-/** No node has answered as it should. The call may have had its effect, and may be repeated. */
-export class Unreachable extends Error {}
-
-/** The cluster has said no. */
-export class Refused extends Error {
+export class RosterError extends Error {
+  /** That of HTTP. With 503 no leader has answered, and the call may have had its effect. */
   readonly status: number;
 }
 
@@ -14,15 +11,14 @@ export interface Owner {
 }
 
 export class Client {
-  /** `nodes` are "[https://]host:port". A call tries them for `patienceMs`, by default 10 s. */
-  constructor(nodes: string[], options?: { patienceMs?: number });
+  /** `nodes` are "[https://]host:port". A call tries them for ten seconds. */
+  constructor(nodes: string[]);
   /** Makes the shards that do not exist yet, and the topic if need be. */
   createShards(topic: string, names: string[]): Promise<void>;
   /** Asks their owners to stop. Then the shards go, with their progress. */
   deleteShards(topic: string, names: string[]): Promise<void>;
   /** `shard` is "topic/name". */
   owner(group: string, shard: string): Promise<Owner | undefined>;
-  owners(group: string): Promise<Record<string, Owner>>;
   /** Yields all owners, now and after each change, until the signal. It outlasts any outage. */
   watch(group: string, options?: { signal?: AbortSignal }): AsyncGenerator<Record<string, Owner>>;
   /** Makes any call, at whichever node answers it. */
@@ -68,8 +64,6 @@ export interface WorkerOptions {
   name?: string;
   /** How long the shards wait for the next worker of that name, once this one has ended. */
   backMs?: number;
-  /** Takes the warnings, in place of console.warn. */
-  warn?: (message: string) => void;
 }
 
 /**
@@ -80,8 +74,6 @@ export interface WorkerOptions {
 export class Worker {
   constructor(client: Client, group: string, topics: string[],
               work: (shard: Shard) => Promise<void>, options?: WorkerOptions);
-  /** The present member's id. A worker that was removed joins again with another one. */
-  readonly member: string;
   /** Works until stop(), and resolves when all is handed over. */
   run(): Promise<void>;
   /** Begins to hand all shards over and to leave. */
@@ -96,7 +88,7 @@ export class Throwaway {
   readonly workers: string;
   readonly admin: string;
   readonly kafka: string;
-  /** Ends a member's session now, without regard to its promise. */
+  /** Ends a member's session now, without regard to its promise. Client.owner() names it. */
   expire(member: string): Promise<void>;
   close(): Promise<void>;
 }

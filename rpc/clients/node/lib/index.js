@@ -1,8 +1,8 @@
 'use strict';
 // index.d.ts is the manual.
 
-const { Client, Refused, Unreachable } = require('./client');
+const { Client, RosterError } = require('./client');
 const { Throwaway } = require('./throwaway');
 const { Worker } = require('./worker');
 
-module.exports = { Client, Refused, Throwaway, Unreachable, Worker };
+module.exports = { Client, RosterError, Throwaway, Worker };

@@ -1,194 +1,155 @@
 'use strict';
-// One membership in a group, from its first beat to its DELETE.
+// One membership in a group. It keeps the rules of a client, which docs/WORKERS.md names.
 
 const { randomUUID } = require('node:crypto');
 const { EventEmitter, once } = require('node:events');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { ANSWER_MS, HOLD_MS, Unreachable, pathOf, restAfter } = require('./client');
-const { now } = require('./clock');
-const { Keeper } = require('./keeper');
+const { ANSWER_MS, HOLD_MS, RosterError, pathOf, warn } = require('./client');
+const { Keeper, now } = require('./keeper');
 const { Shard } = require('./shard');
 
 const REST_MS = 1000; // after a refusal, and before work that has ended by itself is called again
-const PROMPT_MS = 1000; // While work goes on, a silent node gets so long, or a ninth of the promise.
 
 const byId = (shards, valueOf) => Object.fromEntries(shards.map((s) => [s.id, valueOf(s)]));
 
 class Member extends EventEmitter {
-  id = randomUUID();
-  version = 0;
-  share = {};
-  release = {};
-  validMs = 0;
-  stopAt = 0;
+  told = { version: 0, shards: {}, release: {} }; // what the cluster has said
+  stopAt = 0; // the promise
   end = 0;
   shards = new Map();
-  running = new Set();
+  running = new Map(); // what stops the work on each shard that has any
   isLeaving = false;
-  isUrgent = false;
+  keeper = new Keeper();
 
-  constructor(client, group, topics, work, options) {
-    super();
-    this.setMaxListeners(0);
-    const { address, sessionMs, capacity, name, backMs, warn = console.warn } = options;
+  constructor(client, group, topics, work, { address, sessionMs, capacity, name, backMs = 0 }) {
+    super().setMaxListeners(0);
     Object.assign(this, { client, work, backMs });
-    this.warn = (message) => warn(`roster: ${message}`);
     this.about = { topics, address, session_ms: sessionMs, capacity, name };
-    this.path = pathOf('groups', group, 'members', this.id);
+    this.path = pathOf('groups', group, 'members', randomUUID());
   }
 
   // Resolves when the member has left or was removed, and none of its work runs.
   async live() {
-    const farewell = this.backMs ? `${this.path}?back_ms=${this.backMs}` : this.path;
-    this.keeper = await Keeper.start(this.client, farewell);
+    await this.keeper.start(`${this.path}?back_ms=${this.backMs}`);
     try {
-      await this.keepBeating();
+      this.tellKeeper();
+      while (!this.isLeaving || this.hasToTell()) {
+        const [status, told] = await this.beat();
+        if ([404, 409, 410, 429].includes(status) || (status === 401 && this.told.version)) {
+          warn(`a beat was refused: ${told.message}`);
+          if (status === 410) break;
+          await sleep(REST_MS);
+        } else if (status !== 200 && status !== 503) {
+          throw new RosterError(status, told);
+        }
+      }
     } finally {
       this.leave();
       this.pause();
       while (this.running.size > 0) await once(this, 'change');
-      // Progress counts even if the answer is 410.
-      if (this.shards.size > 0 && now() < this.end) await this.beat(true).catch(() => {});
-      if (now() < this.end) {
-        await this.client.call('DELETE', farewell).catch((error) => {
-          this.warn(`could not leave, so the shards wait for the session's end: ${error.message}`);
-        });
-      }
-      this.keeper.dismiss();
+      if (this.hasToTell()) await this.beat(); // Progress counts even if the answer is 410.
+      await this.keeper.dismiss(Math.max(this.end - now(), REST_MS));
     }
+  }
+
+  hasToTell() {
+    return this.shards.size + Object.keys(this.told.release).length > 0 && now() < this.end;
   }
 
   leave() {
     this.isLeaving = true;
-    for (const shard of this.shards.values()) shard.drop();
+    this.running.forEach((stopper) => stopper.abort());
     this.hurry();
   }
 
   pause() {
-    clearTimeout(this.pauseTimer);
     this.stopAt = 0;
-    for (const shard of this.shards.values()) shard.stopper.abort();
+    this.running.forEach((stopper) => stopper.abort());
     this.emit('change');
   }
 
+  // The next beat goes now, and the held one counts as lost.
   hurry() {
     this.isUrgent = true;
-    this.abandonBeat?.();
+    this.answerHeld?.([503, {}]);
   }
 
-  async keepBeating() {
-    let failures = 0;
-    while (!this.isLeaving || (this.shards.size > 0 && now() < this.end)) {
-      try {
-        await this.beat(failures > 0);
-        failures = 0;
-      } catch (error) {
-        if (error instanceof Unreachable) {
-          if (++failures % 100 === 10) this.warn(`no leader answers: ${error.message}`);
-          await restAfter(failures);
-          continue;
-        }
-        const mayBeRenewed = error.status === 401 && this.version > 0;
-        if (![404, 409, 410, 429].includes(error.status) && !mayBeRenewed) throw error;
-        this.warn(`a beat was refused: ${error.message}`);
-        if (error.status === 410) return;
-        await sleep(REST_MS);
-      }
-    }
-  }
-
-  async beat(isRepeated) {
-    const sent = now();
-    const mayWait = sent + this.validMs / 3 < this.stopAt && !this.isUrgent && !isRepeated;
-    const waitMs = mayWait ? Math.min(Math.ceil(this.validMs / 4), HOLD_MS) : 0;
-    this.isUrgent = false;
-    const shards = [...this.shards.values()];
-    const saves = new Map(shards.filter((s) => s.saves > s.savesAnswered).map((s) => [s, s.saves]));
-    const idle = shards.filter((s) => !this.running.has(s.id));
-    const over = idle.filter((s) => s.isDropped);
-    const finished = idle.filter((s) => s.isFinished);
-    const released = Object.entries(this.release).filter(([id]) => !this.running.has(id));
-    const told = await this.ask({
+  async beat() {
+    const sent = now(), leftMs = Math.max(this.stopAt - sent, 0), shards = [...this.shards.values()];
+    const waitMs = this.isUrgent ? 0 : Math.floor(Math.min(leftMs / 2, HOLD_MS));
+    const saves = new Map(shards.filter((s) => s.saves > s.answered).map((s) => [s, s.saves]));
+    const finished = shards.filter((s) => s.isFinished && !this.running.has(s.id));
+    const released = Object.entries(this.told.release).filter(([id]) => !this.running.has(id));
+    const beat = JSON.stringify({
       ...this.about,
-      version: sent < this.end ? this.version : 0,
+      version: sent < this.end ? this.told.version : 0,
       wait_ms: waitMs,
       leaving: this.isLeaving && !this.backMs,
-      progress: byId([...saves.keys()], (s) => s.progress()),
+      progress: byId([...saves.keys()], (s) => (
+        { owner_epoch: s.ownerEpoch, offset: s.offset, text: s.text, time: s.timeMs })),
       released: Object.fromEntries(released),
       finished: byId(finished, (s) => s.ownerEpoch),
       load: byId(shards, (s) => s.load),
-    }, waitMs + (sent < this.stopAt ? Math.max(PROMPT_MS, this.validMs / 9) : ANSWER_MS));
-    if (!told) return;
-    this.settle(told.refused ?? {}, saves, finished, over);
-    this.renew(sent, told.valid_ms);
-    this.follow(told);
-    this.emit('change');
-  }
-
-  // Resolves to nothing if something urgent comes while the beat is held.
-  ask(beat, timeoutMs) {
-    return new Promise((resolve, reject) => {
-      this.abandonBeat = beat.wait_ms > 0 ? resolve : undefined;
-      this.client.attempt('PUT', this.path, beat, timeoutMs).then(resolve, reject);
     });
+    const timeoutMs = waitMs + (leftMs ? Math.max(leftMs / 4, 1000) : ANSWER_MS);
+    const [status, told] = await new Promise((resolve) => {
+      Object.assign(this, { isUrgent: false, answerHeld: waitMs ? resolve : null });
+      this.client.attempt('PUT', this.path, beat, timeoutMs).then(resolve);
+    });
+    this.isUrgent ||= status !== 200;
+    if (status === 200) {
+      const { refused = {} } = told;
+      for (const id in refused) warn(`the progress of ${id} did not count: ${refused[id]}`);
+      for (const [s, answered] of saves) Object.assign(s, { answered, isRefused: s.id in refused });
+      this.follow(told, sent);
+      // If that was refused, the next answer starts the work.
+      for (const shard of finished) shard.isFinished = !(shard.id in refused);
+      this.emit('change');
+    }
+    return [status, told];
   }
 
-  // The cluster has heard what the beat said.
-  settle(refused, saves, finished, over) {
-    for (const [id, reason] of Object.entries(refused)) {
-      this.warn(`the progress of ${id} did not count: ${reason}`);
-    }
-    for (const [shard, count] of saves) {
-      shard.savesAnswered = count;
-      if (!(shard.id in refused)) shard.savesStored = count;
-    }
-    for (const shard of finished) shard.isFinished = !(shard.id in refused);
-    for (const shard of over) this.shards.delete(shard.id);
-  }
-
-  renew(sent, validMs) {
-    Object.assign(this, { validMs, end: sent + validMs, stopAt: sent + validMs * 2 / 3 });
+  // Takes the promise, stops the work that the share does not name, and starts the rest.
+  follow({ valid_ms: validMs, version, shards = this.told.shards, release = {} }, sent) {
+    Object.assign(this, { stopAt: sent + validMs * 2 / 3, end: sent + validMs });
     this.tellKeeper();
-    clearTimeout(this.pauseTimer);
-    this.pauseTimer = setTimeout(() => this.pause(), Math.max(0, this.stopAt - now())).unref();
-  }
-
-  // Stops the work that the share does not name, and starts the work that it names.
-  follow(told) {
-    this.version = told.version;
-    this.release = told.release ?? {};
-    this.share = told.shards ?? this.share;
-    for (const shard of this.shards.values()) {
-      if (this.share[shard.id]?.owner_epoch !== shard.ownerEpoch) shard.drop();
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.pause(), Math.max(this.stopAt - now(), 1)).unref();
+    this.told = { version, shards: this.isLeaving ? {} : shards, release };
+    for (const [id, shard] of this.shards) {
+      if (this.told.shards[id]?.owner_epoch === shard.ownerEpoch) continue;
+      if (this.running.has(id)) this.running.get(id).abort();
+      else if (shard.answered === shard.saves) this.shards.delete(id);
     }
-    for (const [id, start] of Object.entries(this.share)) {
-      if (this.isLeaving || this.running.has(id)) continue;
+    for (const [id, start] of Object.entries(this.told.shards)) {
+      if (this.isLeaving) break; // The work that has just begun may have called stop().
       if (!this.shards.has(id)) this.shards.set(id, new Shard(this, id, start));
       const shard = this.shards.get(id);
-      if (!shard.isDropped) shard.stopper = new AbortController();
-      if (shard.isMine() && now() >= shard.restsUntil) this.run(shard);
+      const mayRun = shard.ownerEpoch === start.owner_epoch && !shard.isFinished;
+      if (mayRun && !this.running.has(id) && now() < this.stopAt) this.run(shard);
     }
   }
 
-  async run(shard) {
-    this.running.add(shard.id);
-    this.tellKeeper();
+  async run(shard, stopper = new AbortController()) {
+    shard.signal = stopper.signal;
+    this.running.set(shard.id, stopper);
+    if (this.running.size === 1) this.tellKeeper();
     try {
       if (shard.isMine()) await this.work(shard);
     } catch (error) {
       const wasStopped = shard.signal.aborted && error?.name === 'AbortError';
-      if (!wasStopped) this.warn(`the work on ${shard.id} has failed: ${error?.stack ?? error}`);
+      if (!wasStopped) warn(`the work on ${shard.id} has failed: ${error?.stack ?? error}`);
     }
+    await shard.sleep(REST_MS);
+    stopper.abort();
     this.running.delete(shard.id);
-    this.tellKeeper();
-    if (now() < this.stopAt) shard.restsUntil = now() + REST_MS;
+    if (this.running.size === 0) this.tellKeeper();
     if (shard.isFinished || this.isLeaving) this.hurry();
-    shard.stopper.abort();
     this.emit('change');
   }
 
   tellKeeper() {
-    this.keeper.killAt(this.running.size > 0 ? this.end : 0);
+    this.keeper.tell(this.running.size > 0 ? this.end : 0, this.client.nodes);
   }
 }
 

@@ -3,32 +3,17 @@
 
 const { once } = require('node:events');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { now } = require('./clock');
+const { now } = require('./keeper');
 
 exports.Shard = class Shard {
   #member;
-  // The member uses these.
-  stopper = new AbortController();
-  isDropped = false;
-  isFinished = false;
   saves = 0;
-  savesAnswered = 0;
-  savesStored = 0;
-  restsUntil = 0;
-  load;
+  answered = 0; // how many of the saves the cluster has heard
 
-  constructor(member, id, start) {
+  constructor(member, id, { owner_epoch: ownerEpoch, offset, text, time: timeMs }) {
+    const [topic, name] = id.split('/');
+    Object.assign(this, { id, topic, name, ownerEpoch, offset, text, timeMs });
     this.#member = member;
-    this.id = id;
-    [this.topic, this.name] = id.split('/');
-    this.ownerEpoch = start.owner_epoch;
-    this.offset = start.offset;
-    this.text = start.text;
-    this.timeMs = start.time;
-  }
-
-  get signal() {
-    return this.stopper.signal;
   }
 
   isMine() {
@@ -36,7 +21,7 @@ exports.Shard = class Shard {
   }
 
   async sleep(ms) {
-    await sleep(ms, undefined, { signal: this.signal }).catch(() => {});
+    if (this.isMine()) await sleep(ms, undefined, { signal: this.signal }).catch(() => {});
     return this.isMine();
   }
 
@@ -44,17 +29,14 @@ exports.Shard = class Shard {
     if (!Number.isSafeInteger(offset) || offset < this.offset) {
       throw new RangeError(`the offset of ${this.id} must be an integer from ${this.offset} on`);
     }
-    Object.assign(this, { offset, text, timeMs });
-    this.saves++;
+    Object.assign(this, { offset, text, timeMs, saves: this.saves + 1 });
   }
 
   async flush() {
     const { saves } = this;
     this.#member.hurry();
-    while (this.savesAnswered < saves && now() < this.#member.stopAt) {
-      await once(this.#member, 'change');
-    }
-    return this.savesStored >= saves;
+    while (this.answered < saves && now() < this.#member.stopAt) await once(this.#member, 'change');
+    return this.answered >= saves && !this.isRefused;
   }
 
   finish() {
@@ -63,14 +45,5 @@ exports.Shard = class Shard {
 
   reportLoad(load) {
     this.load = load;
-  }
-
-  drop() {
-    this.isDropped = true;
-    this.stopper.abort();
-  }
-
-  progress() {
-    return { owner_epoch: this.ownerEpoch, offset: this.offset, text: this.text, time: this.timeMs };
   }
 };

@@ -3,7 +3,7 @@
 
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
-const { firstLine } = require('./child');
+const { createInterface } = require('node:readline');
 const { Client, pathOf } = require('./client');
 
 exports.Throwaway = class Throwaway {
@@ -11,7 +11,9 @@ exports.Throwaway = class Throwaway {
 
   static async start(rosterd = process.env.ROSTERD ?? 'rosterd') {
     const child = spawn(rosterd, ['--throwaway'], { stdio: ['pipe', 'pipe', 'inherit'] });
-    return new Throwaway(child, JSON.parse(await firstLine(child)));
+    await once(child, 'spawn');
+    for await (const line of createInterface(child.stdout)) return new Throwaway(child, JSON.parse(line));
+    throw new Error(`${rosterd} has ended; see its standard error`);
   }
 
   constructor(child, { workers, admin, kafka }) {

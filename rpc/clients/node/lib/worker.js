@@ -14,10 +14,6 @@ exports.Worker = class Worker {
     this.#member = this.#newMember();
   }
 
-  get member() {
-    return this.#member.id;
-  }
-
   async run() {
     while (!this.#isStopping) {
       await this.#member.live();

@@ -26,20 +26,23 @@ test('owners are seen, and flushed progress outlasts a session', async (t) => {
   const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
     if (shard.name === 'alice') {
       const { offset, text, timeMs } = shard;
+      shard.save(offset, 'x'.repeat(5000));
+      const isRefused = !await shard.flush();
       shard.save(7, TEXT, 1700);
       shard.reportLoad(1.5);
-      events.emit('start', offset, text, timeMs, await shard.flush());
+      events.emit('start', offset, text, timeMs, isRefused && await shard.flush());
     }
     await shard.sleep(3600000);
   }, { address: 'here:80', sessionMs: 300000 });
   const running = worker.run();
   try {
     assert.deepEqual(await next(starts), [0, '', undefined, true]);
-    assert.deepEqual(await next(watch, (o) => o['bots/bob']), await client.owners(GROUP));
+    assert.deepEqual(await next(watch, (o) => o['bots/bob']), await next(client.watch(GROUP)));
     await client.deleteShards('bots', ['bob']);
     assert.deepEqual(Object.keys(await next(watch, (o) => !o['bots/bob'])), ['bots/alice']);
-    assert.equal((await client.owner(GROUP, 'bots/alice')).address, 'here:80');
-    await node.expire(worker.member);
+    const owner = await client.owner(GROUP, 'bots/alice');
+    assert.equal(owner.address, 'here:80');
+    await node.expire(owner.member);
     assert.deepEqual(await next(starts), [7, TEXT, 1700, true]);
   } finally {
     worker.stop();
@@ -48,10 +51,13 @@ test('owners are seen, and flushed progress outlasts a session', async (t) => {
   assert.equal(await client.owner(GROUP, 'bots/alice'), undefined);
 });
 
-test('work that fails is called again', async (t) => {
-  let failures = 0;
-  const worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => shard.save(-1), {
-    warn: () => ++failures === 3 && worker.stop(),
+test('work that fails, or finishes an open shard, is called again', async (t) => {
+  const calls = { alice: 0, bob: 0 };
+  const worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
+    calls[shard.name]++;
+    if (calls.alice > 1 && calls.bob > 1) worker.stop();
+    if (shard.name === 'alice') shard.save(-1);
+    shard.finish();
   });
   await worker.run();
 });
