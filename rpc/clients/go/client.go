@@ -1,44 +1,46 @@
-// Package roster works on shards that Roster assigns: every shard has exactly one owner.
 package roster
+
+// Credentials stand in the environment, which the keeper inherits. Their files are read for each
+// request or connection, so they can be renewed.
 
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
+	"log"
+	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
+	patience   = 10 * time.Second // A call tries the nodes for so long.
 	answerTime = 3 * time.Second  // for an answer that the node does not hold on purpose
 	holdTime   = 25 * time.Second // A node holds no answer for longer.
 )
 
-// ErrUnreachable says that no node has answered as it should. The call may have had its effect,
-// and may be repeated.
-var ErrUnreachable = errors.New("no leader answers")
-
-// RefusedError says that the cluster has said no.
-type RefusedError struct {
-	Status  int
+// Error has a status of HTTP. With 503 no leader has answered, and the call may have had its effect.
+type Error struct {
+	Status  int `json:"-"`
 	Message string
+	Code    *int // Kafka's error code, if a node has said this
 }
 
-func (e *RefusedError) Error() string { return fmt.Sprintf("%d: %s", e.Status, e.Message) }
+func (e *Error) Error() string { return fmt.Sprintf("%d: %s", e.Status, e.Message) }
 
 // Client calls the workers' port of a cluster. Goroutines may share it.
 type Client struct {
-	Patience time.Duration // how long a call tries the nodes
-
 	transport http.Transport
-	mu        sync.Mutex
-	nodes     []string // The first one is asked next.
+	nodes     atomic.Pointer[[]string]
+	failures  atomic.Int64
 }
 
 // NewClient takes one "host:port" or "https://host:port", or more.
@@ -46,140 +48,150 @@ func NewClient(nodes ...string) *Client {
 	if len(nodes) == 0 {
 		panic("roster: NewClient needs at least one node")
 	}
-	c := &Client{Patience: 10 * time.Second, transport: http.Transport{DialTLSContext: dialTLS}}
-	for _, node := range nodes {
-		c.nodes = append(c.nodes, urlOf(node))
+	c, urls := &Client{transport: http.Transport{DialTLSContext: dialTLS}}, []string{}
+	scheme := "https://"
+	if setting("CA_FILE")+setting("CERT_FILE")+setting("USER")+setting("TOKEN_FILE") == "" {
+		scheme = "http://"
 	}
+	for _, node := range nodes {
+		if !strings.Contains(node, "://") {
+			node = scheme + node
+		}
+		urls = append(urls, node)
+	}
+	c.nodes.Store(&urls)
 	return c
-}
-
-// CreateShards makes the shards that do not exist yet, and the topic if need be.
-func (c *Client) CreateShards(ctx context.Context, topic string, names ...string) error {
-	return c.Call(ctx, "POST", pathOf("topics", topic, "shards"), map[string]any{"create": names}, nil)
-}
-
-// DeleteShards asks their owners to stop. Then the shards go, with their progress.
-func (c *Client) DeleteShards(ctx context.Context, topic string, names ...string) error {
-	return c.Call(ctx, "POST", pathOf("topics", topic, "shards"), map[string]any{"delete": names}, nil)
 }
 
 // Call makes any call, at whichever node answers it. Both body and answer may be nil.
 func (c *Client) Call(ctx context.Context, method, path string, body, answer any) error {
-	return c.repeat(ctx, request{method, path, body, answerTime}, answer)
-}
-
-type request struct {
-	method, path string
-	body         any
-	timeout      time.Duration
-}
-
-func (c *Client) repeat(ctx context.Context, r request, answer any) error {
-	began := time.Now()
-	for attempts := 1; ; attempts++ {
-		err := c.attempt(ctx, r, answer)
-		if !errors.Is(err, ErrUnreachable) || time.Since(began) > c.Patience {
-			return err
-		}
-		restAfter(attempts)
-	}
-}
-
-// attempt asks one node. After ErrUnreachable, the next attempt goes to another one.
-func (c *Client) attempt(ctx context.Context, r request, answer any) error {
-	var content bytes.Buffer
-	if r.body != nil {
-		if err := json.NewEncoder(&content).Encode(r.body); err != nil {
+	for began := time.Now(); ctx.Err() == nil; {
+		if err := c.attempt(ctx, method, path, body, answer, answerTime); err == nil {
+			return nil
+		} else if err.Status != 503 || time.Since(began) > patience {
 			return err
 		}
 	}
-	node := c.order()[0]
-	limited, cancel := context.WithTimeout(ctx, r.timeout)
+	return ctx.Err()
+}
+
+// attempt asks the first node. Any failure counts as 503, and puts another node first.
+func (c *Client) attempt(ctx context.Context, method, path string, body, answer any,
+	timeout time.Duration) *Error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	outgoing, err := http.NewRequestWithContext(limited, r.method, node+r.path, &content)
-	if err != nil {
-		return err
-	}
-	outgoing.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"roster-go"}}
-	var text []byte
-	var reply *http.Response
-	if err = logIn(outgoing); err == nil {
-		reply, err = c.transport.RoundTrip(outgoing)
-	}
-	if err == nil {
-		defer reply.Body.Close()
-		text, err = io.ReadAll(reply.Body)
-	}
-	if err == nil && len(text) > 0 && !json.Valid(text) {
-		err = fmt.Errorf("status %d without JSON", reply.StatusCode)
-	}
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case err != nil:
-		c.passOver(node, "")
-		return fmt.Errorf("%w: %s: %v", ErrUnreachable, node, err)
-	case reply.StatusCode == 307 || reply.StatusCode >= 500:
-		c.passOver(node, leaderOf(node, reply, text))
-		return fmt.Errorf("%w: %s: status %d", ErrUnreachable, node, reply.StatusCode)
-	case reply.StatusCode >= 300:
-		refused := &RefusedError{Status: reply.StatusCode}
-		_ = json.Unmarshal(text, refused) // The status counts, also without a message.
-		return refused
-	case answer == nil || len(text) == 0:
+	nodes, told := *c.nodes.Load(), new(Error)
+	reply, err := c.exchange(ctx, method, nodes[0]+path, body, answer, told)
+	if err == nil && reply.StatusCode != 307 && reply.StatusCode < 500 {
+		c.failures.Store(0)
+		if told.Status = reply.StatusCode; told.Status >= 300 {
+			return told
+		}
 		return nil
 	}
-	return json.Unmarshal(text, answer)
-}
-
-// leaderOf lets credentials go only where a node sends them, and never from https to http.
-func leaderOf(node string, reply *http.Response, text []byte) string {
-	var told struct{ Code *int }
-	to, err := reply.Location()
-	if err != nil || json.Unmarshal(text, &told) != nil || told.Code == nil ||
-		(to.Scheme != "https" && !strings.HasPrefix(node, to.Scheme+":")) {
-		return ""
+	leader := ""
+	if err == nil {
+		// Credentials go only where a node sends them, and never from https to http.
+		to, _ := reply.Location()
+		if to != nil && told.Code != nil &&
+			(to.Scheme == "https" || strings.HasPrefix(nodes[0], to.Scheme+":")) {
+			leader = to.Scheme + "://" + to.Host
+		}
+		err = fmt.Errorf("status %d", reply.StatusCode)
 	}
-	return to.Scheme + "://" + to.Host
-}
-
-func (c *Client) order() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.nodes
-}
-
-func (c *Client) passOver(node, leader string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var nodes []string
-	if leader != "" && leader != node {
-		nodes = append(nodes, leader)
+	c.nodes.Store(rotated(nodes, leader))
+	told = &Error{Status: 503, Message: fmt.Sprint(nodes[0], ": ", err)}
+	failures := c.failures.Add(1)
+	if failures%100 == 10 {
+		log.Print("roster: no leader answers: ", told.Message)
 	}
-	for _, other := range c.nodes {
-		if other != node && other != leader {
-			nodes = append(nodes, other)
+	time.Sleep(within(0, time.Duration(failures-1)*20, 250) * time.Millisecond)
+	return told
+}
+
+// exchange reads a success into answer, and anything else into refusal.
+func (c *Client) exchange(ctx context.Context, method, target string,
+	body, answer, refusal any) (*http.Response, error) {
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return nil, err
 		}
 	}
-	c.nodes = append(nodes, node)
-}
-
-func pathOf(parts ...string) string {
-	path := "/v1"
-	for _, part := range parts {
-		path += "/" + url.PathEscape(part)
+	request, err := http.NewRequestWithContext(ctx, method, target, &content)
+	if err != nil {
+		return nil, err
 	}
-	return path
-}
-
-// restAfter lets the first repetition come at once, since it usually goes to the leader.
-func restAfter(failures int) {
-	time.Sleep(shorter(time.Duration(failures-1)*20*time.Millisecond, 250*time.Millisecond))
-}
-
-func shorter(a, b time.Duration) time.Duration {
-	if a < b {
-		return a
+	request.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"roster-go"}}
+	if setting("TOKEN_FILE") != "" {
+		request.Header.Set("Authorization", "Bearer "+secret("TOKEN_FILE"))
+	} else if user := setting("USER"); user != "" && setting("PASSWORD_FILE") != "" {
+		request.SetBasicAuth(user, secret("PASSWORD_FILE"))
+	} else if user != "" {
+		request.SetBasicAuth(user, setting("PASSWORD"))
 	}
-	return b
+	reply, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer reply.Body.Close()
+	if reply.StatusCode >= 300 {
+		answer = refusal
+	}
+	text, err := io.ReadAll(reply.Body)
+	if err == nil && len(text) > 0 {
+		err = json.Unmarshal(text, &answer)
+	}
+	return reply, err
+}
+
+// rotated puts the first node last, and the leader first if it is known.
+func rotated(nodes []string, leader string) *[]string {
+	var next []string
+	if leader != "" {
+		next = append(next, leader)
+	}
+	for i := range nodes {
+		if node := nodes[(i+1)%len(nodes)]; node != leader {
+			next = append(next, node)
+		}
+	}
+	return &next
+}
+
+func pathOf(kind, name, rest string) string {
+	return "/v1/" + kind + "/" + url.PathEscape(name) + "/" + rest
+}
+
+func dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	config := new(tls.Config)
+	if setting("CA_FILE") != "" {
+		config.RootCAs = x509.NewCertPool()
+		config.RootCAs.AppendCertsFromPEM(file("CA_FILE"))
+	}
+	if cert := file("CERT_FILE"); setting("CERT_FILE") != "" {
+		own, err := tls.X509KeyPair(cert, append(append(file("KEY_FILE"), '\n'), cert...))
+		if err != nil {
+			return nil, err
+		}
+		config.Certificates = []tls.Certificate{own}
+	}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: answerTime}, Config: config}
+	return dialer.DialContext(ctx, network, address)
+}
+
+func setting(name string) string { return os.Getenv("ROSTER_" + name) }
+
+// A file that cannot be read counts as empty, so the login or the handshake fails.
+func file(name string) []byte {
+	text, err := os.ReadFile(setting(name))
+	if err != nil && setting(name) != "" {
+		log.Print("roster: ", err)
+	}
+	return text
+}
+
+func secret(name string) string {
+	line, _, _ := strings.Cut(string(file(name)), "\n")
+	return strings.TrimSuffix(line, "\r")
 }

@@ -1,12 +1,12 @@
 package roster
 
-// The keeper is a second process. It kills a worker that works beyond its promise, and it tells the
-// cluster when the worker is gone. It is the worker's own program, which init leads away from main.
+// The keeper is a second process. It kills a worker that works beyond its promise, and it deletes
+// the member when the worker is gone or has left. It is the worker's own program, which init leads
+// away from main.
 //
-// It reads lines from a pipe: the time at which to kill (0: never), then the nodes.
+// Each line of its pipe has the time at which to kill (or never), and the nodes.
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -20,91 +20,89 @@ import (
 	"time"
 )
 
-const (
-	keeperName = "roster-keeper"
-	// Timers stand still while the machine sleeps, so the keeper looks at the clock.
-	lookTime = 100 * time.Millisecond
-	// A log that nobody reads delays the end of a worker no longer than this.
-	logTime = 20 * time.Millisecond
-)
+// Timers stand still while the machine sleeps, so the keeper looks at the clock.
+const lookTime = 100 * time.Millisecond
+
+const never = time.Duration(1 << 62)
 
 func init() {
-	if len(os.Args) == 2 && os.Args[0] == keeperName {
-		keep(os.Getppid(), os.Args[1])
+	if len(os.Args) == 2 && os.Args[0] == "roster-keeper" {
+		keep(os.Args[1])
 		os.Exit(0)
 	}
 }
 
-// keeper is the worker's end of the pipe.
+// keeper is the worker's end of the pipe. The worker ends if its keeper is gone.
 type keeper struct {
-	client      *Client
-	process     *os.Process
-	pipe        io.Writer
-	lastOrder   string
+	pipe        io.WriteCloser
+	ended       chan struct{}
 	isDismissed atomic.Bool
 }
 
-func startKeeper(client *Client, farewell string) (*keeper, error) {
-	program := "/proc/self/exe" // It is there even if a deployment has replaced the file.
-	if _, err := os.Stat(program); err != nil {
-		if program, err = os.Executable(); err != nil {
-			return nil, err
-		}
+func (k *keeper) start(farewell string) (err error) {
+	// This path is there even if a deployment has replaced the file.
+	command := exec.Cmd{Path: "/proc/self/exe", Args: []string{"roster-keeper", farewell},
+		Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
+	if _, err := os.Stat(command.Path); err != nil {
+		command.Path, command.Err = os.Executable()
 	}
-	ready, readyEnd, err := os.Pipe()
+	output, err := command.StdoutPipe()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer ready.Close()
-	command := exec.Cmd{Path: program, Args: []string{keeperName, farewell}, Stderr: os.Stderr,
-		ExtraFiles: []*os.File{readyEnd}, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
-	pipe, err := command.StdinPipe()
-	if err == nil {
-		err = command.Start()
+	if k.pipe, err = command.StdinPipe(); err != nil {
+		return err
 	}
-	readyEnd.Close()
-	if err != nil {
-		return nil, err
+	if err = command.Start(); err != nil {
+		return err
 	}
-	if _, err := ready.Read(make([]byte, 1)); err != nil {
-		return nil, fmt.Errorf("it has ended: %v", command.Wait())
-	}
-	k := &keeper{client: client, process: command.Process, pipe: pipe}
+	_, err = io.Copy(io.Discard, output) // The keeper closes it when it is ready.
+	k.ended = make(chan struct{})
 	go func() {
 		if _ = command.Wait(); !k.isDismissed.Load() {
-			time.AfterFunc(logTime, func() { os.Exit(1) })
+			time.AfterFunc(20*time.Millisecond, func() { os.Exit(1) }) // A log may block.
 			log.Fatal("roster: the keeper is gone, so the worker ends")
 		}
+		close(k.ended)
 	}()
-	k.killAt(0)
-	return k, nil
+	return err
 }
 
-func (k *keeper) killAt(end time.Duration) {
-	if order := fmt.Sprintln(int64(end), strings.Join(k.client.order(), ",")); order != k.lastOrder {
-		k.lastOrder = order
-		_, _ = io.WriteString(k.pipe, order) // If the keeper is gone, the worker ends anyway.
-	}
+func (k *keeper) tell(end time.Duration, nodes []string) {
+	fmt.Fprintln(k.pipe, int64(end), strings.Join(nodes, ","))
 }
 
-func (k *keeper) dismiss() {
+func (k *keeper) dismiss(wait time.Duration) {
 	k.isDismissed.Store(true)
-	_ = k.process.Kill()
+	k.pipe.Close()
+	sleep(k.ended, wait)
 }
 
-func keep(worker int, farewell string) {
+func keep(farewell string) {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM, syscall.SIGPIPE)
 	if err := syscall.SetNonblock(0, true); err != nil {
 		log.Fatal("roster: the keeper cannot use its pipe: ", err)
 	}
-	fmt.Fprintln(os.NewFile(3, "ready"))
-	o := &orders{pipe: os.NewFile(0, "orders"), worker: worker}
-	var nodes string
-	for lines := bufio.NewReader(o); ; {
-		if _, err := fmt.Fscanln(lines, &o.end, &nodes); err == io.EOF {
+	worker, end, nodes := os.Getppid(), never, ""
+	os.Stdout.Close()
+	for buffer := make([]byte, 1<<20); ; { // It takes all that a pipe holds, so lines stay whole.
+		left := end - now() // The clock comes before the pipe, where a later time may wait.
+		var pipe syscall.FdSet
+		pipe.Bits[0] = 1
+		timeout := syscall.NsecToTimeval(int64(within(0, left, lookTime)))
+		syscall.Select(1, &pipe, nil, nil, &timeout) // The read tells what has happened.
+		n, _ := syscall.Read(0, buffer)
+		if n == 0 {
 			break
-		} else if err != nil {
-			log.Fatal("roster: the keeper cannot read its order: ", err)
+		} else if n > 0 {
+			lines := strings.Split(string(buffer[:n-1]), "\n")
+			fmt.Sscan(lines[len(lines)-1], &end, &nodes)
+		} else if left <= 0 && os.Getppid() == worker {
+			end = never
+			if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
+				return // Nobody in a container can kill its first process. It ends when we do.
+			}
+			log.Print("roster: the worker was killed, since it worked beyond its promise")
 		}
 	}
 	if nodes == "" {
@@ -112,45 +110,6 @@ func keep(worker int, farewell string) {
 	}
 	client := NewClient(strings.Split(nodes, ",")...)
 	if err := client.Call(context.Background(), "DELETE", farewell, nil, nil); err != nil {
-		log.Print("roster: the shards of the dead worker wait for the session's end: ", err)
+		log.Print("roster: could not leave, so the shards wait for the session's end: ", err)
 	}
-}
-
-// orders is the keeper's end of the pipe.
-type orders struct {
-	pipe   *os.File
-	worker int
-	end    time.Duration
-}
-
-// Read waits for the next order, and kills the worker if its time comes first.
-func (o *orders) Read(buffer []byte) (int, error) {
-	for {
-		var nextLook time.Time
-		if left := o.end - now(); left > 0 {
-			nextLook = time.Now().Add(shorter(left, lookTime))
-		} else if o.end != 0 {
-			// A later time may wait in the pipe: a read that times out need not have looked.
-			if n, _ := syscall.Read(0, buffer); n > 0 {
-				return n, nil
-			}
-			kill(o.worker)
-		}
-		if err := o.pipe.SetReadDeadline(nextLook); err != nil {
-			return 0, err
-		}
-		if n, err := o.pipe.Read(buffer); !os.IsTimeout(err) {
-			return n, err
-		}
-	}
-}
-
-func kill(worker int) {
-	if os.Getppid() != worker {
-		return
-	}
-	if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
-		os.Exit(1) // Nobody in a container can kill its first process. It ends when we do.
-	}
-	log.Print("roster: the worker was killed, because it still worked when its promise ended")
 }

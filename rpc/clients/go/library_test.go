@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -40,6 +41,8 @@ func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
 	worker.Work = func(ctx context.Context, shard *roster.Shard) error {
 		if first := shard.Position(); shard.Name == "alice" {
 			shard.ReportLoad(1.5)
+			expect(t, shard.Save(roster.Position{Offset: 7, Text: strings.Repeat("x", 5000)}), nil)
+			expect(t, shard.Flush() != nil, true)
 			expect(t, shard.Save(saved), nil)
 			expect(t, shard.Flush(), nil)
 			starts <- first
@@ -49,22 +52,20 @@ func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
 	}
 	go func() { ended <- worker.Run(ctx) }()
 	expect(t, <-starts, roster.Position{})
-	all, err := node.Client.Owners(ctx, group)
+	owner, err := node.Client.Owner(ctx, group, "bots/alice")
 	expect(t, err, nil)
-	expect(t, all["bots/alice"].Address, "here:80")
+	expect(t, owner.Address, "here:80")
 
 	watching, enough := context.WithCancel(ctx)
 	expect(t, node.Client.Watch(watching, group, func(owners map[string]*roster.Owner) {
 		if owners["bots/bob"] != nil {
 			expect(t, node.Client.DeleteShards(ctx, "bots", "bob"), nil)
 		} else {
-			expect(t, owners, map[string]*roster.Owner{"bots/alice": all["bots/alice"]})
+			expect(t, owners, map[string]*roster.Owner{"bots/alice": owner})
 			enough()
 		}
 	}), context.Canceled)
 
-	owner, err := node.Client.Owner(ctx, group, "bots/alice")
-	expect(t, err, nil)
 	expect(t, node.Expire(ctx, owner.Member), nil)
 	expect(t, <-starts, saved)
 	stop()
@@ -73,15 +74,19 @@ func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
 	expect(t, owner == nil && err == nil, true)
 }
 
-func TestWorkThatFailsIsCalledAgain(t *testing.T) {
+func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 	_, worker := start(t)
 	ctx, stop := context.WithCancel(background)
-	var failures atomic.Int32
+	calls := map[string]*atomic.Int32{"alice": {}, "bob": {}}
 	worker.Work = func(_ context.Context, shard *roster.Shard) error {
-		err := shard.Save(roster.Position{Offset: -1})
-		if err != nil && failures.Add(1) == 3 {
+		if calls[shard.Name].Add(1); calls["alice"].Load() > 1 && calls["bob"].Load() > 1 {
 			stop()
 		}
+		if shard.Name == "bob" {
+			shard.Finish()
+		}
+		err := shard.Save(roster.Position{Offset: -1})
+		expect(t, err != nil, true)
 		return err
 	}
 	expect(t, worker.Run(ctx), nil)
@@ -90,6 +95,6 @@ func TestWorkThatFailsIsCalledAgain(t *testing.T) {
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
 	worker.Session = time.Millisecond
-	var refused *roster.RefusedError
+	var refused *roster.Error
 	expect(t, errors.As(worker.Run(background), &refused) && refused.Status == 400, true)
 }

@@ -5,94 +5,109 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log"
 	"strings"
 	"sync"
 	"time"
 )
 
-// member is one membership in a group, from its first beat to its DELETE. Its methods expect the
-// lock to be held, and give it up only while they wait.
-type member struct {
-	Worker
-	path   string
-	keeper *keeper
-	urgent chan struct{}
+const restTime = time.Second // after a refusal, and before work that has ended by itself runs again
 
-	sync.Mutex
-	changed            sync.Cond
-	version            int64
-	share              map[string]progress
-	release            map[string]int64
-	valid, stopAt, end time.Duration // the promise
-	pauseTimer         *time.Timer
-	shards             map[string]*Shard
-	running            map[string]bool
-	isLeaving          bool
+type object = map[string]any
+
+type progress struct {
+	OwnerEpoch int64 `json:"owner_epoch"`
+	Position
 }
 
-// live returns when a new member has left or was removed, and none of its work runs.
-func live(ctx context.Context, w Worker) error {
-	id, err := newUUID()
-	if err != nil {
+type answer struct {
+	Version int64
+	ValidMs time.Duration `json:"valid_ms"`
+	Shards  map[string]progress
+	Release map[string]int64
+	Refused map[string]string
+}
+
+// member is one membership in a group. It keeps the rules of a client, which docs/WORKERS.md names.
+// Its methods hold the lock, and give it up only while they wait.
+type member struct {
+	Worker
+	sync.Mutex
+	changed     sync.Cond
+	path        string
+	keeper      keeper
+	told        answer        // what the cluster has said
+	stopAt, end time.Duration // the promise
+	pauseTimer  *time.Timer
+	shards      map[string]*Shard
+	running     map[string]context.CancelFunc
+	ctx         context.Context // The member is leaving when it has ended.
+	urgent      chan struct{}
+}
+
+// live returns when the member has left or was removed, and none of its work runs.
+func (m *member) live(ctx context.Context) error {
+	var id [16]byte
+	if _, err := rand.Read(id[:]); err != nil {
 		return err
 	}
-	m := &member{Worker: w, path: pathOf("groups", w.Group, "members", id),
-		urgent: make(chan struct{}, 1), shards: map[string]*Shard{}, running: map[string]bool{}}
-	m.changed.L = m
-	farewell := m.path
-	if w.Back > 0 {
-		farewell += fmt.Sprint("?back_ms=", w.Back.Milliseconds())
-	}
-	if m.keeper, err = startKeeper(w.Client, farewell); err != nil {
+	m.path = pathOf("groups", m.Group,
+		fmt.Sprintf("members/%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]))
+	if err := m.keeper.start(fmt.Sprint(m.path, "?back_ms=", m.Back.Milliseconds())); err != nil {
 		return fmt.Errorf("the keeper did not start: %w", err)
 	}
-	defer m.keeper.dismiss()
-	m.pauseTimer = time.AfterFunc(0, func() { m.locked(m.pauseIfDue) })
+	ctx, leave := context.WithCancel(ctx)
+	m.ctx, m.changed.L, m.urgent = ctx, m, make(chan struct{}, 1)
+	m.shards, m.running = map[string]*Shard{}, map[string]context.CancelFunc{}
+	m.pauseTimer = time.AfterFunc(0, m.pauseIfDue)
 	defer m.pauseTimer.Stop()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	go func() {
 		<-ctx.Done()
-		m.locked(m.leave)
+		m.hurry()
 	}()
-	m.locked(func() {
-		err = m.keepBeating()
-		m.stopAt = 0
-		m.leave()
-		m.changed.Broadcast()
-		for len(m.running) > 0 {
-			m.changed.Wait()
-		}
-		if len(m.shards) > 0 && now() < m.end {
-			_ = m.beat(true) // Progress counts even if the answer is 410.
-		}
-	})
-	if now() < m.end {
-		if err := w.Client.Call(context.Background(), "DELETE", farewell, nil, nil); err != nil {
-			w.Log.Print("roster: could not leave, so the shards wait for the session's end: ", err)
-		}
+	m.Lock()
+	defer m.Unlock()
+	m.tellKeeper()
+	err := m.keepBeating()
+	leave()
+	m.stopAt = 0
+	m.changed.Broadcast()
+	for len(m.running) > 0 {
+		m.changed.Wait()
 	}
+	if m.hasToTell() {
+		m.beat() // Progress counts even if the answer is 410.
+	}
+	m.keeper.dismiss(within(restTime, m.end-now(), never))
 	return err
 }
 
-func (m *member) leave() {
-	m.isLeaving = true
-	for _, s := range m.shards {
-		s.drop()
+func (m *member) keepBeating() error {
+	for m.ctx.Err() == nil || m.hasToTell() {
+		err := m.beat()
+		if err == nil || err.Status == 503 {
+			continue
+		}
+		mayBeRenewed := err.Status == 401 && m.told.Version > 0
+		if s := err.Status; s != 404 && s != 409 && s != 410 && s != 429 && !mayBeRenewed {
+			return err
+		}
+		log.Print("roster: a beat was refused: ", err.Message)
+		if err.Status == 410 {
+			break
+		}
+		m.Unlock()
+		time.Sleep(restTime)
+		m.Lock()
 	}
-	m.hurry()
+	return nil
 }
 
-func (m *member) pauseIfDue() {
-	if now() < m.stopAt {
-		return
-	}
-	for _, s := range m.shards {
-		s.stop()
-	}
-	m.changed.Broadcast()
+func (m *member) hasToTell() bool {
+	return len(m.shards)+len(m.told.Release) > 0 && now() < m.end
 }
 
+// hurry lets the next beat go now, and the held one count as lost.
 func (m *member) hurry() {
 	select {
 	case m.urgent <- struct{}{}:
@@ -100,89 +115,162 @@ func (m *member) hurry() {
 	}
 }
 
-func (m *member) renew(sent, valid time.Duration) {
-	m.valid, m.stopAt, m.end = valid, sent+valid*2/3, sent+valid
-	m.tellKeeper()
-	m.pauseTimer.Reset(m.stopAt - now())
-}
-
-// follow stops the work that the share does not name, and starts the work that it names.
-func (m *member) follow(told *answer) {
-	m.version, m.release = told.Version, told.Release
-	if told.Shards != nil {
-		m.share = told.Shards
+func (m *member) beat() *Error {
+	sent := now()
+	wait, timeout := time.Duration(0), answerTime
+	if left := m.stopAt - sent; left > 0 {
+		wait, timeout = within(0, left/2, holdTime), within(time.Second, left/4, never)
 	}
+	select {
+	case <-m.urgent:
+		wait = 0
+	default:
+	}
+	said, finished, released, load := object{}, object{}, object{}, object{}
+	saves := map[*Shard]int{}
 	for id, s := range m.shards {
-		if m.share[id].OwnerEpoch != s.OwnerEpoch {
-			s.drop()
+		load[id] = s.load
+		if s.saves > s.answered {
+			said[id], saves[s] = progress{s.OwnerEpoch, s.position}, s.saves
+		}
+		if s.isFinished && m.running[id] == nil {
+			finished[id] = s.OwnerEpoch
 		}
 	}
-	if m.isLeaving {
-		return
+	for id, epoch := range m.told.Release {
+		if m.running[id] == nil {
+			released[id] = epoch
+		}
 	}
-	for id, start := range m.share {
+	beat := object{"topics": m.Topics, "address": orNull(m.Address), "name": orNull(m.Name),
+		"session_ms": orNull(m.Session.Milliseconds()), "capacity": orNull(m.Capacity),
+		"version": m.told.Version, "wait_ms": wait.Milliseconds(),
+		"leaving":  m.ctx.Err() != nil && m.Back == 0,
+		"progress": said, "released": released, "finished": finished, "load": load}
+	if sent >= m.end {
+		beat["version"] = 0
+	}
+	told, err := m.ask(beat, wait, timeout)
+	if err != nil {
+		m.hurry()
+		return err
+	}
+	for id, reason := range told.Refused {
+		log.Printf("roster: the progress of %s did not count: %s", id, reason)
+	}
+	for s, count := range saves {
+		s.answered, s.isRefused = count, told.Refused[s.ID] != ""
+	}
+	m.follow(*told, sent)
+	for id := range finished { // If that was refused, the next answer starts the work.
+		if s := m.shards[id]; s != nil && told.Refused[id] != "" {
+			s.isFinished = false
+		}
+	}
+	m.changed.Broadcast()
+	return nil
+}
+
+func (m *member) ask(beat object, wait, timeout time.Duration) (*answer, *Error) {
+	m.Unlock()
+	defer m.Lock()
+	told, done, urgent := new(answer), make(chan *Error, 1), m.urgent
+	go func() {
+		done <- m.Client.attempt(context.Background(), "PUT", m.path, beat, told, wait+timeout)
+	}()
+	if wait == 0 {
+		urgent = nil
+	}
+	select {
+	case err := <-done:
+		return told, err
+	case <-urgent:
+		return nil, &Error{Status: 503}
+	}
+}
+
+// follow takes the promise, stops the work that the share does not name, and starts the rest.
+func (m *member) follow(told answer, sent time.Duration) {
+	valid := told.ValidMs * time.Millisecond
+	m.stopAt, m.end = sent+valid*2/3, sent+valid
+	m.pauseTimer.Reset(m.stopAt - now())
+	if m.ctx.Err() != nil {
+		told.Shards = nil
+	} else if told.Shards == nil {
+		told.Shards = m.told.Shards
+	}
+	m.told = told
+	for id, s := range m.shards {
+		if told.Shards[id].OwnerEpoch == s.OwnerEpoch {
+			continue
+		} else if stop := m.running[id]; stop != nil {
+			stop()
+		} else if s.answered == s.saves {
+			delete(m.shards, id)
+		}
+	}
+	for id, start := range told.Shards {
 		if m.shards[id] == nil {
 			topic, name, _ := strings.Cut(id, "/")
 			m.shards[id] = &Shard{ID: id, Topic: topic, Name: name, OwnerEpoch: start.OwnerEpoch,
-				member: m, position: start.Position, stop: func() {}}
+				member: m, position: start.Position}
 		}
-		if s := m.shards[id]; !m.running[id] && s.mayRun() && now() >= s.restsUntil {
-			m.start(s)
+		s := m.shards[id]
+		if s.OwnerEpoch == start.OwnerEpoch && !s.isFinished && m.running[id] == nil && now() < m.stopAt {
+			s.ctx, m.running[id] = context.WithCancel(m.ctx)
+			go m.run(s.ctx, s) // It waits for the lock, so the keeper is told first.
 		}
 	}
+	m.tellKeeper()
 }
 
-func (m *member) start(s *Shard) {
-	s.ctx, s.stop = context.WithCancel(context.Background())
-	m.running[s.ID] = true
-	m.tellKeeper()
-	go func() {
-		defer m.locked(func() { m.ended(s) })
-		if !s.IsMine() {
-			return
+func (m *member) run(ctx context.Context, s *Shard) {
+	defer func() {
+		m.Lock()
+		defer m.Unlock()
+		m.running[s.ID]()
+		delete(m.running, s.ID)
+		if len(m.running) == 0 {
+			m.tellKeeper()
 		}
-		if err := m.Work(s.ctx, s); err != nil && !errors.Is(err, s.ctx.Err()) {
-			m.Log.Printf("roster: the work on %s has failed: %v", s.ID, err)
+		if s.isFinished || m.ctx.Err() != nil {
+			m.hurry()
 		}
+		m.changed.Broadcast()
 	}()
+	if s.IsMine() {
+		if err := m.Work(ctx, s); err != nil && !errors.Is(err, ctx.Err()) {
+			log.Printf("roster: the work on %s has failed: %v", s.ID, err)
+		}
+	}
+	if s.IsMine() {
+		sleep(ctx.Done(), restTime)
+	}
 }
 
-func (m *member) ended(s *Shard) {
-	s.stop()
-	delete(m.running, s.ID)
-	m.tellKeeper()
-	if now() < m.stopAt {
-		s.restsUntil = now() + restTime
+func (m *member) pauseIfDue() {
+	m.Lock()
+	defer m.Unlock()
+	if now() >= m.stopAt {
+		for _, stop := range m.running {
+			stop()
+		}
+		m.changed.Broadcast()
 	}
-	if s.isFinished || m.isLeaving {
-		m.hurry()
-	}
-	m.changed.Broadcast()
 }
 
 func (m *member) tellKeeper() {
-	if len(m.running) > 0 {
-		m.keeper.killAt(m.end)
-	} else {
-		m.keeper.killAt(0)
+	end := m.end
+	if len(m.running) == 0 {
+		end = never
 	}
+	m.keeper.tell(end, *m.Client.nodes.Load())
 }
 
-func (m *member) locked(do func()) {
-	m.Lock()
-	defer m.Unlock()
-	do()
-}
-
-func (m *member) unlocked(do func()) {
-	m.Unlock()
-	defer m.Lock()
-	do()
-}
-
-func newUUID() (string, error) {
-	var b [16]byte
-	_, err := rand.Read(b[:])
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]), err
+func orNull[T comparable](value T) any {
+	var zero T
+	if value == zero {
+		return nil
+	}
+	return value
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"time"
 )
 
 // Position says where the work on a shard stands.
@@ -20,14 +19,12 @@ type Shard struct {
 	Topic, Name string
 	OwnerEpoch  int64 // Send it along with each write to a store that can compare it.
 
-	member                            *member // Its lock guards the rest.
-	position                          Position
-	saves, savesAnswered, savesStored int
-	load                              *float64
-	isDropped, isFinished             bool
-	restsUntil                        time.Duration
-	ctx                               context.Context // of the work
-	stop                              context.CancelFunc
+	member                *member // Its lock guards the rest.
+	ctx                   context.Context
+	position              Position
+	saves, answered       int // how many saves there were, and the cluster has heard
+	load                  *float64
+	isRefused, isFinished bool
 }
 
 // IsMine is asked before each piece of work. If it is false, save and return. Unlike the work's
@@ -35,7 +32,7 @@ type Shard struct {
 func (s *Shard) IsMine() bool {
 	s.member.Lock()
 	defer s.member.Unlock()
-	return s.mayRun() && s.ctx.Err() == nil
+	return s.ctx.Err() == nil && !s.isFinished && now() < s.member.stopAt
 }
 
 // Position returns what was saved last, here or by an earlier owner.
@@ -53,8 +50,7 @@ func (s *Shard) Save(p Position) error {
 	if p.Offset < s.position.Offset {
 		return fmt.Errorf("the offset of %s must not fall below %d", s.ID, s.position.Offset)
 	}
-	s.position = p
-	s.saves++
+	s.position, s.saves = p, s.saves+1
 	return nil
 }
 
@@ -64,10 +60,10 @@ func (s *Shard) Flush() error {
 	defer s.member.Unlock()
 	saves := s.saves
 	s.member.hurry()
-	for s.savesAnswered < saves && now() < s.member.stopAt {
+	for s.answered < saves && now() < s.member.stopAt {
 		s.member.changed.Wait()
 	}
-	if s.savesStored < saves {
+	if s.answered < saves || s.isRefused {
 		return fmt.Errorf("the cluster has not confirmed the progress of %s", s.ID)
 	}
 	return nil
@@ -87,13 +83,4 @@ func (s *Shard) ReportLoad(load float64) {
 	if !math.IsNaN(load) && !math.IsInf(load, 0) {
 		s.load = &load
 	}
-}
-
-func (s *Shard) mayRun() bool {
-	return !s.isDropped && !s.isFinished && now() < s.member.stopAt
-}
-
-func (s *Shard) drop() {
-	s.isDropped = true
-	s.stop()
 }

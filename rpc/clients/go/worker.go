@@ -1,8 +1,8 @@
+// Package roster works on shards that Roster assigns: every shard has exactly one owner.
 package roster
 
 import (
 	"context"
-	"log"
 	"time"
 )
 
@@ -22,23 +22,32 @@ type Worker struct {
 	Capacity int           // how much load this worker takes, compared with the others
 	Name     string        // a name that outlasts restarts
 	Back     time.Duration // how long the shards wait for the next worker of that name
-	Log      *log.Logger   // takes the warnings, in place of the standard logger
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It outlasts any outage, and
 // fails only on what no repetition would mend.
 func (w Worker) Run(ctx context.Context) error {
-	if w.Log == nil {
-		w.Log = log.Default()
-	}
-	for {
-		if err := live(ctx, w); err != nil {
+	for ctx.Err() == nil {
+		if err := (&member{Worker: w}).live(ctx); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(restTime):
-		}
+		sleep(ctx.Done(), restTime)
+	}
+	return nil
+}
+
+func within(least, value, most time.Duration) time.Duration {
+	if value < least {
+		return least
+	} else if value > most {
+		return most
+	}
+	return value
+}
+
+func sleep(done <-chan struct{}, longest time.Duration) {
+	select {
+	case <-done:
+	case <-time.After(longest):
 	}
 }
