@@ -6,7 +6,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
 import roster.Client;
-import roster.RefusedException;
+import roster.RosterException;
 import roster.Shard.Position;
 import roster.Throwaway;
 import roster.Worker;
@@ -28,9 +28,11 @@ public class Library {
         try (var worker = new Worker(client, GROUP, TOPICS, shard -> {
             if (shard.name().equals("alice")) {
                 var first = shard.position();
+                shard.save(new Position(7, "x".repeat(5000), null));
+                boolean isRefused = !shard.flush();
                 shard.save(saved);
                 shard.reportLoad(1.5);
-                starts.add(shard.flush() ? first : "not flushed");
+                starts.add(isRefused && shard.flush() ? first : "not flushed");
             }
             shard.sleep(Long.MAX_VALUE);
         })) {
@@ -42,7 +44,7 @@ public class Library {
                 return null;
             });
             watcher.shutdown();
-            expect(views.take(), client.owners(GROUP));
+            expect(views.take().get("bots/bob"), client.owner(GROUP, "bots/bob").orElseThrow());
             client.deleteShards("bots", List.of("bob"));
             var owner = client.owner(GROUP, "bots/alice").orElseThrow();
             expect(owner.address(), "here:80");
@@ -55,14 +57,16 @@ public class Library {
         expect(client.owner(GROUP, "bots/alice"), Optional.empty());
     }
 
-    static void workThatFailsIsCalledAgain(Client client) throws Exception {
-        var calls = new CountDownLatch(2);
+    static void workThatFailsOrFinishesAnOpenShardIsCalledAgain(Client client) throws Exception {
+        client.createShards("bots", List.of("carol"));
+        var calls = Map.of("alice", new CountDownLatch(2), "carol", new CountDownLatch(2));
         try (var worker = new Worker(client, GROUP, TOPICS, shard -> {
-            calls.countDown();
-            shard.save(-1);
+            calls.get(shard.name()).countDown();
+            if (shard.name().equals("alice")) shard.save(-1);
+            shard.finish();
         })) {
             worker.start();
-            calls.await();
+            for (var one : calls.values()) one.await();
         }
     }
 
@@ -71,7 +75,7 @@ public class Library {
             new Worker(client, GROUP, TOPICS, shard -> {}).sessionMs(1).run();
             throw new AssertionError("a session of 1 ms was accepted");
         } catch (CompletionException error) {
-            expect(((RefusedException) error.getCause()).status(), 400);
+            expect(((RosterException) error.getCause()).status, 400);
         }
     }
 
@@ -79,7 +83,7 @@ public class Library {
         try (var node = new Throwaway()) {
             node.client().createShards("bots", List.of("alice", "bob"));
             ownersAreSeenAndFlushedProgressOutlastsASession(node);
-            workThatFailsIsCalledAgain(node.client());
+            workThatFailsOrFinishesAnOpenShardIsCalledAgain(node.client());
             aMistakeEndsTheWorker(node.client());
         }
     }

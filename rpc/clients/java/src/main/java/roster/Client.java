@@ -7,12 +7,16 @@ import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
 import java.net.URLEncoder;
-import java.util.ArrayList;
+import java.security.GeneralSecurityException;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 
 /** Calls the workers' port of a cluster. Threads may share it. */
@@ -20,97 +24,98 @@ public final class Client {
     /** The member that has a shard. Its name and its address may be null. */
     public record Owner(long ownerEpoch, String member, String name, String address) {}
 
+    record Answer(int status, Map<String, Object> told) {}
+
+    static final int PATIENCE_MS = 10000; // A call tries the nodes for so long.
     static final int ANSWER_MS = 3000; // for an answer that the node does not hold on purpose
     static final int HOLD_MS = 25000; // A node holds no answer for longer.
 
-    private final List<String> nodes; // The first one is asked next.
-    private final long patienceMs;
+    volatile List<String> nodes;
+    private final AtomicInteger failures = new AtomicInteger();
 
-    /** The nodes are "host:port" or "https://host:port". A call tries them for ten seconds. */
+    /** The nodes are "host:port" or "https://host:port". */
     public Client(List<String> nodes) {
-        this(nodes, 10000);
-    }
-
-    public Client(List<String> nodes, long patienceMs) {
         if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs at least one node");
-        this.nodes = new ArrayList<>(nodes.stream().map(Credentials::urlOf).toList());
-        this.patienceMs = patienceMs;
+        this.nodes = nodes.stream().map(Credentials::urlOf).toList();
     }
 
     /** Makes the shards that do not exist yet, and the topic if need be. */
-    public void createShards(String topic, Collection<String> names)
-            throws IOException, InterruptedException {
-        call("POST", pathOf("topics", topic, "shards"), Map.of("create", names));
+    public void createShards(String topic, Collection<String> names) throws RosterException {
+        call("POST", "/v1/topics/" + quote(topic) + "/shards", Map.of("create", names));
     }
 
     /** Asks their owners to stop. Then the shards go, with their progress. */
-    public void deleteShards(String topic, Collection<String> names)
-            throws IOException, InterruptedException {
-        call("POST", pathOf("topics", topic, "shards"), Map.of("delete", names));
+    public void deleteShards(String topic, Collection<String> names) throws RosterException {
+        call("POST", "/v1/topics/" + quote(topic) + "/shards", Map.of("delete", names));
     }
 
     /** Looks up the owner of "topic/name". */
-    public Optional<Owner> owner(String group, String shard)
-            throws IOException, InterruptedException {
-        String[] id = shard.split("/");
-        if (id.length != 2) throw new IllegalArgumentException(shard + " is not topic/name");
-        var told = call("GET", pathOf("groups", group, "owners", id[0], id[1]), null);
-        return Optional.ofNullable(merge(Map.of(), told).get(shard));
-    }
-
-    /** Returns the owner of each shard that has one. */
-    public Map<String, Owner> owners(String group) throws IOException, InterruptedException {
-        return merge(Map.of(), call("GET", pathOf("groups", group, "owners"), null));
+    public Optional<Owner> owner(String group, String shard) throws RosterException {
+        String path = "/v1/groups/" + quote(group) + "/owners/" + quote(shard).replace("%2F", "/");
+        return Optional.ofNullable(Json.object(call("GET", path, null).get("owners")).get(shard))
+                .map(Client::ownerOf);
     }
 
     /** Shows all owners, now and after each change, while goesOn says so. It outlasts any outage. */
     public void watch(String group, Predicate<Map<String, Owner>> goesOn)
-            throws RefusedException, InterruptedException {
-        Map<String, Owner> owners = Map.of();
-        Object version = null;
-        while (!Thread.interrupted()) {
-            String query = version == null ? "" : "?version=" + version + "&wait_ms=" + HOLD_MS;
-            Map<String, Object> told;
-            try {
-                told = repeat("GET", pathOf("groups", group, "owners") + query, null, HOLD_MS);
-            } catch (RefusedException refused) {
-                throw refused;
-            } catch (IOException outage) {
-                continue;
-            }
-            if (told.get("version").equals(version)) continue;
-            version = told.get("version");
-            owners = merge(owners, told);
-            if (!goesOn.test(owners)) return;
+            throws RosterException, InterruptedException {
+        String path = "/v1/groups/" + quote(group) + "/owners?wait_ms=" + HOLD_MS + "&version=";
+        var owners = new HashMap<String, Owner>();
+        for (Object version = null; !Thread.interrupted(); ) {
+            var answer = attempt("GET", path + (version == null ? 0 : version), null, HOLD_MS + ANSWER_MS);
+            if (answer.status != 200 && answer.status != 503) throw new RosterException(answer);
+            if (answer.status == 503 || answer.told.get("version").equals(version)) continue;
+            version = answer.told.get("version");
+            if (!answer.told.containsKey("since")) owners.clear();
+            Json.object(answer.told.get("owners")).forEach(
+                    (shard, told) -> owners.compute(shard, (id, old) -> told == null ? null : ownerOf(told)));
+            if (!goesOn.test(Map.copyOf(owners))) return;
         }
         throw new InterruptedException();
     }
 
-    /** Makes any call, at whichever node answers it. The body may be null. */
-    public Map<String, Object> call(String method, String path, Map<String, ?> body)
-            throws IOException, InterruptedException {
-        return repeat(method, path, body, 0);
-    }
-
-    private Map<String, Object> repeat(String method, String path, Object body, int heldMs)
-            throws IOException, InterruptedException {
-        long deadline = Clock.now() + patienceMs;
-        for (int attempts = 1; ; attempts++) {
-            try {
-                return attempt(method, path, body, heldMs + ANSWER_MS);
-            } catch (IOException error) {
-                if (error instanceof RefusedException || Clock.now() > deadline) throw error;
-                restAfter(attempts);
-            }
+    /** Makes any call, at whichever node answers it. The body may be null. An interrupt ends it early. */
+    public Map<String, Object> call(String method, String path, Map<String, ?> body) throws RosterException {
+        for (long deadline = Clock.now() + PATIENCE_MS; ; ) {
+            var answer = attempt(method, path, body, ANSWER_MS);
+            if (answer.status < 300) return answer.told;
+            boolean isOver = Clock.now() > deadline || Thread.currentThread().isInterrupted();
+            if (answer.status != 503 || isOver) throw new RosterException(answer);
         }
     }
 
-    /** Asks one node. If that gives no proper answer, the next attempt goes to another one. */
-    Map<String, Object> attempt(String method, String path, Object body, int timeoutMs)
-            throws IOException {
-        String node = nodes().get(0);
-        var url = URI.create(node + path).toURL();
-        var link = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
+    /** Asks the first node. Any failure counts as 503, and puts another node first. */
+    Answer attempt(String method, String path, Object body, int timeoutMs) {
+        String node = nodes.get(0), failure;
+        var next = new LinkedHashSet<String>();
+        try {
+            var link = (HttpURLConnection) URI.create(node + path).toURL().openConnection(Proxy.NO_PROXY);
+            var answer = exchange(link, method, body, timeoutMs);
+            if (answer.status != 307 && answer.status < 500) {
+                failures.set(0);
+                return answer;
+            }
+            failure = node + ": status " + answer.status;
+            // Credentials go only where a node sends them, and never from https to http.
+            var to = URI.create(Objects.toString(link.getHeaderField("Location"), ""));
+            boolean isSafe = "https".equals(to.getScheme()) || node.startsWith(to.getScheme() + ":");
+            if (isSafe && answer.told.containsKey("code")) {
+                next.add(to.getScheme() + "://" + to.getAuthority());
+            }
+        } catch (IOException | GeneralSecurityException | RuntimeException error) {
+            failure = node + ": " + error;
+        }
+        nodes.stream().filter(other -> !other.equals(node)).forEach(next::add);
+        next.add(node);
+        nodes = List.copyOf(next);
+        int earlier = failures.getAndIncrement();
+        if (earlier % 100 == 9) warn("no leader answers: " + failure, null);
+        LockSupport.parkNanos(Math.min(20L * earlier, 250) * 1_000_000);
+        return new Answer(503, Map.of("message", failure));
+    }
+
+    private static Answer exchange(HttpURLConnection link, String method, Object body, int timeoutMs)
+            throws IOException, GeneralSecurityException {
         link.setRequestMethod(method);
         link.setRequestProperty("Content-Type", "application/json");
         link.setRequestProperty("User-Agent", "roster-java");
@@ -118,64 +123,26 @@ public final class Client {
         link.setConnectTimeout(Math.min(timeoutMs, ANSWER_MS));
         link.setReadTimeout(timeoutMs);
         link.setDoOutput(body != null);
-        int status;
-        Map<String, Object> told;
-        try {
-            Credentials.apply(link);
-            if (body != null) link.getOutputStream().write(Json.write(body).getBytes(UTF_8));
-            status = link.getResponseCode();
-            try (var reply = status < 400 ? link.getInputStream() : link.getErrorStream()) {
-                told = Json.parse(reply == null ? "" : new String(reply.readAllBytes(), UTF_8));
-            }
-        } catch (IOException error) {
-            passOver(node, null);
-            throw new IOException(node + ": " + error.getMessage(), error);
+        Credentials.apply(link);
+        if (body != null) link.getOutputStream().write(Json.write(body).getBytes(UTF_8));
+        int status = link.getResponseCode();
+        try (var reply = status < 400 ? link.getInputStream() : link.getErrorStream()) {
+            String text = reply == null ? "" : new String(reply.readAllBytes(), UTF_8);
+            return new Answer(status, Json.parse(text));
         }
-        if (status == 307 || status >= 500) {
-            passOver(node, told.containsKey("code") ? link.getHeaderField("Location") : null);
-            throw new IOException(node + ": status " + status);
-        }
-        if (status >= 300) throw new RefusedException(status, told.get("message"));
-        return told;
     }
 
-    synchronized List<String> nodes() {
-        return List.copyOf(nodes);
+    private static Owner ownerOf(Object told) {
+        var it = Json.object(told);
+        return new Owner((Long) it.get("owner_epoch"), (String) it.get("member"),
+                (String) it.get("name"), (String) it.get("address"));
     }
 
-    /** Credentials go only where a node sends them, and never from https to http. */
-    private synchronized void passOver(String node, String location) {
-        nodes.remove(node);
-        nodes.add(node);
-        if (location == null) return;
-        URI to = URI.create(location);
-        if (!"https".equals(to.getScheme()) && !node.startsWith(to.getScheme() + ":")) return;
-        String leader = to.getScheme() + "://" + to.getAuthority();
-        nodes.remove(leader);
-        nodes.add(0, leader);
+    static String quote(String part) {
+        return URLEncoder.encode(part, UTF_8).replace("+", "%20");
     }
 
-    private static Map<String, Owner> merge(Map<String, Owner> before, Map<String, Object> told) {
-        var owners = new HashMap<String, Owner>(told.containsKey("since") ? before : Map.of());
-        Json.object(told.get("owners")).forEach((shard, value) -> {
-            if (value instanceof Map<?, ?> it) {
-                owners.put(shard, new Owner((Long) it.get("owner_epoch"), (String) it.get("member"),
-                        (String) it.get("name"), (String) it.get("address")));
-            } else {
-                owners.remove(shard);
-            }
-        });
-        return Map.copyOf(owners);
-    }
-
-    static String pathOf(String... parts) {
-        var path = new StringBuilder("/v1");
-        for (String part : parts) path.append('/').append(URLEncoder.encode(part, UTF_8));
-        return path.toString().replace("+", "%20");
-    }
-
-    /** The first repetition comes at once, since it usually goes to the leader. */
-    static void restAfter(int failures) throws InterruptedException {
-        Thread.sleep(Math.min(20L * (failures - 1), 250));
+    static void warn(String message, Throwable cause) {
+        System.getLogger("roster").log(System.Logger.Level.WARNING, message, cause);
     }
 }

@@ -9,8 +9,6 @@ import java.io.UncheckedIOException;
 final class Clock {
     private static final RandomAccessFile UPTIME = open();
 
-    private Clock() {}
-
     static synchronized long now() {
         if (UPTIME == null) return System.nanoTime() / 1_000_000;
         try {

@@ -31,8 +31,6 @@ final class Credentials {
     private static List<String> pems; // what the sockets were made of
     private static SSLSocketFactory sockets; // Connections are used again only with the same one.
 
-    private Credentials() {}
-
     private static String setting(String name) {
         return System.getenv().getOrDefault("ROSTER_" + name, "");
     }
@@ -51,7 +49,7 @@ final class Credentials {
         return node.contains("://") ? node : (given.isEmpty() ? "http://" : "https://") + node;
     }
 
-    static void apply(HttpURLConnection link) throws IOException {
+    static void apply(HttpURLConnection link) throws IOException, GeneralSecurityException {
         if (!setting("TOKEN_FILE").isEmpty()) {
             link.setRequestProperty("Authorization", "Bearer " + secret("TOKEN_FILE", ""));
         } else if (!setting("USER").isEmpty()) {
@@ -59,25 +57,24 @@ final class Credentials {
             byte[] login = (setting("USER") + ":" + password).getBytes(UTF_8);
             link.setRequestProperty("Authorization", "Basic " + Base64.getEncoder().encodeToString(login));
         }
-        try {
-            if (link instanceof HttpsURLConnection secured) {
-                secured.setSSLSocketFactory(sockets(file("CA_FILE"), file("CERT_FILE"), file("KEY_FILE")));
-            }
-        } catch (GeneralSecurityException | IllegalArgumentException error) {
-            throw new IOException("ROSTER_CA_FILE, ROSTER_CERT_FILE or ROSTER_KEY_FILE: " + error, error);
+        if (link instanceof HttpsURLConnection secured) {
+            secured.setSSLSocketFactory(sockets(file("CA_FILE"), file("CERT_FILE"), file("KEY_FILE")));
         }
     }
 
     private static synchronized SSLSocketFactory sockets(String ca, String cert, String key)
             throws GeneralSecurityException, IOException {
         if (List.of(ca, cert, key).equals(pems)) return sockets;
-        KeyStore trusted = emptyStore(), own = emptyStore();
+        // PKCS#12 would encrypt the key with many rounds, which takes a keeper seconds.
+        KeyStore trusted = KeyStore.getInstance("JKS"), own = KeyStore.getInstance("JKS");
+        trusted.load(null, null);
+        own.load(null, null);
         for (var one : certificates(ca)) trusted.setCertificateEntry("ca" + trusted.size(), one);
         if (!cert.isEmpty()) {
             Certificate[] chain = certificates(cert);
             var keys = blocks(key + cert, "PRIVATE KEY");
             if (chain.length == 0 || keys.isEmpty()) {
-                throw new GeneralSecurityException("there must be a certificate, and a key in PKCS#8");
+                throw new GeneralSecurityException("ROSTER_CERT_FILE needs a certificate, and a key in PKCS#8");
             }
             var maker = KeyFactory.getInstance(chain[0].getPublicKey().getAlgorithm());
             own.setKeyEntry("own", maker.generatePrivate(new PKCS8EncodedKeySpec(keys.get(0))), new char[0], chain);
@@ -90,13 +87,6 @@ final class Credentials {
         context.init(identity.getKeyManagers(), trust.getTrustManagers(), null);
         pems = List.of(ca, cert, key);
         return sockets = context.getSocketFactory();
-    }
-
-    /** PKCS#12 would encrypt the key with many rounds, which takes a keeper seconds. */
-    private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
-        var store = KeyStore.getInstance("JKS");
-        store.load(null, null);
-        return store;
     }
 
     private static Certificate[] certificates(String pem) throws GeneralSecurityException {

@@ -1,27 +1,40 @@
 package roster;
 
-import java.io.IOException;
+import static java.util.stream.Collectors.joining;
+
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.StringJoiner;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** JSON, which the JDK lacks. Values are Map, List, String, Long, Double, Boolean and null. */
 final class Json {
-    private final String text;
-    private int at;
+    // A string, a word or a bracket. Colons and commas tell nothing that the order does not.
+    private static final Pattern TOKEN = Pattern.compile("\"([^\"\\\\]++|\\\\.)*+\"|[\\w.+-]+|[\\[\\]{}]");
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(....)|(.))");
+    private static final Pattern UNSAFE = Pattern.compile("[\\x00-\\x1f\"\\\\]");
 
-    private Json(String text) {
-        this.text = text;
+    static String write(Object value) {
+        if (value instanceof Map<?, ?> map) {
+            return map.keySet().stream().map(key -> write(key) + ":" + write(map.get(key)))
+                    .collect(joining(",", "{", "}"));
+        } else if (value instanceof Collection<?> list) {
+            return list.stream().map(Json::write).collect(joining(",", "[", "]"));
+        } else if (value instanceof String text) {
+            return '"' + UNSAFE.matcher(text)
+                    .replaceAll(c -> "\\\\u%04x".formatted((int) c.group().charAt(0))) + '"';
+        }
+        return String.valueOf(value);
     }
 
-    static Map<String, Object> parse(String text) throws IOException {
-        try {
-            return object(text.isEmpty() ? null : new Json(text).value());
-        } catch (RuntimeException error) {
-            throw new IOException("the answer is not a JSON object", error);
-        }
+    /** Throws a RuntimeException if the text is neither an object nor empty. */
+    static Map<String, Object> parse(String text) {
+        var tokens = TOKEN.matcher(text).results().map(MatchResult::group).iterator();
+        return object(text.isEmpty() ? null : value(tokens.next(), tokens));
     }
 
     /** An object that is absent counts as empty. */
@@ -30,73 +43,32 @@ final class Json {
         return value == null ? Map.of() : (Map<String, Object>) value;
     }
 
-    static String write(Object value) {
-        if (value instanceof Map<?, ?> map) {
-            var fields = new StringJoiner(",", "{", "}");
-            map.forEach((key, field) -> fields.add(write(key) + ":" + write(field)));
-            return fields.toString();
-        }
-        if (value instanceof Collection<?> list) {
-            var items = new StringJoiner(",", "[", "]");
-            list.forEach(item -> items.add(write(item)));
-            return items.toString();
-        }
-        if (!(value instanceof String string)) return String.valueOf(value);
-        var quoted = new StringBuilder("\"");
-        for (char c : string.toCharArray()) {
-            quoted.append(c < ' ' || c == '"' || c == '\\' ? "\\u%04x".formatted((int) c) : c);
-        }
-        return quoted.append('"').toString();
-    }
-
-    private Object value() {
-        if (take('"')) return string();
-        if (take('{')) {
+    private static Object value(String token, Iterator<String> rest) {
+        if (token.equals("{")) {
             var map = new LinkedHashMap<String, Object>();
-            while (!take('}')) {
-                String key = (String) value();
-                take(':');
-                map.put(key, value());
-                take(',');
+            for (String key = rest.next(); !key.equals("}"); key = rest.next()) {
+                map.put((String) value(key, rest), value(rest.next(), rest));
             }
             return map;
-        }
-        if (take('[')) {
+        } else if (token.equals("[")) {
             var list = new ArrayList<>();
-            while (!take(']')) {
-                list.add(value());
-                take(',');
+            for (String item = rest.next(); !item.equals("]"); item = rest.next()) {
+                list.add(value(item, rest));
             }
             return list;
+        } else if (token.startsWith("\"")) {
+            return ESCAPE.matcher(token.substring(1, token.length() - 1)).replaceAll(Json::unescape);
         }
-        int start = at;
-        while (",]}".indexOf(text.charAt(at)) < 0) at++;
-        String word = text.substring(start, at).strip();
-        if (word.equals("null")) return null;
-        if (word.equals("true") || word.equals("false")) return Boolean.valueOf(word);
-        if (word.matches("-?\\d+")) return Long.valueOf(word);
-        return Double.valueOf(word);
+        return switch (token) {
+            case "null" -> null;
+            case "true", "false" -> Boolean.valueOf(token);
+            default -> token.matches("-?\\d+") ? (Object) Long.valueOf(token) : Double.valueOf(token);
+        };
     }
 
-    private String string() {
-        var string = new StringBuilder();
-        for (char c = text.charAt(at++); c != '"'; c = text.charAt(at++)) {
-            if (c != '\\') {
-                string.append(c);
-            } else if (text.charAt(at) == 'u') {
-                string.append((char) Integer.parseInt(text, at + 1, at + 5, 16));
-                at += 5;
-            } else {
-                string.append("\"\\/\b\f\n\r\t".charAt("\"\\/bfnrt".indexOf(text.charAt(at++))));
-            }
-        }
-        return string.toString();
-    }
-
-    private boolean take(char wanted) {
-        while (text.charAt(at) <= ' ') at++;
-        if (text.charAt(at) != wanted) return false;
-        at++;
-        return true;
+    private static String unescape(MatchResult escape) {
+        char c = escape.group(1) != null ? (char) Integer.parseInt(escape.group(1), 16)
+                : "\"\\/\b\f\n\r\t".charAt("\"\\/bfnrt".indexOf(escape.group(2)));
+        return Matcher.quoteReplacement(String.valueOf(c));
     }
 }

@@ -18,11 +18,13 @@ public final class Shard {
     private final Member member;
     private final String id;
     private final long ownerEpoch;
-    private final CountDownLatch dropped = new CountDownLatch(1);
+    final CountDownLatch dropped = new CountDownLatch(1);
     private volatile Position position;
     volatile boolean isFinished;
     volatile Double load;
-    long saves, savesAnswered, savesStored, restsUntil; // under the member's lock
+    // The member's lock guards the rest.
+    long saves, answered; // how many saves there were, and the cluster has heard
+    boolean isRefused;
 
     Shard(Member member, String id, Map<String, Object> start) {
         this.member = member;
@@ -49,7 +51,7 @@ public final class Shard {
 
     /** Ask before each piece of work. If it is false, save and return. */
     public boolean isMine() {
-        return !isDropped() && !isFinished && Clock.now() < member.stopAt;
+        return dropped.getCount() > 0 && !isFinished && Clock.now() < member.stopAt;
     }
 
     /** Sleeps, but no longer than the shard is mine. Returns isMine(). */
@@ -69,8 +71,7 @@ public final class Shard {
     public void save(Position next) {
         synchronized (member) {
             if (next.offset() < offset()) {
-                throw new IllegalArgumentException(
-                        "the offset of " + id + " must not fall below " + offset());
+                throw new IllegalArgumentException("the offset of " + id + " must not fall");
             }
             position = next;
             saves++;
@@ -82,10 +83,10 @@ public final class Shard {
         synchronized (member) {
             long wanted = saves;
             member.hurry();
-            while (savesAnswered < wanted && Clock.now() < member.stopAt) {
+            while (answered < wanted && Clock.now() < member.stopAt) {
                 TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - Clock.now());
             }
-            return savesStored >= wanted;
+            return answered >= wanted && !isRefused;
         }
     }
 
@@ -95,14 +96,10 @@ public final class Shard {
     /** Says how much work the shard is, in a unit that the whole group uses. */
     public void reportLoad(double load) { this.load = Double.isFinite(load) ? load : null; }
 
-    void drop() { dropped.countDown(); }
-
-    boolean isDropped() { return dropped.getCount() == 0; }
-
     Map<String, Object> progress() {
         var progress = new HashMap<String, Object>(
                 Map.of("owner_epoch", ownerEpoch, "offset", offset(), "text", position.text()));
-        if (position.timeMs() != null) progress.put("time", position.timeMs());
+        progress.put("time", position.timeMs());
         return progress;
     }
 }

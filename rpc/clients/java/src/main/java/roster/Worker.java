@@ -20,8 +20,6 @@ public final class Worker implements AutoCloseable {
         void on(Shard shard) throws Exception;
     }
 
-    private static final long LOOK_NS = 100_000_000;
-
     final Client client;
     final String group;
     final Work work;
@@ -60,7 +58,7 @@ public final class Worker implements AutoCloseable {
     public void run() {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             leave();
-            while (!ended.isDone() && !isExitCalled()) LockSupport.parkNanos(LOOK_NS);
+            while (!ended.isDone() && !isExitCalled()) LockSupport.parkNanos(100_000_000);
         }));
         start().ended.join();
     }
@@ -99,7 +97,7 @@ public final class Worker implements AutoCloseable {
             ended.complete(null);
         } catch (IOException | InterruptedException | RuntimeException | Error error) {
             ended.completeExceptionally(error);
-            Member.warn("the worker has ended: " + error, null);
+            Client.warn("the worker has ended: " + error, null);
         }
     }
 
