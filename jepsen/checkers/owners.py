@@ -12,19 +12,21 @@ one journal, so its order is that in which things happened:
     listed      the same from a lookup, which may be old
     gone        the cluster has said that the shard is deleted
     make        a shard of this name is about to be made
-    kill, term, stop, cut, remove, delete    the worker is struck; spared: that has ended early
+    hoarded     a member that never released the shard had a promise until the time NUMBER
+    kill, term, stop, cut, remove, twin, delete, hoard    a strike; spared: that has ended early
     stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
 
 The workers' log says with which offset a shard was released.
 """
 
 import collections
+import itertools
 import re
 
 from verdict import Violation
 
 Line = collections.namedtuple("Line", "time what worker shard epoch number")
-STRIKES = ("kill", "term", "stop", "cut", "remove")
+STRIKES = ("kill", "term", "stop", "cut", "remove", "twin")
 RELEASED = re.compile(r" released shard=\S+/(\S+) owner_epoch=(\d+) saved=(\d+)$", re.M)
 DAMAGE = re.compile(r"^.*(?:Sanitizer|runtime error:|broken_invariant|ERROR refused).*$", re.M)
 
@@ -40,6 +42,13 @@ def read(directory):
             for path in sorted(directory.glob("fleet/*.journal"))}
 
 
+def broken_promises(hoards, takes):
+    for hoard, take in itertools.product(hoards, takes):
+        if take.epoch > hoard.epoch and take.time < hoard.number:
+            yield "I14", (f"{take.worker} begins {(hoard.number - take.time) // 10**6} ms before "
+                          f"the promise to {hoard.worker} ends")
+
+
 class Shard:
     """Each method judges the line of its name, and yields (invariant, complaint)."""
 
@@ -49,6 +58,7 @@ class Shard:
         self.stored = self.read = self.done = self.time = 0
         self.is_gone = self.is_new = False
         self.workers = {}  # owner epoch -> whose it is
+        self.takes, self.hoards = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
         self.seen_version = self.seen_epoch = 0
 
@@ -57,11 +67,18 @@ class Shard:
 
     def take(self, line):
         before, self.owner = self.owner, line
+        self.takes.append(line)
+        yield from broken_promises(self.hoards, [line])
         if line.epoch < before.epoch + (line.worker != before.worker):
             yield "I15", (f"{line.worker} has the owner epoch {line.epoch} after {before.worker} "
                           f"had {before.epoch}")
         else:
             yield from self.name(line)
+
+    def hoarded(self, line):
+        self.hoards.append(line)
+        yield from broken_promises([line], self.takes)
+        yield from self.name(line)
 
     def name(self, line):
         worker = self.workers.setdefault(line.epoch, line.worker)
@@ -168,6 +185,8 @@ def count(groups):
             "dismissals": sum(log.count(" dismissed group=") for _, log in groups.values()),
             "offsets_read": sum(line.what == "saved" for _, line in lines),
             "deletions": sum(line.what == "gone" for _, line in lines),
+            "twins": sum(line.what == "twin" for _, line in lines),
+            "hoarded": sum(line.what == "hoarded" for _, line in lines),
             "versions_seen": len({(group, line.number) for group, line in lines
                                   if line.what == "seen"}),
             "cron_runs": sum(line.what == "run" for _, line in lines)}

@@ -22,6 +22,9 @@ class Owners(unittest.TestCase):
                 ([], "run a 1 5 70; run b 1 6 72", ""),
                 ([], "gone - 0 0 0; make - 0 0 0; begin b 0 6 0", released),
                 ([], "seen a 0 5 5; seen - 0 0 7; listed a 0 5 5; seen b 0 9 9", ""),
+                ([], "hoarded h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
+                (["I14"], "hoarded h 0 6 5; begin b 0 7 2", ""),
+                (["I14"], "begin b 0 7 2; hoarded h 0 6 4", ""),
                 (["I9"], "stuck - - 0 0", ""),
                 (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
                 (["I14"], "conflict b 0 6 2", ""),
@@ -50,4 +53,5 @@ class Owners(unittest.TestCase):
         self.assertEqual(owners.takeovers(groups), {"kill": [2]})
         self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0,
                                                 "dismissals": 0, "offsets_read": 0,
-                                                "deletions": 0, "versions_seen": 0})
+                                                "deletions": 0, "versions_seen": 0,
+                                                "twins": 0, "hoarded": 0})

@@ -19,12 +19,13 @@ import time
 import groups
 import timing
 
+from .hoarder import Hoarder
 from .router import Router
 
 WORKERS, SHARDS, TOPIC = 3, 4, "w10"
 SESSION_S = 3
 WAIT_S = 10 * timing.PATIENCE
-Worker = collections.namedtuple("Worker", "process place")
+Worker = collections.namedtuple("Worker", "process place member_name")
 
 
 class Group:
@@ -45,21 +46,22 @@ class Group:
         with open(self.journal, "a", encoding="ascii") as file:
             file.write(f"{time.monotonic_ns()} {what} {worker} {shard} {epoch} {number}\n")
 
-    def hire(self, place):
+    def hire(self, place, member_name=None):
         name = next(self.names)
+        member_name = member_name or name
         nodes = self.chance.sample(list(self.lab.nodes), len(self.lab.nodes))
         shared = ["--group", self.name, "--topic", self.topic]
         work = {"shards": shared, "named": shared,
                 "single": ["--single", self.name],
                 "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"]}
         argv = [self.lab.programs.rosterctl, "work", "-b", ",".join(nodes), *work[self.kind],
-                "--name", name, "--address", name,
+                "--name", member_name, "--address", name,
                 f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
                 "--", self.lab.programs.hand, self.journal, name,
                 self.chance.choice(("polite", "polite", "stubborn"))]
         with open(self.journal.with_suffix(".log"), "ab") as log:
             process = subprocess.Popen(self.lab.client_command(place, argv), stdout=log, stderr=log)
-        self.workers[name] = Worker(process, place)
+        self.workers[name] = Worker(process, place, member_name)
 
     def shares(self):
         """Returns {worker: on how many shards it has given the last sign of life}."""
@@ -100,6 +102,8 @@ class Group:
                 time.sleep(self.chance.uniform(0, self.fleet.rest_s))
                 name = self.chance.choice(sorted(set(self.owners.values())))
                 strike = self.chance.choice((strike, "delete")) if self.kind == "named" else strike
+                # A hoarder would never get a single shard.
+                strike = "twin" if strike == "hoard" and len(self.shards) == 1 else strike
                 self.note(strike, name)
                 getattr(self, strike)(name)
                 self.settle()
@@ -132,8 +136,21 @@ class Group:
 
     def remove(self, name):
         """An operator removes the member while it runs."""
-        self.fleet.ask(lambda client: client.leave(self.name, [("", name)]))
+        member_name = self.workers[name].member_name
+        self.fleet.ask(lambda client: client.leave(self.name, [("", member_name)]))
         time.sleep(1)
+
+    def twin(self, name):
+        """A second process has the worker's name. They oust each other until the first is ended."""
+        first = self.workers.pop(name)
+        self.hire(first.place, first.member_name)
+        time.sleep(self.chance.uniform(0.3, 1) * SESSION_S)
+        first.process.terminate()
+        self.wait(lambda: first.process.poll() is not None)
+
+    def hoard(self, _):
+        """A further member takes a shard, and its release never comes."""
+        Hoarder(self, SESSION_S * 1000).live()
 
     def delete(self, name):
         """One of the worker's shards is deleted, and a new one gets its name."""
@@ -193,12 +210,13 @@ class Fleet:
         with contextlib.suppress(OSError), groups.Client(*node, 3.0) as client:
             call(client)
 
-    def call(self, method, path):
+    def call(self, method, path, body=None):
         """Tries a call of the workers' port once, at any node. Returns the status and the JSON."""
         node = self.lab.workers_address(random.choice(list(self.lab.nodes)))
         with contextlib.closing(http.client.HTTPConnection(*node, timeout=1.5)) as link:
             try:
-                link.request(method, f"/v1/{path}")
+                link.request(method, f"/v1/{path}", body and json.dumps(body),
+                             {"Content-Type": "application/json"} if body else {})
                 answer = link.getresponse()
                 return answer.status, json.loads(answer.read() or "{}")
             except (OSError, http.client.HTTPException):

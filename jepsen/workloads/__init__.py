@@ -98,7 +98,8 @@ def start(lab, suite, seed, history, out):
         running.crew.start()
     if "W10" in names:
         running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), W10_GROUPS,
-                                    ("kill", "term", "stop", "remove"), is_watched=True)
+                                    ("kill", "term", "stop", "remove", "twin", "hoard"),
+                                    is_watched=True)
     return running
 
 

@@ -64,6 +64,8 @@ BUGS = {
     55: Bug("the owner epoch wraps around", ()),
     56: Bug("a node that lags behind tells a watcher what it has", ()),
     57: Bug("a deleted shard is freed while its owner works on it", ()),
+    58: Bug("the shards of a worker whose name is taken are free at once", ()),
+    59: Bug("the shards of a worker whose release is late are free at once", ()),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 
