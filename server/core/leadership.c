@@ -218,7 +218,8 @@ void coordinator_stopping(struct coordinator *c, int64_t now_ms)
     for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
         reply_deposed(c, call);
     }
-    for (struct live_group *live = c->live.first; live != NULL; live = live->next) {
+    struct live_group *first = c->live.is_void ? NULL : c->live.first;
+    for (struct live_group *live = first; live != NULL; live = live->next) {
         live_stop(c, live);
     }
     live_turn(c);

@@ -367,6 +367,20 @@ static void check_deposed_groups(int groups, int ticks, bool wins)
     end();
 }
 
+/* A node that stops does not look into what it has left, which may not fit the facts any more. */
+static void check_deposed_and_stopping(void)
+{
+    begin(0);
+    add_classic(1, 10, true);
+    tick();
+    coordinator_deposed(core, now_ms);
+    struct record_consumer_begun upgrade = {group("g")->id, group("g")->generation};
+    apply(RECORD_CONSUMER_BEGUN, &upgrade);
+    ensure(count_live() == 1 && group("g")->consumer != NULL);
+    coordinator_stopping(core, now_ms);
+    end();
+}
+
 /* No call has to come for sessions to begin, and so to end. */
 static void check_seating_without_calls(void)
 {
@@ -564,6 +578,7 @@ int main(void)
     check_deposed_groups(LIMIT_SLICE_SEATS / 2 + 1, 2, false);
     check_deposed_groups(LIMIT_SLICE_SEATS / 2, 0, true);
     check_deposed_groups(LIMIT_SLICE_SEATS + 1, 2, true);
+    check_deposed_and_stopping();
     check_classic_giant();
     check_common_protocol();
     check_leave(LIMIT_LEAVING_MEMBERS, 1);
