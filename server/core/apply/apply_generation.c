@@ -4,6 +4,7 @@
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
 #include "server/core/apply/chronicle.h"
+#include "server/core/facts/expect.h"
 #include "server/core/facts/rehearsal.h"
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
@@ -137,6 +138,7 @@ static void assign(struct state *state, struct group *group, const struct record
     add_shares(state, group, rehearsal->shares, record->assignments, record->assignments_count);
     for (int32_t i = 0; i < group->members_count; i++) {
         struct member_share share = rehearsal->shares[i];
+        expect_members(group, i);
         if (share.assignment == NULL) {
             share = member_share_new(&state->editions, group->members[i], SPAN_EMPTY);
         }

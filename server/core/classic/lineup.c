@@ -95,12 +95,22 @@ struct lineup_writer *lineup_writer_new(const struct lineup *lineup,
     return writer;
 }
 
+/* The turns of a large generation's first and last record go over all members. So these two records
+ * have only one. */
+static int32_t most_members(const struct lineup_writer *writer)
+{
+    int32_t left = writer->count - writer->written;
+    if (writer->count > 2 * LIMIT_CHUNK_MEMBERS) {
+        left = writer->written == 0 || left == 1 ? 1 : left - 1;
+    }
+    return left < LIMIT_CHUNK_MEMBERS ? left : LIMIT_CHUNK_MEMBERS;
+}
+
 struct record_member *lineup_write(struct coordinator *c,
                                    struct lineup_writer *writer,
                                    int32_t *count)
 {
-    int32_t most = writer->count - writer->written;
-    most = most < LIMIT_CHUNK_MEMBERS ? most : LIMIT_CHUNK_MEMBERS;
+    int32_t most = most_members(writer);
     struct record_member *members =
         arena_alloc_raw(&c->effects.arena, (size_t)most * sizeof *members);
     size_t bytes = 0;

@@ -8,6 +8,7 @@
 #include "server/core/classic/join.h"
 #include "server/core/classic/lineup.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/facts/expect.h"
 #include "server/core/live/backlog.h"
 #include "server/core/live/cause.h"
 #include "server/core/live/gate.h"
@@ -15,12 +16,8 @@
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
 #include "server/core/live/seat_view.h"
-#include "server/core/store/editions.h"
 
 /* ---- After apply ---- */
-
-/* Members lie all over the heap. A loop asks for the memory of one that is so far ahead. */
-enum { AHEAD = 8 };
 
 /* Nobody will ever use the id if its client has gone: R3 (unlearned member ids). */
 static bool never_learns(const struct seat *seat, const struct call *join)
@@ -123,17 +120,16 @@ static void seat_and_answer_later(struct coordinator *c, struct live_group *live
     const struct member *leader = group_member_by_id(group, group_annex(group)->leader);
     struct seat *seat = NULL;
     leader = leader != NULL ? leader : group->members[0];
+    struct span leader_id = MEMBER_ID(leader);
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
+        expect_members(group, i);
         seat = give_seat(c, live, seat, member);
-        if (i + AHEAD < group->members_count) {
-            memory_fetch(group->members[i + AHEAD], sizeof *member + 2 * seat->member_id_len);
-        }
         struct call *join = seat_take_join(seat);
         if (join != NULL && member == leader) {
             join_answer_in_slices(c, group, join);
         } else if (join != NULL) {
-            join_answer_later(c, group, member, MEMBER_ID(leader), join);
+            join_answer_later(c, group, member, leader_id, join);
         }
         if (join != NULL && never_learns(seat, join)) {
             seat_flag(c, seat, CAUSE_LEAVE);

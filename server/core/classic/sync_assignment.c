@@ -5,6 +5,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/call/room.h"
 #include "server/core/classic/rebalance.h"
+#include "server/core/facts/expect.h"
 #include "server/core/live/backlog.h"
 #include "server/core/live/gate.h"
 
@@ -40,6 +41,7 @@ static void answer_all(struct coordinator *c, struct live_group *live)
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
+        expect_members(group, i);
         seat = seat_find_behind(live, seat, MEMBER_ID(member));
         ensure(seat != NULL);
         struct call *call = seat_take_sync(seat);

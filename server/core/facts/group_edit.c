@@ -3,6 +3,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_edit.h"
+#include "server/core/facts/expect.h"
 #include "server/core/facts/heads.h"
 #include "server/core/store/hash.h"
 
@@ -88,14 +89,11 @@ void group_assign_member(struct group *group, struct member *member, struct memb
 
 uint64_t group_number_members(struct group *group, uint64_t first_id)
 {
-    enum { AHEAD = 8 };
     struct heads heads = {.group = group->id};
     uint64_t id = first_id;
     for (int32_t i = 0; i < group->members_count; i++) {
         struct member *member = group->members[i];
-        if (i + AHEAD < group->members_count) {
-            memory_fetch(group->members[i + AHEAD], 2 * sizeof *member);
-        }
+        expect_members(group, i);
         if (member->id == 0) {
             member->id = id++;
             group->members_changes++;
@@ -152,6 +150,7 @@ int32_t group_remove_members(struct editions *editions,
 void group_clear_members(struct editions *editions, struct group *group)
 {
     for (int32_t i = 0; i < group->members_count; i++) {
+        expect_members(group, i);
         count_member(group, group->members[i], -1);
         member_drop(editions, group->members[i]);
     }

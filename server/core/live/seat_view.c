@@ -1,5 +1,6 @@
 #include "server/core/live/seat_view.h"
 
+#include "server/core/facts/expect.h"
 #include "server/core/live/join_request.h"
 #include "server/core/store/editions.h"
 
@@ -31,9 +32,7 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
     int32_t n = 0;
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
-        if (i + AHEAD < group->members_count) {
-            memory_fetch(group->members[i + AHEAD], AHEAD_BYTES);
-        }
+        expect_members(group, i);
         seat = seat_find_behind(live, seat, MEMBER_ID(group->members[i]));
         views[n++] = seat_view(seat, group->members[i]);
     }

@@ -101,7 +101,8 @@ static struct call *join_all(const char *group)
     while (rig.waiting_count == 0) {
         rig_tick(&rig, rig.now_ms + 10);
     }
-    ensure(commit() == portions(LIMIT_CHUNK_MEMBERS) && joined == 0);
+    /* The first and the last record have one member each. */
+    ensure(commit() == 2 + (MEMBERS - 3) / LIMIT_CHUNK_MEMBERS + 1 && joined == 0);
     await(&joined, MEMBERS - 1);
     return leader;
 }
