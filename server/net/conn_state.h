@@ -168,6 +168,7 @@ struct conns {
     struct deadlines holds; /* deadlines of held replies and of muted connections */
     struct alarm hold_alarm;
     struct alarm sweep_alarm;
+    int64_t active_ms; /* no connection has been idle since before this */
 
     struct conns_counters counters;
     struct conns_replies replies[API_ROWS];

@@ -23,19 +23,32 @@ static bool is_idle(const struct conn *conn, int64_t now_ms)
     return !has_running && now_ms - conn->active_ms >= conn->conns->limits.idle_ms;
 }
 
-static void close_idle(struct conns *conns)
+/* Returns false if the turn has had no time to close all. To look at 10,000 connections takes over
+ * a millisecond, so it does that only if one may be idle. */
+static bool close_idle(struct conns *conns)
 {
     int64_t now_ms = now_of(conns);
+    int64_t active_ms = now_ms;
+    if (now_ms - conns->active_ms < conns->limits.idle_ms) {
+        return true;
+    }
     for (struct conn *conn = conns->first, *next; conn != NULL; conn = next) {
         next = conn->next;
-        if (is_idle(conn, now_ms)) {
-            conns->counters.limit_idle++;
-            log_limited(&conns->rates.limit_idle, LOG_LEVEL_INFO,
-                        "limit key=connections.max.idle.ms effect=closed client=%s",
-                        conn->client_host);
-            conn_close(conn);
+        if (!is_idle(conn, now_ms)) {
+            active_ms = conn->active_ms < active_ms ? conn->active_ms : active_ms;
+            continue;
         }
+        if (!turn_has_time(&conns->turn, TURN_CLOSE)) {
+            return false;
+        }
+        turn_count(&conns->turn, TURN_CLOSE);
+        conns->counters.limit_idle++;
+        log_limited(&conns->rates.limit_idle, LOG_LEVEL_INFO,
+                    "limit key=connections.max.idle.ms effect=closed client=%s", conn->client_host);
+        conn_close(conn);
     }
+    conns->active_ms = active_ms;
+    return true;
 }
 
 /* ---- Strangers ---- */
@@ -161,7 +174,10 @@ static void ask_sweep(struct conns *conns)
 static void sweep(void *ctx)
 {
     struct conns *conns = ctx;
-    close_idle(conns);
+    if (!close_idle(conns)) {
+        alarm_ask(&conns->sweep_alarm, now_of(conns) + 1);
+        return;
+    }
     probe_descriptors(conns);
     /* If the budget was exceeded at the last check, too, clients have had time to free memory, and
      * have not. */

@@ -17,7 +17,7 @@ enum turn_work {
     TURN_READ,    /* read from a socket */
     TURN_REQUEST, /* begin a request; the other connections wait and are not read from */
     TURN_WRITE,   /* send a connection's replies; others keep theirs */
-    TURN_CLOSE,   /* close a stranger whose time is over */
+    TURN_CLOSE,   /* close a stranger whose time is over, or an idle connection */
     TURN_WORKS
 };
 

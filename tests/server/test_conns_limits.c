@@ -163,6 +163,29 @@ Test(conns_limits, descriptors_limit)
     stage_end();
 }
 
+Test(conns_limits, idle_connections_are_closed_over_several_turns)
+{
+    enum { COUNT = TURN_CLOSES + 1 };
+    stage.limits.connections_max = stage.limits.connections_per_ip_max = COUNT;
+    stage.limits.idle_ms = 100;
+    stage_begin();
+    stage.conns.limits.idle_ms = INT32_MAX;
+    for (int i = 0; i < COUNT; i++) {
+        stage_dial();
+    }
+    while (stage.conns.count < COUNT) {
+        stage_turn();
+    }
+    stage.conns.limits.idle_ms = 0;
+    for (uint64_t before = 0; before < COUNT; before = stage.conns.counters.limit_idle) {
+        uv_run(&stage.loop, UV_RUN_NOWAIT);
+        conns_end_turn(&stage.conns);
+        conns_begin_turn(&stage.conns);
+        cr_assert_leq(stage.conns.counters.limit_idle - before, TURN_CLOSES);
+    }
+    stage_end();
+}
+
 Test(conns_limits, idle_limit)
 {
     stage.limits.idle_ms = 1500;
