@@ -6,16 +6,33 @@
 #include "server/core/classic/lateness.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/cause.h"
-#include "server/core/live/seat_view.h"
+#include "server/core/live/join_request.h"
 
 /* How long sync_due() waits before it looks again, if a decision is in flight. */
 enum { SYNC_AGAIN_MS = 1000 };
 
-static int32_t rebalance_timeout_ms(struct coordinator *c, const struct live_group *live)
+/* The longest timeout of all: that of a parked JoinGroup, or else that in the facts. This is what
+ * seat_views_timeout_ms() says, without a search for each member's seat. */
+static int32_t rebalance_timeout_ms(const struct live_group *live)
 {
-    int32_t count;
-    struct seat_view *views = seat_views(c, live, &count);
-    return seat_views_timeout_ms(views, count);
+    const struct group *group = live->slot->facts;
+    int32_t longest_ms = 0;
+    int32_t joins = live->members_joined + live->candidates_joined;
+    for (const struct seat *seat = live->seats; joins > 0; seat = seat->next) {
+        int32_t timeout_ms = seat->join == NULL ? 0 : join_request_timeout_ms(seat->join);
+        longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+        joins -= seat->join != NULL;
+        seat_expect(seat);
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (member->rebalance_timeout_ms > longest_ms) {
+            const struct seat *seat = seat_of(live, member);
+            bool has_joined = seat != NULL && seat->join != NULL;
+            longest_ms = has_joined ? longest_ms : member->rebalance_timeout_ms;
+        }
+    }
+    return longest_ms;
 }
 
 /* The generation is over: clients that wait for their assignments in it have to join again. */
@@ -65,7 +82,7 @@ void rebalance_restart(struct coordinator *c, struct live_group *live)
         await_quiet(c, live);
     } else {
         live->stage = REBALANCE_JOINING;
-        live->timeout_ms = rebalance_timeout_ms(c, live);
+        live->timeout_ms = rebalance_timeout_ms(live);
         rebalance_expect_joins(c, live, live->timeout_ms);
         lateness_watch(c, live);
     }
