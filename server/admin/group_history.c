@@ -133,8 +133,7 @@ void group_history_show(struct exchange *exchange, const void *response)
     struct rebalance *copies = arena_alloc(arena, (TIMELINE_REBALANCES + 1) * sizeof *copies);
     int32_t count = copy_unwritten(exchange, slot, copies);
     for (int32_t at = timeline_count(slot->facts) - 1; at >= 0; at--) {
-        struct span bytes = arena_copy(arena, timeline_bytes(slot->facts, at));
-        count += timeline_decode(bytes, arena, &copies[count]);
+        count += timeline_decode(timeline_bytes(slot->facts, at, arena), arena, &copies[count]);
     }
     int64_t now_ms = clock_wall_ms();
     page_begin_object(exchange, shape_object());

@@ -218,6 +218,7 @@ add_library(core STATIC
     store/ids.c
     store/key.c
     store/names.c
+    store/packed.c
     store/repeated.c
     store/roll.c
     store/shared.c

@@ -16,7 +16,7 @@ bool draft_resume(struct draft *draft, struct state *state, struct group *group)
     if (timeline_progress(group) >= PROGRESS_DONE) {
         return false;
     }
-    struct span bytes = arena_copy(&draft->arena, timeline_bytes(group, timeline_count(group) - 1));
+    struct span bytes = timeline_bytes(group, timeline_count(group) - 1, &draft->arena);
     ensure(timeline_decode(bytes, &draft->arena, rebalance));
     for (int32_t i = 0; i < rebalance->moves_count; i++) {
         draft->moves[i] = rebalance->moves[i];

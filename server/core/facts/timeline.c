@@ -5,6 +5,7 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
 #include "server/core/store/hash.h"
+#include "server/core/store/packed.h"
 
 #define BODY(name_) HEAD(name_, 0, 0, 0)
 #define SCHEMA_ROWS "server/core/records/rebalances.def"
@@ -14,10 +15,12 @@
 /* One rebalance. This is one allocation that never changes. */
 struct row {
     uint64_t id;
+    uint64_t hash;
     uint32_t made; /* in which edition (copy on write) */
-    uint32_t len;
+    uint32_t len;  /* of its encoding */
+    uint32_t packed_len;
     int8_t progress;
-    uint8_t bytes[];
+    uint8_t packed[];
 };
 
 struct timeline {
@@ -34,10 +37,12 @@ int32_t timeline_count(const struct group *group)
     return group_annex(group)->timeline == NULL ? 0 : group_annex(group)->timeline->count;
 }
 
-struct span timeline_bytes(const struct group *group, int32_t at)
+struct span timeline_bytes(const struct group *group, int32_t at, struct arena *arena)
 {
     const struct row *row = group_annex(group)->timeline->rows[at];
-    return span_of(row->bytes, row->len);
+    uint8_t *bytes = arena_alloc_raw(arena, row->len);
+    packed_read(span_of(row->packed, row->packed_len), bytes);
+    return span_of(bytes, row->len);
 }
 
 enum rebalance_progress timeline_progress(const struct group *group)
@@ -66,23 +71,29 @@ bool timeline_decode(struct span bytes, struct arena *arena, struct rebalance *r
 
 /* ---- Rows ---- */
 
-static uint64_t hash_of(uint64_t group, const struct row *row)
+static uint64_t hash_of(uint64_t group, struct span bytes)
 {
-    return hash_end(hash_span(hash_word(hash_begin(90), group), span_of(row->bytes, row->len)));
+    return hash_end(hash_span(hash_word(hash_begin(90), group), bytes));
 }
 
 static struct row *add_row(struct state *state, uint64_t group, const struct rebalance *rebalance)
 {
     struct buf bytes = BUF_EMPTY;
+    struct buf packed = BUF_EMPTY;
     codec_encode(rebalance_schema(), 0, rebalance, &bytes);
-    struct row *row = memory_new(offsetof(struct row, bytes) + bytes.len);
+    buf_reserve(&packed, bytes.len);
+    packed_write(buf_span(&bytes), &packed);
+    struct row *row = memory_new(offsetof(struct row, packed) + packed.len);
     row->id = rebalance->id;
+    row->hash = hash_of(group, buf_span(&bytes));
     row->made = state->editions.current;
     row->len = (uint32_t)bytes.len;
+    row->packed_len = (uint32_t)packed.len;
     row->progress = rebalance->progress;
-    memcpy(row->bytes, bytes.data, bytes.len);
+    memcpy(row->packed, packed.data, packed.len);
     buf_close(&bytes);
-    state->rows_hash += hash_of(group, row);
+    buf_close(&packed);
+    state->rows_hash += row->hash;
     state->totals.timelines_bytes += TIMELINE_ROW_BYTES + row->len;
     return row;
 }
@@ -102,7 +113,7 @@ static void drop(struct state *state,
     for (int32_t i = 0; i < timeline->count; i++) {
         struct row *row = timeline->rows[i];
         if (i < first || i >= end) {
-            state->rows_hash -= hash_of(timeline->group, row);
+            state->rows_hash -= row->hash;
             state->totals.timelines_bytes -= TIMELINE_ROW_BYTES + row->len;
             editions_drop(editions, row, row->made);
         }
@@ -173,14 +184,17 @@ uint64_t timeline_check(const struct state *state)
     size_t bytes = 0;
     size_t count = 0;
     uint64_t at = 0;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
     for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
         const struct group *group = slot->facts;
         count += group_annex(group)->timeline != NULL;
         for (int32_t i = 0; i < timeline_count(group); i++) {
-            hash += hash_of(group->id, group_annex(group)->timeline->rows[i]);
+            hash += hash_of(group->id, timeline_bytes(group, i, &arena));
             bytes += TIMELINE_ROW_BYTES + group_annex(group)->timeline->rows[i]->len;
         }
     }
+    arena_close(&arena);
     deadlines_check(&state->timelines);
     ensure(count == state->timelines.count && bytes == state->totals.timelines_bytes);
     return hash;

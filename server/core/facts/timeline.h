@@ -34,8 +34,8 @@ enum rebalance_progress {
 };
 
 int32_t timeline_count(const struct group *group);
-/* The encoding of a rebalance; [at] 0 is the oldest. It is valid until the next apply. */
-struct span timeline_bytes(const struct group *group, int32_t at);
+/* The encoding of a rebalance; [at] 0 is the oldest. The result is in the arena. */
+struct span timeline_bytes(const struct group *group, int32_t at, struct arena *arena);
 /* How far the newest rebalance is; PROGRESS_DONE if there is none. */
 enum rebalance_progress timeline_progress(const struct group *group);
 /* The result borrows from [bytes], and its arrays are in the arena. False: they are not sound. */

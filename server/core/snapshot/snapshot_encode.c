@@ -235,7 +235,8 @@ static void put_group(struct encoding *e, const struct group *group)
         put(e, SNAPSHOT_PENDING, &pending);
     }
     for (int32_t i = 0; i < timeline_count(group); i++) {
-        put(e, SNAPSHOT_REBALANCE, &(struct snapshot_rebalance){timeline_bytes(group, i)});
+        struct snapshot_rebalance rebalance = {timeline_bytes(group, i, &e->arena)};
+        put(e, SNAPSHOT_REBALANCE, &rebalance);
     }
     const struct offset_row **sorted = offsets_sorted(&group->offsets, &e->arena);
     for (uint32_t i = 0; i < group->offsets.count;) {

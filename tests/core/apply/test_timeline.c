@@ -39,8 +39,8 @@ static struct rebalance told(int32_t back)
 {
     const struct group *group = trial_facts(&t, g);
     struct rebalance rebalance;
-    cr_assert(timeline_decode(timeline_bytes(group, timeline_count(group) - 1 - back), &arena,
-                              &rebalance));
+    struct span bytes = timeline_bytes(group, timeline_count(group) - 1 - back, &arena);
+    cr_assert(timeline_decode(bytes, &arena, &rebalance));
     return rebalance;
 }
 
