@@ -116,8 +116,10 @@ void *memory_copy(const void *from, size_t size)
 
 void *memory_grow(void *array, int32_t count, size_t size)
 {
-    bool is_full = (count & (count - 1)) == 0;
-    size_t room = count == 0 ? 1 : 2 * (size_t)count;
+    enum { FEW = 16 };
+    bool is_few = count >= 2 && count < FEW;
+    bool is_full = is_few ? count % 2 == 0 : (count & (count - 1)) == 0;
+    size_t room = count == 0 ? 1 : is_few ? (size_t)count + 2 : 2 * (size_t)count;
     return is_full ? memory_resize(array, room * size) : array;
 }
 

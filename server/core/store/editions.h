@@ -58,7 +58,7 @@ static inline struct blob *blob_of(struct span span)
                : (struct blob *)(uintptr_t)(span.data - offsetof(struct blob, bytes));
 }
 
-/* Arrays that grow have room for a power of two of entries, so their capacity need not be kept. */
+/* The room of an array that grows follows from its count, so its capacity need not be kept. */
 
 /* The array with room for one more than [count] entries of [size] bytes each. */
 void *memory_grow(void *array, int32_t count, size_t size);

@@ -101,6 +101,6 @@ void sparse_trim(struct sparse *sparse, size_t size, int32_t index)
     free(page->items);
     int32_t count = --sparse->pages_count;
     memmove(page, page + 1, (size_t)(sparse->pages + count - page) * sizeof *page);
-    /* This shrinks the list whenever its count falls to a power of two. */
+    /* This shrinks the list whenever its count falls to one at which it would grow. */
     sparse->pages = memory_grow(sparse->pages, count, sizeof *page);
 }
