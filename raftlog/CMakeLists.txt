@@ -25,8 +25,10 @@ add_library(raftlog STATIC
     origin.c
     preload.c
     proposal_queue.c
+    recall.c
     recover.c
     report.c
+    shed.c
     start.c
     startup.c
     submission.c
@@ -39,6 +41,7 @@ add_library(raftlog STATIC
     disk/disk_error.c
     disk/era_file.c
     disk/log_reader.c
+    disk/log_search.c
     disk/log_snapshot.c
     disk/place.c
     disk/posix_fallocate.c

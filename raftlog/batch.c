@@ -108,6 +108,13 @@ bool batch_ends_era(struct span entry)
     return batch_check(entry) == BATCH_OK && (entry.data[7] & FLAG_ENDS_ERA) != 0;
 }
 
+uint64_t batch_mark(struct span entry)
+{
+    ensure(entry.len >= BATCH_HEADER_LEN);
+    uint32_t stamp_end = bytes_be32(entry.data + BATCH_HEADER_LEN - sizeof stamp_end);
+    return (uint64_t)bytes_be32(entry.data + SUM_AT) << 32 | stamp_end;
+}
+
 static bool unpack(struct span stored, size_t raw_len, struct buf *scratch)
 {
     scratch->len = 0;

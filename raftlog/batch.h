@@ -73,6 +73,9 @@ enum batch_error batch_check(struct span entry);
 /* Whether [entry] is a sound closing entry. */
 bool batch_ends_era(struct span entry);
 
+/* Tells sound entries of one term apart: their checksum, and the time at which they were made. */
+uint64_t batch_mark(struct span entry);
+
 /* The next proposal; false after the last one. */
 bool batch_next(struct batch *batch, uint64_t *number, struct span *data);
 

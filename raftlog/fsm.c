@@ -8,7 +8,12 @@
 #include "raftlog/disk/raft_files.h"
 #include "rpc/ensure.h"
 
-enum { TRAIL_CAP_MIN = 1024 };
+enum {
+    TRAIL_CAP_MIN = 1024,
+    /* A buffer with this much room is a mapping (rpc/mapping.h). One that grew up in the heap of a
+     * thread would leave a megabyte there for ever. */
+    MAPPED_BYTES = 1 << 20
+};
 
 static struct fsm *fsm_of(struct raft_fsm *raft)
 {
@@ -104,6 +109,7 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
     apply_batch(fsm, &batch);
     size_t cost = buf->len + FSM_ENTRY_OVERHEAD;
     fsm->log_bytes += cost;
+    fsm->all_bytes += buf->len;
     fsm->replay_bytes += batch.body.len;
     trail_add(&fsm->trail, cost, fsm->trailing_bytes);
     if (is_snapshot_due(fsm)) {
@@ -175,6 +181,8 @@ static int on_encode(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned
     struct fsm *fsm = fsm_of(raft);
     struct fsm_job *job = &fsm->job;
     struct buf state = BUF_EMPTY;
+    buf_reserve(&state, MAPPED_BYTES);
+    buf_reserve(&job->out, MAPPED_BYTES);
     fsm->report->events->encode(job->frozen, &state);
     log_snapshot_encode(&job->header, buf_span(&state), &job->out);
     buf_close(&state);

@@ -65,6 +65,7 @@ struct fsm {
     uint64_t log_bytes;    /* of the batches since the last snapshot */
     uint64_t replay_bytes; /* of their proposals, unpacked: what a start has to apply */
     uint64_t state_bytes;  /* of the last snapshot, unpacked */
+    uint64_t all_bytes;    /* of all batches that this process has applied */
     uint64_t snapshots_taken;
     uint64_t snapshots_installed;
     struct fsm_trail trail;

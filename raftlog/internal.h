@@ -12,6 +12,8 @@
  *   preload.c     restores the snapshot while the library reads the log
  *   origin.c      a cluster that begins with a state
  *   tail.c        the entries that are not applied yet, for a recovery
+ *   shed.c        old entries leave memory, ...
+ *   recall.c      ... and are read again for a node that lags
  *   leadership.c  what follows when this node begins or ceases to lead
  *   submission.c  proposals on their way into the log
  *   handover.c    leadership goes to another node
@@ -42,6 +44,8 @@
 #include "raftlog/peer/peers.h"
 #include "raftlog/preload.h"
 #include "raftlog/raftlog.h"
+#include "raftlog/recall.h"
+#include "raftlog/shed.h"
 #include "raftlog/startup.h"
 #include "raftlog/submission.h"
 #include "raftlog/succession.h"
@@ -76,6 +80,8 @@ struct raftlog {
                 const struct raft_message *,
                 raft_io_send_cb);
     struct fsm fsm;
+    struct shed shed;
+    struct recalls recalls;
 
     struct peers peers; /* the other members */
     struct peers guests;

@@ -33,6 +33,7 @@ static void on_check(uv_check_t *check)
         raftlog_closing_turn(log);
         raftlog_handover_turn(log);
         raftlog_submission_check(log);
+        shed_turn(&log->shed, &log->raft, log->fsm.all_bytes);
     }
 }
 
@@ -59,6 +60,8 @@ static void on_second(uv_timer_t *timer)
     raftlog_node_second(log);
     raftlog_members_serve_guests(log);
     raftlog_closing_second(log);
+    raftlog_recall_second(log);
+    log->shed.is_due = true;
 }
 
 static void start_handles(struct raftlog *log)
@@ -97,6 +100,7 @@ static void came_back(void *ctx)
     ballot_close(&log->ballot);
     truncation_close(&log->truncation);
     fsm_close(&log->fsm);
+    shed_close(&log->shed);
     peers_close(&log->peers);
     peers_close(&log->guests);
     buf_close(&log->record);
@@ -125,6 +129,7 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
         uv_close((uv_handle_t *)&log->votes_release, on_handle_closed);
         uv_close((uv_handle_t *)&log->submission.gatherer, on_handle_closed);
     }
+    raftlog_recall_close(log, came_back);
     raftlog_network_close(log, came_back);
     if (log->has_library) {
         raftlog_library_close(log, came_back);
@@ -198,6 +203,7 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     }
     if (is_good) {
         raftlog_network_attach(log);
+        raftlog_recall_attach(log);
         guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false,
                      &raftlog_leadership_events, log);
         log->guard.founders = &log->founders;

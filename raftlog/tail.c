@@ -26,8 +26,7 @@ bool raftlog_tail_visit(const struct raftlog *log,
     struct buf scratch = BUF_EMPTY;
     raft_index at = log->raft.last_applied;
     for (; at < last_of(entries); at++) {
-        const struct raft_entry *next =
-            &entries->entries[(entries->front + (size_t)(at - entries->offset)) % entries->size];
+        const struct raft_entry *next = shed_entry(entries, at + 1);
         struct batch batch;
         if (next->type != RAFT_COMMAND) {
             continue;

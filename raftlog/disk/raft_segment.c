@@ -79,6 +79,26 @@ size_t raft_segment_batch_len(const uint8_t *at, size_t left)
     return len + data_len;
 }
 
+void raft_segment_visit(const uint8_t *bytes,
+                        size_t len,
+                        void (*visit)(void *ctx, uint64_t term, struct span entry),
+                        void *ctx)
+{
+    for (size_t at = RAFT_SEGMENT_FORMAT_LEN; at < len;) {
+        const uint8_t *batch = bytes + at;
+        uint64_t n = count_at(batch, len - at);
+        if (n == 0 || len - at < heads_end(n) || len - at - heads_end(n) < data_len_of(batch, n)) {
+            return;
+        }
+        at += heads_end(n);
+        for (uint64_t i = 0; i < n; i++) {
+            const uint8_t *head = batch + heads_end(i);
+            visit(ctx, bytes_le64(head), span_of(bytes + at, bytes_le32(head + 12)));
+            at += bytes_le32(head + 12);
+        }
+    }
+}
+
 static bool is_zero(const uint8_t *at, size_t len)
 {
     return len == 0 || (at[0] == 0 && memcmp(at, at + 1, len - 1) == 0);

@@ -21,6 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "rpc/span.h"
+
 enum {
     RAFT_SEGMENT_FORMAT_LEN = 8, /* where the first batch begins */
     RAFT_SEGMENT_BATCH_LEN = 16, /* where its first head begins */
@@ -39,6 +41,12 @@ void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment 
 
 /* The length of the batch at [at], or 0 if none is there that is whole and sound. */
 size_t raft_segment_batch_len(const uint8_t *at, size_t left);
+
+/* Calls [visit] with each entry of a segment, as far as the lengths fit. It checks no sum. */
+void raft_segment_visit(const uint8_t *bytes,
+                        size_t len,
+                        void (*visit)(void *ctx, uint64_t term, struct span entry),
+                        void *ctx);
 
 /* The library's checksum: CRC-32 with the polynomial 0x04c11db7, not reflected, from zero. */
 uint32_t raft_segment_sum(const uint8_t *at, size_t len);

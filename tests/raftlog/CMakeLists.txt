@@ -25,6 +25,7 @@ add_executable(test_raftlog
     test_rejoin.c
     test_repair.c
     test_rules.c
+    test_shed.c
     test_snapshot.c
     test_submission.c
     test_ticks.c

@@ -49,6 +49,8 @@ static void parse(struct node_settings *settings, char *argument)
         settings->size = number;
     } else if (strcmp(argument, "acks") == 0) {
         settings->prints_acks = number != 0;
+    } else if (strcmp(argument, "noise") == 0) {
+        settings->has_noise = number != 0;
     } else if (strcmp(argument, "threshold") == 0) {
         options->snapshot_threshold_bytes = number;
     } else if (strcmp(argument, "trailing") == 0) {

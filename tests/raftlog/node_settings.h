@@ -13,6 +13,7 @@ struct node_settings {
     size_t size;   /* ... and of how many bytes */
     uint64_t diverge_at;
     bool prints_acks;
+    bool has_noise;
 };
 
 /* Ends the process if it does not know an argument. [settings] borrows from the arguments. */

@@ -7,6 +7,7 @@
  *   load=N size=B      keep N proposals of B bytes outstanding while leading
  *   acks=1             print "ack ID" for each own proposal that was applied
  *   threshold=B trailing=B free_min=B election=MS heartbeat=MS secret=TEXT cluster=TEXT bind=HOST
+ *   noise=1            proposals cannot be compressed
  *   diverge_at=N       change the state at the N-th id (tests the divergence alarm)
  *
  * Commands on stdin: "status", "dump FILE" (ids, one a line), "load N SIZE", "transfer MS",
@@ -283,6 +284,9 @@ int main(int argc, char **argv)
     node_settings_parse(&node->settings, argc, argv);
     node->settings.options.loop = loop;
     node->next_id = (uint64_t)getpid() << 40 | node->settings.options.node_id << 36;
+    for (size_t i = 0; node->settings.has_noise && i < sizeof node->payload; i++) {
+        node->payload[i] = (uint8_t)random();
+    }
     setvbuf(stderr, NULL, _IOLBF, 4096);
     char message[512];
     if (raftlog_open(&node->log, &node->settings.options, &events, node, message, sizeof message) !=

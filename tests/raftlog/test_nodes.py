@@ -112,6 +112,25 @@ class NodesTest(Case):
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 
+    def test_old_entries_come_from_the_disk(self):
+        """A new leader sends a closed and an open file of entries that it has shed."""
+        with self.nodes(3, "acks=1", "noise=1", "size=300000") as nodes:
+            nodes.start()
+            first = nodes.wait_leader()
+            away, second = (nodes[(first.number + i) % 3 + 1] for i in (0, 1))
+            self.commit(nodes, 1)
+            away.kill()
+            for number in range(2, 41):
+                first.ask(f"propose {number}", "proposed 0")
+            wait_until(lambda: 40 in second.ids(), "12 MB of entries")
+            first.kill()
+            away.start()
+            wait_until(lambda: 40 in away.ids(), "them on the node that was away")
+            self.assertIn("raftlog_entries_recalled", second.log())
+            first.start()
+            self.assertEqual(self.check_all_there(nodes), 40)
+            self.check_logs(nodes, 3)
+
     def test_diverged_node_stops(self):
         with self.nodes(3, "acks=1") as nodes:
             nodes[1].start()

@@ -1,0 +1,96 @@
+#include "raftlog/disk/log_search.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raftlog/batch.h"
+#include "raftlog/disk/raft_files.h"
+#include "raftlog/disk/raft_segment.h"
+#include "rpc/ensure.h"
+
+enum { BLOCK_BYTES = 4096, PIECE_BYTES = 2 << 20 };
+
+struct search {
+    const struct log_search_entry *next; /* the first one that is wanted and not found yet */
+    const struct log_search_entry *end;
+};
+
+static void skip_unwanted(struct search *search)
+{
+    while (search->next < search->end && search->next->len == 0) {
+        search->next++;
+    }
+}
+
+static void look_at(void *ctx, uint64_t term, struct span bytes)
+{
+    struct search *search = ctx;
+    const struct log_search_entry *wanted = search->next;
+    if (wanted < search->end && term == wanted->term && bytes.len == wanted->len &&
+        batch_mark(bytes) == wanted->mark && batch_check(bytes) == BATCH_OK) {
+        memcpy(wanted->to, bytes.data, bytes.len);
+        search->next++;
+        skip_unwanted(search);
+    }
+}
+
+/* Direct reads need whole blocks, in the file and in memory. So the first short one is the last. */
+static int search_open(struct search *search, int fd)
+{
+    uint8_t *piece = aligned_alloc(BLOCK_BYTES, PIECE_BYTES);
+    struct buf bytes = BUF_EMPTY;
+    ssize_t len = PIECE_BYTES;
+    ensure(piece != NULL);
+    while (len == PIECE_BYTES && (len = read(fd, piece, PIECE_BYTES)) > 0) {
+        buf_append(&bytes, piece, (size_t)len);
+    }
+    int rv = len < 0 ? -errno : 0;
+    raft_segment_visit(bytes.data, bytes.len, look_at, search);
+    buf_close(&bytes);
+    free(piece);
+    return rv;
+}
+
+/* The library writes past the kernel's cache where it can. So must we read, or we might leave pages
+ * there that a write under way makes stale. */
+static int search_file(struct search *search, const char *dir, const char *name)
+{
+    char path[1200];
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_DIRECT);
+    fd = fd < 0 && errno == EINVAL ? open(path, O_RDONLY | O_CLOEXEC) : fd;
+    if (fd < 0) {
+        return -errno;
+    }
+    int rv = search_open(search, fd);
+    close(fd);
+    return rv;
+}
+
+int log_search(const char *dir,
+               uint64_t first,
+               const struct log_search_entry *entries,
+               size_t count)
+{
+    struct search search = {entries, entries + count};
+    struct raft_files files;
+    int rv = raft_files_list(dir, &files);
+    skip_unwanted(&search);
+    for (size_t i = 0; rv == 0 && search.next < search.end && i < files.closed_count; i++) {
+        uint64_t index = first + (uint64_t)(search.next - entries);
+        if (files.closed[i].first <= index && index <= files.closed[i].last) {
+            char name[RAFT_FILES_NAME_LEN];
+            raft_files_name_closed(&files.closed[i], name);
+            rv = search_file(&search, dir, name);
+        }
+    }
+    for (size_t i = 0; rv == 0 && search.next < search.end && i < files.open_count; i++) {
+        rv = search_file(&search, dir, files.open[i]);
+    }
+    raft_files_close(&files);
+    return rv == 0 && search.next < search.end ? -ENODATA : rv;
+}
