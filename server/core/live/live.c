@@ -134,19 +134,14 @@ static void unmark(struct coordinator *c, struct live_group *live)
     live->is_dirty = false;
 }
 
-static void free_kind(struct coordinator *c, struct live_group *live)
-{
-    if (live->consumer != NULL) {
-        c->kinds->server_assigned.free(c, live);
-    }
-}
-
 void live_discard(struct coordinator *c, struct live_group *live)
 {
     ensure(live->waiting.count == 0 && live->leavers == NULL && live->leavers_proposed == NULL);
     unlist(live);
     live->slot->live = NULL;
-    free_kind(c, live);
+    if (live->consumer != NULL) {
+        c->kinds->server_assigned.free(c, live);
+    }
     brake_free(c, live);
     live_forget_lineup(live);
     deadline_clear(&c->deadlines, &live->join_due);
@@ -169,7 +164,6 @@ void live_discard(struct coordinator *c, struct live_group *live)
 
 void live_free(struct coordinator *c, struct live_group *live)
 {
-    free_kind(c, live);
     while (live->seats != NULL) {
         seat_free(c, live->seats);
     }
