@@ -39,24 +39,29 @@ type keeper struct {
 	isDismissed atomic.Bool
 }
 
-func (k *keeper) start(farewell string) (err error) {
-	// This path is there even if a deployment has replaced the file.
-	command := exec.Cmd{Path: "/proc/self/exe", Args: []string{"roster-keeper", farewell},
-		Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
-	if _, err := os.Stat(command.Path); err != nil {
-		command.Path, command.Err = os.Executable()
-	}
-	output, err := command.StdoutPipe()
+func (k *keeper) start(farewell string) error {
+	ready, readyEnd, err := os.Pipe()
 	if err != nil {
 		return err
 	}
-	if k.pipe, err = command.StdinPipe(); err != nil {
+	defer ready.Close()
+	// This path is there even if a deployment has replaced the file.
+	command := exec.Cmd{Path: "/proc/self/exe", Args: []string{"roster-keeper", farewell},
+		Stderr: os.Stderr, ExtraFiles: []*os.File{readyEnd},
+		SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
+	if _, err := os.Stat(command.Path); err != nil {
+		command.Path, command.Err = os.Executable()
+	}
+	if k.pipe, err = command.StdinPipe(); err == nil {
+		err = command.Start()
+	}
+	readyEnd.Close()
+	if err != nil {
 		return err
 	}
-	if err = command.Start(); err != nil {
-		return err
+	if _, err := ready.Read(make([]byte, 1)); err != nil {
+		return fmt.Errorf("it has ended: %v", command.Wait())
 	}
-	_, err = io.Copy(io.Discard, output) // The keeper closes it when it is ready.
 	k.ended = make(chan struct{})
 	go func() {
 		if _ = command.Wait(); !k.isDismissed.Load() {
@@ -65,7 +70,7 @@ func (k *keeper) start(farewell string) (err error) {
 		}
 		close(k.ended)
 	}()
-	return err
+	return nil
 }
 
 func (k *keeper) tell(end time.Duration, nodes []string) {
@@ -84,7 +89,7 @@ func keep(farewell string) {
 		log.Fatal("roster: the keeper cannot use its pipe: ", err)
 	}
 	worker, end, nodes := os.Getppid(), never, ""
-	os.Stdout.Close()
+	fmt.Fprintln(os.NewFile(3, "ready"))
 	for buffer := make([]byte, 1<<20); ; { // It takes all that a pipe holds, so lines stay whole.
 		left := end - now() // The clock comes before the pipe, where a later time may wait.
 		var pipe syscall.FdSet

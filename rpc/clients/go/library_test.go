@@ -92,6 +92,12 @@ func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 	expect(t, worker.Run(ctx), nil)
 }
 
+func TestAKeeperThatDoesNotStartIsAnError(t *testing.T) {
+	_, worker := start(t)
+	t.Setenv("GOMEMLIMIT", "no number")
+	expect(t, strings.Contains(worker.Run(background).Error(), "did not start"), true)
+}
+
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
 	worker.Session = time.Millisecond

@@ -129,7 +129,9 @@ func (m *member) beat() *Error {
 	said, finished, released, load := object{}, object{}, object{}, object{}
 	saves := map[*Shard]int{}
 	for id, s := range m.shards {
-		load[id] = s.load
+		if s.load != nil {
+			load[id] = *s.load
+		}
 		if s.saves > s.answered {
 			said[id], saves[s] = progress{s.OwnerEpoch, s.position}, s.saves
 		}

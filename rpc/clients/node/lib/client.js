@@ -86,7 +86,7 @@ class Client {
       const to = 'code' in told && reply.headers.location && new URL(reply.headers.location);
       if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) leaders = [to.origin];
     } catch (error) {
-      message = `${node}: ${error.message}`;
+      message = `${node}: ${error.message || error.code}`;
     }
     this.nodes = [...new Set([...leaders, ...this.nodes.filter((other) => other !== node), node])];
     await sleep(Math.min(20 * this.#failures++, 250));

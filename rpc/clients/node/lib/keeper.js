@@ -25,8 +25,12 @@ class Keeper {
     }
     this.child = fork(__filename, [process.pid, farewell], {
       execArgv: [], detached: true, env: { ...process.env, NODE_OPTIONS: '' },
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
-    await once(this.child.on('exit', endWorker), 'message');
+    await new Promise((resolve, reject) => {
+      this.child.once('message', () => resolve(this.child.on('exit', endWorker))).on('error', reject);
+      this.child.on('exit', () => reject(new Error(`the keeper did not start under ${process.execPath}`)));
+    });
   }
 
   tell(end, nodes) {
@@ -68,6 +72,7 @@ async function keep(worker, farewell) {
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => {});
   process.on('message', (order) => ({ end, nodes } = order)).send('ready');
   await once(process, 'disconnect');
+  end = 0; // The last orders of a worker that has left may be lost with the channel.
   if (!nodes) return;
   await new Client(nodes).call('DELETE', farewell).catch(({ message }) => {
     console.error(`roster: could not leave, so the shards wait for the session's end: ${message}`);

@@ -47,8 +47,11 @@ class Member extends EventEmitter {
       this.leave();
       this.pause();
       while (this.running.size > 0) await once(this, 'change');
-      if (this.hasToTell()) await this.beat(); // Progress counts even if the answer is 410.
-      await this.keeper.dismiss(Math.max(this.end - now(), REST_MS));
+      try {
+        if (this.hasToTell()) await this.beat(); // Progress counts even if the answer is 410.
+      } finally {
+        await this.keeper.dismiss(Math.max(this.end - now(), REST_MS));
+      }
     }
   }
 

@@ -62,6 +62,23 @@ test('work that fails, or finishes an open shard, is called again', async (t) =>
   await worker.run();
 });
 
+test('a worker leaves although its progress is no JSON', async (t) => {
+  const { client } = await start(t);
+  const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
+    shard.save(1, '', 1700n);
+    await shard.flush();
+  }, { sessionMs: 300000 });
+  await assert.rejects(worker.run(), TypeError);
+  assert.deepEqual(await next(client.watch(GROUP)), {});
+});
+
+test('a keeper that does not start is an error, and the process lives on', async (t) => {
+  const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail);
+  const { execPath } = process;
+  process.execPath = '/bin/false';
+  await assert.rejects(worker.run(), /did not start/).finally(() => { process.execPath = execPath; });
+});
+
 test('a mistake ends the worker', async (t) => {
   const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail, { sessionMs: 1 });
   await assert.rejects(worker.run(), { status: 400, message: /session/ });

@@ -43,9 +43,11 @@ class Keeper(threading.Thread):
     def run(self):
         self.process.communicate()
         if self.pipe is not None:
-            threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
-            log.error("the keeper is gone, so the worker ends")
-            os._exit(1)
+            try:
+                threading.Timer(0.02, os._exit, [1]).start()  # A log that nobody reads blocks.
+                log.error("the keeper is gone, so the worker ends")
+            finally:
+                os._exit(1)
 
     def tell(self, end, nodes):
         os.write(self.pipe, f"{end} {' '.join(nodes)}\n".encode())

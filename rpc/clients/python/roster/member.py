@@ -44,9 +44,11 @@ class Member:
                 self.stop_at = 0
                 self.leave()
                 self.changed.wait_for(lambda: not self.running)
-            if self.has_to_tell():
-                self.beat()  # Progress counts even if the answer is 410.
-            self.keeper.dismiss(max(self.end - now(), REST_S))
+            try:
+                if self.has_to_tell():
+                    self.beat()  # Progress counts even if the answer is 410.
+            finally:
+                self.keeper.dismiss(max(self.end - now(), REST_S))
 
     def has_to_tell(self):
         return (self.shards or self.release) and now() < self.end
@@ -82,7 +84,7 @@ class Member:
                                     "text": s.text, "time": s.time_ms} for s in saves},
                 "released": {i: e for i, e in self.release.items() if i not in self.running},
                 "finished": {s.id: s.owner_epoch for s in finished},
-                "load": {s.id: s._load for s in shards},
+                "load": {s.id: s._load for s in shards if s._load is not None},
             })
         timeout_s = wait_s + (max(left_s / 4, 1) if left_s else ANSWER_S)
         spawn(lambda: answers.put(self.client._attempt("PUT", self.path, beat, timeout_s)))

@@ -3,7 +3,10 @@
 import multiprocessing
 import queue
 import signal
+import subprocess
+import sys
 import unittest
+from unittest import mock
 
 import roster
 
@@ -80,6 +83,33 @@ class Library(unittest.TestCase):
             fork = multiprocessing.get_context("fork").Process(target=signal.pause, daemon=True)
             fork.start()
             self.addCleanup(fork.kill)
+        self.assertEqual(next(self.client.watch(GROUP)), {})
+
+    def test_a_worker_ends_with_its_keeper_although_no_thread_can_start(self):
+        program = ("import roster, threading; keeper = roster.keeper.Keeper('/'); "
+                   "threading.Thread.start = None; keeper.process.kill(); keeper.join()")
+        ended = subprocess.run([sys.executable, "-c", program], capture_output=True)
+        self.assertEqual((ended.returncode, ended.stderr), (1, b""))
+
+    def test_a_beat_names_only_loads_that_were_reported(self):
+        def work(shard):
+            shard.save(1)
+            shard.flush()
+            worker.stop()
+
+        worker = roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000)
+        with mock.patch.object(self.client, "_attempt", wraps=self.client._attempt) as attempt:
+            worker.run()
+        for call in attempt.call_args_list:
+            self.assertIn('"load": {}', call.args[2])
+
+    def test_a_worker_leaves_although_its_progress_is_no_json(self):
+        def work(shard):
+            shard.save(1, b"bytes")
+            shard.flush()
+
+        with self.assertLogs("roster"), self.assertRaises(TypeError):
+            roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000).run()
         self.assertEqual(next(self.client.watch(GROUP)), {})
 
     def test_a_mistake_ends_the_worker(self):

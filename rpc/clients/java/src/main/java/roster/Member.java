@@ -57,8 +57,11 @@ final class Member {
                 leave();
                 while (!running.isEmpty()) wait();
             }
-            if (!isDone()) beat(); // Progress counts even if the answer is 410.
-            keeper.dismiss(Math.max(end - now(), REST_MS));
+            try {
+                if (!isDone()) beat(); // Progress counts even if the answer is 410.
+            } finally {
+                keeper.dismiss(Math.max(end - now(), REST_MS));
+            }
         }
     }
 
@@ -91,7 +94,7 @@ final class Member {
             held = waitMs > 0 ? future : null;
             Map<String, Object> progress = new HashMap<>(), load = new HashMap<>();
             shards.forEach((id, shard) -> {
-                load.put(id, shard.load);
+                if (shard.load != null) load.put(id, shard.load);
                 if (shard.isFinished && !running.contains(id)) finished.put(id, shard.ownerEpoch());
                 if (shard.saves == shard.answered) return;
                 progress.put(id, shard.progress());
