@@ -78,7 +78,15 @@ func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 	_, worker := start(t)
 	ctx, stop := context.WithCancel(background)
 	calls := map[string]*atomic.Int32{"alice": {}, "bob": {}}
+	expect(t, worker.Client.CreateShards(ctx, "bots", "carol"), nil)
+	worker.Session = 5 * time.Minute
 	worker.Work = func(_ context.Context, shard *roster.Shard) error {
+		if shard.Name == "carol" { // Work is called again with an answer, which must not be held.
+			for ; shard.IsMine(); time.Sleep(100 * time.Millisecond) {
+				expect(t, shard.Flush(), nil)
+			}
+			return nil
+		}
 		if calls[shard.Name].Add(1); calls["alice"].Load() > 1 && calls["bob"].Load() > 1 {
 			stop()
 		}

@@ -58,14 +58,18 @@ public class Library {
     }
 
     static void workThatFailsOrFinishesAnOpenShardIsCalledAgain(Client client) throws Exception {
-        client.createShards("bots", List.of("carol"));
+        client.createShards("bots", List.of("carol", "dave"));
         var calls = Map.of("alice", new CountDownLatch(2), "carol", new CountDownLatch(2));
         try (var worker = new Worker(client, GROUP, TOPICS, shard -> {
+            if (shard.name().equals("dave")) { // Work is called again with an answer, which must not be held.
+                while (shard.sleep(100)) shard.flush();
+                return;
+            }
             calls.get(shard.name()).countDown();
             if (shard.name().equals("alice")) shard.save(-1);
             shard.finish();
         })) {
-            worker.start();
+            worker.sessionMs(300000).start();
             for (var one : calls.values()) one.await();
         }
     }

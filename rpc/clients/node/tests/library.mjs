@@ -52,13 +52,18 @@ test('owners are seen, and flushed progress outlasts a session', async (t) => {
 });
 
 test('work that fails, or finishes an open shard, is called again', async (t) => {
-  const calls = { alice: 0, bob: 0 };
-  const worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
+  const calls = { alice: 0, bob: 0 }, { client } = await start(t);
+  await client.createShards('bots', ['carol']);
+  const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
+    if (shard.name === 'carol') { // Work is called again with an answer, which must not be held.
+      while (await shard.sleep(100)) await shard.flush();
+      return;
+    }
     calls[shard.name]++;
     if (calls.alice > 1 && calls.bob > 1) worker.stop();
     if (shard.name === 'alice') shard.save(-1);
     shard.finish();
-  });
+  }, { sessionMs: 300000 });
   await worker.run();
 });
 

@@ -67,12 +67,18 @@ class Library(unittest.TestCase):
         calls = {"alice": queue.Queue(), "bob": queue.Queue()}
 
         def work(shard):
+            if shard.name == "carol":
+                while shard.sleep(0.1):
+                    shard.flush()  # Work is called again with an answer, which must not be held.
+                return
             calls[shard.name].put(None)
             if shard.name == "alice":
                 shard.save(-1)
             shard.finish()
 
-        with self.assertLogs("roster"), roster.Worker(self.client, GROUP, ["bots"], work):
+        self.client.create_shards("bots", ["carol"])
+        worker = roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000)
+        with self.assertLogs("roster"), worker:
             for name in [*calls] * 2:
                 calls[name].get()
 
