@@ -273,7 +273,7 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
         audit_tell(c, LIMIT_SLICE_LINES);
     }
     if (c->swept_ms + LIMIT_SWEEP_MS <= now_ms) {
-        state_sweep_owners(c->state, LIMIT_SLICE_OWNERS);
+        state_sweep(c->state);
         c->swept_ms = now_ms;
     }
     reply_spread_end(c, now_ms);
@@ -302,7 +302,7 @@ int64_t coordinator_next_deadline(const struct coordinator *c)
     if (c->untold != NULL) {
         next_ms = earlier(next_ms, c->told_ms + 1);
     }
-    if (state_has_stale_owners(c->state)) {
+    if (state_has_leftovers(c->state)) {
         next_ms = earlier(next_ms, c->swept_ms + LIMIT_SWEEP_MS);
     }
     if (c->spreading.first != NULL) {

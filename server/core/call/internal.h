@@ -67,7 +67,7 @@ struct coordinator {
     struct call **lodgers_last;
     struct audit *untold;     /* Their lines are still to be logged: audit_tell(). */
     int64_t told_ms;          /* when some were last */
-    int64_t swept_ms;         /* when state_sweep_owners() ran last */
+    int64_t swept_ms;         /* when state_sweep() ran last */
     struct call_list orphans; /* Their group was deleted. They are decided again after apply. */
     const struct call *unconfirmed; /* the call that is being decided, if some of its answers need a
                                      * proof first (call/confirm.h); NULL: none do */

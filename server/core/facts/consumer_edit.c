@@ -8,6 +8,7 @@
 #include "server/core/facts/holding.h"
 #include "server/core/facts/owners_change.h"
 #include "server/core/facts/weight.h"
+#include "server/core/limits.h"
 #include "server/core/store/ids.h"
 
 /* ---- What a member counts for ---- */
@@ -381,10 +382,12 @@ void consumer_drop_version(struct editions *editions,
 
 void consumer_drop(struct editions *editions, const struct group *group)
 {
+    editions->is_deferring = group->members_count > LIMIT_SLICE_BLOCKS;
     for (int32_t i = 0; i < group->members_count; i++) {
         consumer_expect_members(group, i);
         drop_parts(editions, group->members[i]);
     }
+    editions->is_deferring = false;
     const struct consumer_group *consumer = group->consumer;
     consumer_drop_patterns(editions, consumer);
     blob_drop(editions, blob_of(consumer->assignor));

@@ -125,6 +125,7 @@ void consumer_expect_members(const struct group *group, int32_t at)
         memory_fetch(group->members[at + 2 * AHEAD],
                      sizeof(struct member) + UUID_TEXT_BYTES + sizeof(struct consumer_member));
         const struct consumer_member *near = group->members[at + AHEAD]->consumer;
+        __builtin_prefetch(near->holding);
         __builtin_prefetch(near->staged != NULL ? near->staged : near->target);
     }
 }

@@ -186,7 +186,7 @@ bool consumer_subscribes(const struct group *group,
 /* ---- The group ---- */
 
 /* For a loop over all members that is at the place [at]. They lie all over the heap, so this asks
- * for the memory of later ones, and of their targets. */
+ * for the memory of later ones, of what they hold, and of their targets. */
 void consumer_expect_members(const struct group *group, int32_t at);
 
 /* The member that holds the partition; NULL: there is none. O(1). */

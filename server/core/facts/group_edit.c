@@ -5,6 +5,7 @@
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/expect.h"
 #include "server/core/facts/heads.h"
+#include "server/core/limits.h"
 #include "server/core/store/hash.h"
 
 uint64_t pending_hash(const struct pending_member *pending, uint64_t group)
@@ -149,11 +150,13 @@ int32_t group_remove_members(struct editions *editions,
 
 void group_clear_members(struct editions *editions, struct group *group)
 {
+    editions->is_deferring = group->members_count > LIMIT_SLICE_BLOCKS;
     for (int32_t i = 0; i < group->members_count; i++) {
         expect_members(group, i);
         count_member(group, group->members[i], -1);
         member_drop(editions, group->members[i]);
     }
+    editions->is_deferring = false;
     group_index_clear_members(group);
     group->members_count = 0;
 }

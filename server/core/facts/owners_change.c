@@ -51,13 +51,8 @@ static void plan_sweep(struct state *state, const struct group *group)
     state->unswept[state->unswept_count++] = group->id;
 }
 
-bool state_has_stale_owners(const struct state *state)
-{
-    return state->unswept_count > 0;
-}
-
 /* The groups take turns, since one of them may never come to an end. */
-void state_sweep_owners(struct state *state, int32_t most)
+void owners_change_sweep(struct state *state, int32_t most)
 {
     while (state->unswept_count > 0 && most > 0) {
         uint64_t id = state->unswept[0];

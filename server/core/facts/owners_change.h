@@ -22,6 +22,8 @@ void owners_change_make(struct group *group, const struct owners_change *change)
 void owners_change_note(struct group *group, struct held_lists old, struct held_lists next);
 /* The change of the group is complete, and its hash is computed next. */
 void owners_change_tell(struct state *state, struct group *group);
+/* Goes on with the sweeps of all tables, for about [most] runs. */
+void owners_change_sweep(struct state *state, int32_t most);
 /* Anything about the owners of [group] may have changed; with NULL, of any group. */
 void owners_change_tell_all(const struct state *state, const struct group *group);
 

@@ -103,6 +103,17 @@ void state_free(struct state *state)
     free(state);
 }
 
+bool state_has_leftovers(const struct state *state)
+{
+    return state->unswept_count > 0 || state->editions.spent.count > 0;
+}
+
+void state_sweep(struct state *state)
+{
+    owners_change_sweep(state, LIMIT_SLICE_OWNERS);
+    editions_sweep(&state->editions, LIMIT_SLICE_BLOCKS);
+}
+
 void state_observe_owners(struct state *state, struct owners_observer observer)
 {
     state->observer = observer;

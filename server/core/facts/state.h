@@ -142,10 +142,11 @@ int state_apply(struct state *state,
                 struct verdict *verdicts,
                 int verdicts_max);
 
-/* Whether a table of owners has stale runs (consumer_owners.h). They only take memory. The sweep
- * looks at about [most] runs, and changes no fact. */
-bool state_has_stale_owners(const struct state *state);
-void state_sweep_owners(struct state *state, int32_t most);
+/* Whether apply has left work for later: stale runs in a table of owners (consumer_owners.h), or
+ * the former members of a large group. They only take memory. A sweep frees a slice of them, and
+ * changes no fact. */
+bool state_has_leftovers(const struct state *state);
+void state_sweep(struct state *state);
 
 /* ---- Snapshots (records/snapshot.def) ---- */
 

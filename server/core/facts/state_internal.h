@@ -57,7 +57,7 @@ struct state {
     struct acls acls;
     struct quotas quotas;
     struct remains *remains; /* for state_sweep_offsets() */
-    uint64_t *unswept;       /* group.id, for state_sweep_owners() */
+    uint64_t *unswept;       /* group.id, for owners_change_sweep() */
     int32_t unswept_count;
     struct deadlines timelines; /* the one with the oldest rebalance comes first */
 

@@ -4,20 +4,30 @@
 
 #include "rpc/ensure.h"
 
-static void free_held(struct editions *editions)
+static void push(struct editions_pile *pile, void *block)
 {
-    for (size_t i = 0; i < editions->count; i++) {
-        free(editions->held[i]);
+    if (pile->count == pile->cap) {
+        pile->cap = pile->cap == 0 ? 64 : pile->cap * 2;
+        pile->blocks = memory_resize(pile->blocks, pile->cap * sizeof *pile->blocks);
     }
-    free(editions->held);
-    editions->held = NULL;
-    editions->count = 0;
-    editions->cap = 0;
+    pile->blocks[pile->count++] = block;
+}
+
+static void free_some(struct editions_pile *pile, size_t most)
+{
+    for (; pile->count > 0 && most > 0; most--) {
+        free(pile->blocks[--pile->count]);
+    }
+    if (pile->count == 0) {
+        free(pile->blocks);
+        *pile = (struct editions_pile){0};
+    }
 }
 
 void editions_close(struct editions *editions)
 {
-    free_held(editions);
+    free_some(&editions->held, SIZE_MAX);
+    free_some(&editions->spent, SIZE_MAX);
     *editions = (struct editions){0};
 }
 
@@ -31,7 +41,7 @@ void editions_release(struct editions *editions)
 {
     ensure(editions->freezes > 0);
     if (--editions->freezes == 0) {
-        free_held(editions);
+        free_some(&editions->held, SIZE_MAX);
     }
 }
 
@@ -40,15 +50,18 @@ void editions_drop(struct editions *editions, void *memory, uint32_t made)
     if (memory == NULL) {
         return;
     }
-    if (!editions_holds(editions, made)) {
+    if (editions_holds(editions, made)) {
+        push(&editions->held, memory);
+    } else if (editions->is_deferring) {
+        push(&editions->spent, memory);
+    } else {
         free(memory);
-        return;
     }
-    if (editions->count == editions->cap) {
-        editions->cap = editions->cap == 0 ? 64 : editions->cap * 2;
-        editions->held = memory_resize(editions->held, editions->cap * sizeof *editions->held);
-    }
-    editions->held[editions->count++] = memory;
+}
+
+void editions_sweep(struct editions *editions, size_t most)
+{
+    free_some(&editions->spent, most);
 }
 
 /* Blobs that nearly every group would have a copy of: its protocol type and its assignor. */

@@ -13,12 +13,21 @@
 
 #include "rpc/span.h"
 
+struct editions_pile {
+    void **blocks;
+    size_t count;
+    size_t cap;
+};
+
 struct editions {
     uint32_t current;
     uint32_t freezes; /* how many snapshots are not released yet */
-    void **held;      /* memory that they may still read; freed when the last one is released */
-    size_t count;
-    size_t cap;
+    /* Memory that they may still read; it is freed when the last one is released. */
+    struct editions_pile held;
+    /* To free thousands of blocks takes too long for one turn. Whoever drops so many sets this
+     * meanwhile. Then they wait in [spent] for editions_sweep(). */
+    bool is_deferring;
+    struct editions_pile spent;
     struct shared **recent; /* shared.h */
 };
 
@@ -35,6 +44,8 @@ static inline bool editions_holds(const struct editions *editions, uint32_t made
 
 /* Frees [memory], which malloc() has made and may be NULL, as soon as no snapshot needs it. */
 void editions_drop(struct editions *editions, void *memory, uint32_t made);
+/* Frees up to [most] of the spent blocks. */
+void editions_sweep(struct editions *editions, size_t most);
 
 /* Bytes that never change. Versions of a row share them. */
 struct blob {

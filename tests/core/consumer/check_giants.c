@@ -2,6 +2,7 @@
  * the other, or into chores that pause. */
 #include "server/core/consumer/group_plan.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/topics/reclaim.h"
 #include "tests/core/consumer/giants.h"
 
 /* ---- A member with many topics ---- */
@@ -184,6 +185,7 @@ static void check_upgrade_of_deleted_shard(void)
                    .topic = names[0], .partitions = &(int32_t){0}, .partitions_count = 1});
     send_call(API_ConsumerGroupHeartbeat, 1, first_beat(1));
     apply(RECORD_SHARDS_DELETED, &(struct record_shards_deleted){topic, names, 1});
+    reclaim_start(core);
     for (int i = 0; i < 1000; i++) {
         tick();
     }
@@ -258,6 +260,20 @@ static void check_downgrade(int members, enum mishap mishap, int records)
     struct heartbeat_request request = {SPAN_LITERAL("g"), 1, names[0], SPAN_NULL};
     const struct heartbeat_response *response = ask(API_Heartbeat, 3, &request);
     ensure(response->error_code == KAFKA_REBALANCE_IN_PROGRESS);
+    end();
+}
+
+/* The members that an upgrade replaces are freed in so many ticks, also on a follower. */
+static void check_former_members(int members, int ticks)
+{
+    begin(0);
+    add_classic_facts(members, 10, true);
+    apply(RECORD_CONSUMER_BEGUN, &(struct record_consumer_begun){group("g")->id, 1});
+    for (int i = 0; i < ticks; i++) {
+        ensure(coordinator_next_deadline(core) <= now_ms + LIMIT_SWEEP_MS);
+        tick();
+    }
+    ensure(coordinator_next_deadline(core) == INT64_MAX);
     end();
 }
 
@@ -558,6 +574,8 @@ int main(void)
     check_upgrade(LIMIT_CHUNK_MEMBERS + 1, 10, 2 + 2 + 1);
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
+    check_former_members(LIMIT_SLICE_BLOCKS, 0);
+    check_former_members(LIMIT_SLICE_BLOCKS + 1, 2);
     check_upgrade_refused();
     check_upgrade_of_deleted_shard();
     check_upgrade_scattered(LIMIT_UPGRADE_RUNS, KAFKA_NONE);
