@@ -6,8 +6,14 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#ifndef MADV_POPULATE_WRITE /* older headers lack it */
+#define MADV_POPULATE_WRITE 23
+#endif
+
 enum {
     MAPPED_BYTES = 2 << 20,
+    RESERVE_BLOCKS = 4,
+    FILLED_BYTES = 128 << 10,  /* in one step */
     TOP_PAD_BYTES = 128 << 10, /* glibc's default */
     /* A node with a small state touches no huge page, since these begin behind that many bytes. */
     SMALL_BYTES = 2 << 20,
@@ -15,9 +21,12 @@ enum {
 };
 
 static uintptr_t huge_from;
+static uintptr_t heap_from;
+static uintptr_t filled_to; /* the reserve has its pages up to this address */
 
 void heap_init(void)
 {
+    heap_from = (uintptr_t)sbrk(0);
     mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
     mallopt(M_TRIM_THRESHOLD, -1);
 }
@@ -35,6 +44,38 @@ void *heap_take_spare(size_t bytes)
     free(block);
     mallopt(M_TRIM_THRESHOLD, -1);
     return NULL;
+}
+
+bool heap_is_large(void)
+{
+    return (uintptr_t)sbrk(0) >= heap_from + HEAP_LARGE_BYTES;
+}
+
+/* The heap grows unless it has the reserve free, at its top or in large holes. */
+static void make_room(void)
+{
+    void *volatile blocks[RESERVE_BLOCKS];
+    for (int i = 0; i < RESERVE_BLOCKS; i++) {
+        blocks[i] = malloc(HEAP_RESERVE_BYTES / RESERVE_BLOCKS);
+    }
+    for (int i = 0; i < RESERVE_BLOCKS; i++) {
+        free(blocks[i]);
+    }
+}
+
+bool heap_fill_reserve(void)
+{
+    if (filled_to >= (uintptr_t)sbrk(0)) {
+        make_room();
+    }
+    uintptr_t end = (uintptr_t)sbrk(0);
+    uintptr_t from = (end - 2 * HEAP_RESERVE_BYTES) / FILLED_BYTES * FILLED_BYTES;
+    from = filled_to > from ? filled_to : from;
+    filled_to = from + FILLED_BYTES < end ? from + FILLED_BYTES : end;
+    if (from < end) { /* this changes no byte, so the memory may be in use */
+        madvise((void *)from, filled_to - from, MADV_POPULATE_WRITE);
+    }
+    return from < end;
 }
 
 static void advise(int advice)

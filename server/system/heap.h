@@ -2,6 +2,7 @@
 #ifndef SERVER_HEAP_H
 #define SERVER_HEAP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Blocks of 2 MiB get a mapping of their own, which the kernel grows without copying it. Left
@@ -15,6 +16,13 @@ void heap_init(void);
 /* Like malloc(), but returns NULL if the heap would have to grow. [bytes] is between 64 KiB and
  * 1 MiB. */
 void *heap_take_spare(size_t bytes);
+
+/* The kernel needs a millisecond for each megabyte of fresh pages, or more. So a heap of at least
+ * HEAP_LARGE_BYTES keeps about HEAP_RESERVE_BYTES free whose pages it has got already. Each call
+ * gets a few of them; false: none was missing. It needs Linux 5.14. */
+enum { HEAP_LARGE_BYTES = 128 << 20, HEAP_RESERVE_BYTES = 6 << 20 };
+bool heap_is_large(void);
+bool heap_fill_reserve(void);
 
 /* Between these two calls the heap grows in huge pages, if the kernel has them. A start builds the
  * whole state at once, and would spend a fifth of its time on faults of small pages. A running node

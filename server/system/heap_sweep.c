@@ -9,6 +9,8 @@
 
 enum {
     PERIOD_MS = 5 * 60 * 1000,
+    LOOK_SMALL_MS = 5000, /* between two looks at the reserve */
+    LOOK_LARGE_MS = 20,
     BLOCK_BYTES = 256 << 10,
     FREED_BLOCKS = 256 /* in one step */
 };
@@ -72,12 +74,19 @@ static void ask_in(struct heap_sweep *sweep, int64_t ms)
 
 static void on_due(void *ctx)
 {
-    ask_in(ctx, heap_sweep_step(ctx) ? 1 : PERIOD_MS);
+    struct heap_sweep *sweep = ctx;
+    int64_t now_ms = (int64_t)uv_now(sweep->alarm.timer.loop);
+    if (now_ms >= sweep->due_ms) {
+        sweep->due_ms = heap_sweep_step(sweep) ? now_ms : now_ms + PERIOD_MS;
+        ask_in(sweep, 1);
+    } else {
+        ask_in(sweep, !heap_is_large() ? LOOK_SMALL_MS : heap_fill_reserve() ? 1 : LOOK_LARGE_MS);
+    }
 }
 
 void heap_sweep_open(struct heap_sweep *sweep, uv_loop_t *loop)
 {
-    *sweep = (struct heap_sweep){0};
+    *sweep = (struct heap_sweep){.due_ms = (int64_t)uv_now(loop) + PERIOD_MS};
     alarm_init(&sweep->alarm, loop, on_due, sweep);
-    ask_in(sweep, PERIOD_MS);
+    ask_in(sweep, LOOK_SMALL_MS);
 }

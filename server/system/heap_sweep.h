@@ -4,12 +4,15 @@
  * needs. So a sweep allocates blocks until the heap has no more, tells the kernel to take their
  * pages, and frees them again. It leaves HEAP_SWEEP_KEPT_BYTES for the next large call, and does
  * not reach holes that are smaller than a block. With another allocator than glibc's it does
- * nothing. */
+ * nothing.
+ *
+ * Between two sweeps, its alarm keeps the reserve of a large heap filled (heap.h). */
 #ifndef SERVER_HEAP_SWEEP_H
 #define SERVER_HEAP_SWEEP_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "server/system/alarm.h"
 
@@ -19,7 +22,8 @@ struct heap_sweep {
     struct alarm alarm;       /* the sweeps end when this is closed */
     struct heap_block *taken; /* the blocks that it holds */
     size_t taken_bytes;
-    bool has_all; /* so it frees them now */
+    int64_t due_ms; /* of the next step, by the loop's clock */
+    bool has_all;   /* so it frees them now */
 };
 
 /* Only the process's first thread allocates from the heap, so that one must run the loop. */

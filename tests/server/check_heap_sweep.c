@@ -1,8 +1,10 @@
-/* A sweep gives the memory of a peak back in steps, and touches nothing that is in use. */
+/* A sweep gives the memory of a peak back in steps, and touches nothing that is in use. The
+ * reserve gets its pages in steps, so that new blocks need none. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "rpc/ensure.h"
@@ -38,6 +40,32 @@ static bool stays(int i)
     return i % 3000 == 0 || i == PIECES - 1;
 }
 
+static void check_reserve(void)
+{
+    enum { POPULATE_WRITE = 23, BLOCK_BYTES = 1 << 20, BLOCKS = 4 };
+    if (madvise(NULL, 0, POPULATE_WRITE) != 0) {
+        puts("This kernel cannot fill the reserve.");
+        return;
+    }
+    int steps = 1;
+    while (heap_fill_reserve()) {
+        steps++;
+    }
+    void *end = sbrk(0);
+    ensure(steps > BLOCKS && !heap_fill_reserve() && sbrk(0) == end);
+    long before = resident_bytes();
+    unsigned char *volatile blocks[BLOCKS];
+    for (int i = 0; i < BLOCKS; i++) {
+        blocks[i] = malloc(BLOCK_BYTES);
+        ensure(blocks[i] != NULL);
+        memset(blocks[i], 1, BLOCK_BYTES);
+    }
+    ensure(resident_bytes() - before < BLOCKS * BLOCK_BYTES / 2 && sbrk(0) == end);
+    for (int i = 0; i < BLOCKS; i++) {
+        free(blocks[i]);
+    }
+}
+
 int main(void)
 {
     heap_init();
@@ -51,6 +79,7 @@ int main(void)
         puts("This is not glibc's allocator, and a sweep does nothing.");
         return 0;
     }
+    check_reserve();
     for (int i = 0; i < PIECES; i++) {
         if (!stays(i)) {
             free(pieces[i]);
@@ -60,7 +89,7 @@ int main(void)
     ensure(count_steps() >= (PEAK_BYTES - SLACK_BYTES) / HEAP_SWEEP_STEP_BYTES);
     long given = peak - resident_bytes();
     printf("A sweep gave %ld of %d bytes back.\n", given, PEAK_BYTES);
-    ensure(labs(PEAK_BYTES - HEAP_SWEEP_KEPT_BYTES - given) < SLACK_BYTES);
+    ensure(labs(PEAK_BYTES + HEAP_RESERVE_BYTES - HEAP_SWEEP_KEPT_BYTES - given) < SLACK_BYTES);
     void *end = sbrk(0);
     for (int i = 0; i < 10; i++) {
         count_steps();
