@@ -8,6 +8,22 @@ static uint64_t load_le64(const uint8_t *at)
     return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap64(word);
 }
 
+static uint64_t load_le32(const uint8_t *at)
+{
+    uint32_t word;
+    memcpy(&word, at, sizeof word);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap32(word);
+}
+
+/* One to seven bytes, filled up with zeros. Loads that overlap are quicker than a copy. */
+static uint64_t load_rest(const uint8_t *at, size_t len)
+{
+    if (len >= 4) {
+        return load_le32(at) | load_le32(at + len - 4) << 8 * (len - 4);
+    }
+    return at[0] | (uint64_t)at[len / 2] << 8 * (len / 2) | (uint64_t)at[len - 1] << 8 * (len - 1);
+}
+
 uint64_t hash_span(uint64_t hash, struct span bytes)
 {
     if (span_is_null(bytes)) {
@@ -19,10 +35,5 @@ uint64_t hash_span(uint64_t hash, struct span bytes)
     for (; left >= 8; left -= 8, at += 8) {
         hash = hash_word(hash, load_le64(at));
     }
-    if (left > 0) {
-        uint8_t rest[8] = {0};
-        memcpy(rest, at, left);
-        hash = hash_word(hash, load_le64(rest));
-    }
-    return hash;
+    return left == 0 ? hash : hash_word(hash, load_rest(at, left));
 }
