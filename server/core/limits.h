@@ -110,7 +110,7 @@ enum {
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
-    LIMIT_REMOVED_MEMBERS = 500,    /* that one record removes; each takes the leader 2 µs */
+    LIMIT_REMOVED_MEMBERS = 250,    /* that one record removes; each takes the leader 2 µs */
     LIMIT_UPGRADE_RUNS = 5000,      /* or topics, of a member of a classic group that is upgraded */
     LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
     LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
