@@ -39,7 +39,7 @@ static const struct group_slot *find_group(const struct names *names, uint64_t i
     return span_is_null(names->created) ? NULL : state_group(names->state, names->created);
 }
 
-static struct span find_now(const struct names *names, const char *field, uint64_t id)
+static struct span find_now(struct names *names, const char *field, uint64_t id)
 {
     if (strcmp(field, "group") == 0) {
         const struct group_slot *slot = find_group(names, id);
@@ -52,7 +52,7 @@ static struct span find_now(const struct names *names, const char *field, uint64
     const struct group_slot *slot = find_group(names, names->group);
     const struct member *member =
         slot == NULL || id == 0 ? NULL : group_member_by_id(slot->facts, id);
-    return member == NULL ? SPAN_NULL : member->member_id;
+    return member == NULL ? SPAN_NULL : member_id_copy(member, &names->arena);
 }
 
 void names_note(void *ctx, const char *field, uint64_t id)
@@ -73,7 +73,7 @@ void names_note(void *ctx, const char *field, uint64_t id)
 
 struct span names_find(void *ctx, const char *field, uint64_t id)
 {
-    const struct names *names = ctx;
+    struct names *names = ctx;
     struct span name = find_now(names, field, id);
     for (size_t i = 0; i < names->count && id != 0 && span_is_null(name); i++) {
         if (names->before[i].id == id) {

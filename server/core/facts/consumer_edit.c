@@ -75,8 +75,10 @@ static void bequeath(struct group *group,
         .heir = heir,
         .had = partitions_of(member),
         .has = has,
-        .gone = has == NULL ? consumer_lists(member) : (struct held_lists){0},
     };
+    if (has == NULL) {
+        change.gone = consumer_lists(member);
+    }
     owners_change_make(group, &change);
 }
 
