@@ -81,13 +81,9 @@ static void shed_one(struct shed *shed, struct raft_entry *entry, const struct r
     shed->last++;
 }
 
-void shed_turn(struct shed *shed, struct raft *raft, uint64_t applied_bytes)
+void shed_step(struct shed *shed, struct raft *raft)
 {
     const struct raft_log *log = &raft->log;
-    if (!shed->is_due && applied_bytes - shed->looked_bytes < SHED_STEP_BYTES) {
-        return;
-    }
-    shed->looked_bytes = applied_bytes;
     follow(shed, log);
     raft_index kept = find_kept(shed, raft);
     raft_index end = shed->last + SHED_STEP_ENTRIES;

@@ -26,9 +26,18 @@ struct shed {
     bool is_due; /* the owner sets it now and then, since old entries may become free to go */
 };
 
+/* Sheds some of what may go. */
+void shed_step(struct shed *shed, struct raft *raft);
+
 /* Call this at the end of each turn of the loop, never from within the library. [applied_bytes]
  * counts the bytes of all entries that were applied. */
-void shed_turn(struct shed *shed, struct raft *raft, uint64_t applied_bytes);
+static inline void shed_turn(struct shed *shed, struct raft *raft, uint64_t applied_bytes)
+{
+    if (shed->is_due || applied_bytes - shed->looked_bytes >= SHED_STEP_BYTES) {
+        shed->looked_bytes = applied_bytes;
+        shed_step(shed, raft);
+    }
+}
 
 static inline bool shed_has(const struct raft_entry *entry)
 {

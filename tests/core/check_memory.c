@@ -20,6 +20,7 @@ enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 50000 };
 
 static struct rig rig;
 static struct arena arena;
+static bool are_unlike; /* each member has a host and an assignment of its own */
 
 static void on_reply(struct call *call, const void *response)
 {
@@ -38,6 +39,11 @@ static void ask(int16_t api_key, int16_t version, const void *request)
                           .client_host = SPAN_LITERAL("/10.20.30.40"),
                           .arena = &arena};
     number++;
+    if (are_unlike) {
+        char host[16];
+        snprintf(host, sizeof host, "/10.%08x", (unsigned)number);
+        call->client_host = arena_copy(&arena, span_from_cstr(host));
+    }
     memcpy(call->entropy, &number, sizeof number);
     rig_request(&rig, call);
     rig_commit(&rig);
@@ -88,7 +94,7 @@ static void add_synced(struct span name, int32_t count, struct span assignment)
     const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
     for (int32_t i = 0; i < count; i++) {
         shares[i].member_id = member_id_copy(group->members[i], &arena);
-        shares[i].assignment = assignment;
+        shares[i].assignment = are_unlike ? span_of(shares[i].member_id.data + 8, 26) : assignment;
     }
     struct sync_group_request request = {.group_id = name,
                                          .generation_id = group->generation,
@@ -110,6 +116,13 @@ static void add_resting(struct span name, int32_t count)
 static void add_assigned(struct span name, int32_t count)
 {
     add_synced(name, count, SPAN_LITERAL("one partition of one topic"));
+}
+
+static void add_unlike(struct span name, int32_t count)
+{
+    are_unlike = true;
+    add_assigned(name, count);
+    are_unlike = false;
 }
 
 static int64_t heap_bytes(void)
@@ -267,6 +280,7 @@ int main(void)
     is_good &= measure("members at rest", add_resting, MEMBERS, 10, 152);
     is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 168);
     is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 152);
+    is_good &= measure("members at rest that share little", add_unlike, MEMBERS, 10, 305);
     is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 160);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);

@@ -89,9 +89,13 @@ static inline bool member_has_id(const struct member *member, struct span id)
     if (id.len != profile->id_len) {
         return false;
     }
-    uint8_t last = profile->is_packed ? uuid_text_last(member->id_end) : member->id_end[id.len - 1];
-    struct member_id_room room;
-    return last == id.data[id.len - 1] && span_equal(member_id_in(member, &room), id);
+    if (!profile->is_packed) {
+        return member->id_end[id.len - 1] == id.data[id.len - 1] &&
+               memcmp(member->id_end, id.data, id.len) == 0;
+    }
+    return uuid_text_last(member->id_end) == id.data[id.len - 1] &&
+           uuid_text_equals(member->id_end, id.data + profile->id_head_len) &&
+           memcmp(profile->texts, id.data, profile->id_head_len) == 0;
 }
 
 /* Null: a dynamic member. */

@@ -1,22 +1,34 @@
+/* Each heartbeat compares a UUID. So byte i holds digit i and digit i + 16: compilers then treat
+ * all digits at once, with a few vector instructions. */
 #include "server/core/store/uuid_text.h"
 
 #include <string.h>
 
-/* Where the two digits of each byte stand. */
-static const uint8_t places[UUID_PACKED_BYTES] = {0,  2,  4,  6,  9,  11, 14, 16,
-                                                  19, 21, 24, 26, 28, 30, 32, 34};
+enum { DIGITS = 2 * UUID_PACKED_BYTES };
 
-/* Each heartbeat writes a UUID, so this makes all digits at once in a loop that compilers can turn
- * into a few vector instructions. */
+static inline uint8_t digit_of(uint8_t value)
+{
+    return (uint8_t)(value + '0' + (value > 9 ? 'a' - '0' - 10 : 0));
+}
+
+/* Anything else than a digit gets some value, too. */
+static inline uint8_t value_of(uint8_t digit)
+{
+    return (uint8_t)((digit + (digit > '9' ? 9 : 0)) & 15);
+}
+
+static inline void unpack(const uint8_t uuid[UUID_PACKED_BYTES], uint8_t digits[DIGITS])
+{
+    for (size_t i = 0; i < UUID_PACKED_BYTES; i++) {
+        digits[i] = digit_of(uuid[i] >> 4);
+        digits[i + UUID_PACKED_BYTES] = digit_of(uuid[i] & 15);
+    }
+}
+
 void uuid_text_write(const uint8_t uuid[UUID_PACKED_BYTES], uint8_t text[UUID_TEXT_BYTES])
 {
-    uint8_t digits[2 * UUID_PACKED_BYTES];
-    for (size_t i = 0; i < UUID_PACKED_BYTES; i++) {
-        uint8_t high = uuid[i] >> 4;
-        uint8_t low = uuid[i] & 15;
-        digits[2 * i] = (uint8_t)(high + (high < 10 ? '0' : 'a' - 10));
-        digits[2 * i + 1] = (uint8_t)(low + (low < 10 ? '0' : 'a' - 10));
-    }
+    uint8_t digits[DIGITS];
+    unpack(uuid, digits);
     memcpy(text, digits, 8);
     memcpy(text + 9, digits + 8, 4);
     memcpy(text + 14, digits + 12, 4);
@@ -25,10 +37,14 @@ void uuid_text_write(const uint8_t uuid[UUID_PACKED_BYTES], uint8_t text[UUID_TE
     text[8] = text[13] = text[18] = text[23] = '-';
 }
 
-/* Anything else than a digit gets some value, too. */
-static unsigned value_of(uint8_t digit)
+bool uuid_text_equals(const uint8_t uuid[UUID_PACKED_BYTES], const uint8_t text[UUID_TEXT_BYTES])
 {
-    return (digit + 9U * (digit >> 6U)) & 15U;
+    uint8_t digits[DIGITS];
+    unpack(uuid, digits);
+    return memcmp(text, digits, 8) == 0 && memcmp(text + 9, digits + 8, 4) == 0 &&
+           memcmp(text + 14, digits + 12, 4) == 0 && memcmp(text + 19, digits + 16, 4) == 0 &&
+           memcmp(text + 24, digits + 20, 12) == 0 && text[8] == '-' && text[13] == '-' &&
+           text[18] == '-' && text[23] == '-';
 }
 
 bool uuid_text_read(const uint8_t text[UUID_TEXT_BYTES], uint8_t uuid[UUID_PACKED_BYTES])
@@ -36,10 +52,14 @@ bool uuid_text_read(const uint8_t text[UUID_TEXT_BYTES], uint8_t uuid[UUID_PACKE
     if (text[8] != '-' || text[23] != '-') {
         return false;
     }
+    uint8_t digits[DIGITS];
+    memcpy(digits, text, 8);
+    memcpy(digits + 8, text + 9, 4);
+    memcpy(digits + 12, text + 14, 4);
+    memcpy(digits + 16, text + 19, 4);
+    memcpy(digits + 20, text + 24, 12);
     for (size_t i = 0; i < UUID_PACKED_BYTES; i++) {
-        uuid[i] = (uint8_t)(value_of(text[places[i]]) << 4 | value_of(text[places[i] + 1]));
+        uuid[i] = (uint8_t)(value_of(digits[i]) << 4 | value_of(digits[i + UUID_PACKED_BYTES]));
     }
-    uint8_t again[UUID_TEXT_BYTES];
-    uuid_text_write(uuid, again);
-    return memcmp(text, again, sizeof again) == 0;
+    return uuid_text_equals(uuid, text);
 }
