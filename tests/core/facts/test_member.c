@@ -108,7 +108,7 @@ Test(member, what_is_shared_outlasts_a_snapshot)
     for (int i = 0; i < 2; i++) {
         trial_generation(&t, groups[i], 2, (const char *[]){NULL});
     }
-    add_variant(&t, "c", 0);
+    add_variant(&t, "c", 1); /* would get memory that was freed too early */
     struct buf after = BUF_EMPTY;
     state_encode(frozen, &after);
     cr_assert(span_equal(buf_span(&before), buf_span(&after)));
