@@ -48,7 +48,6 @@ void audit_free(struct audit *audit)
     buf_close(&audit->client_id);
     buf_close(&audit->client_host);
     buf_close(&audit->records);
-    buf_close(&audit->proposed);
     free(audit);
 }
 
@@ -100,7 +99,7 @@ static void write_line(const struct audit *audit, int32_t i, char line[LINE_BYTE
         memcpy(line, change->line, strlen(change->line) + 1);
     } else {
         struct reader reader =
-            reader_of(span_of(audit->proposed.data + change->at, audit->proposed.len - change->at));
+            reader_of(span_of(audit->records.data + change->at, audit->records.len - change->at));
         struct record record;
         ensure(record_read(&reader, &audit->effects->arena, &record) == 1);
         audit->describe(audit->effects, record.body, line);
@@ -226,10 +225,7 @@ void audit_propose(struct coordinator *c, struct audit *audit, struct call *call
     if (call != NULL && audit->count > 0) {
         call->is_audited = true;
     }
-    if (audit->describe != NULL) {
-        buf_append(&audit->proposed, audit->records.data, audit->records.len);
-    }
-    struct proposal *proposal = proposal_make(c, call, &audit->records, done);
+    struct proposal *proposal = proposal_make_of(c, call, buf_span(&audit->records), done);
     proposal->data = audit;
     proposal->give_up = give_up;
     proposal->drop = drop;

@@ -47,7 +47,6 @@ struct audit {
     void *response;     /* in the call's arena: valid as long as the call waits */
     struct buf records; /* a handler may add records without a line */
     audit_describe *describe;
-    struct buf proposed; /* a copy of the records, for [describe] */
     struct audit_change *changes;
     int32_t count;
     int32_t cap;

@@ -12,10 +12,10 @@ void proposals_init(struct proposals *proposals)
     *proposals = (struct proposals){0};
 }
 
-struct proposal *proposal_make(struct coordinator *c,
-                               struct call *call,
-                               struct buf *records,
-                               proposal_fn *done)
+struct proposal *proposal_make_of(struct coordinator *c,
+                                  struct call *call,
+                                  struct span records,
+                                  proposal_fn *done)
 {
     ensure(c->role != ROLE_FOLLOWING);
     ensure(call == NULL || call->link == NULL);
@@ -38,10 +38,18 @@ struct proposal *proposal_make(struct coordinator *c,
     if (c->proposals.due == NULL) {
         c->proposals.due = proposal;
     }
-    effects_propose(&c->effects, proposal->number, buf_span(records));
-    buf_close(records);
-    *records = BUF_EMPTY;
+    effects_propose(&c->effects, proposal->number, records);
     c->counters.proposals++;
+    return proposal;
+}
+
+struct proposal *proposal_make(struct coordinator *c,
+                               struct call *call,
+                               struct buf *records,
+                               proposal_fn *done)
+{
+    struct proposal *proposal = proposal_make_of(c, call, buf_span(records), done);
+    buf_close(records);
     return proposal;
 }
 

@@ -66,6 +66,11 @@ struct proposal *proposal_make(struct coordinator *c,
                                struct call *call,
                                struct buf *records,
                                proposal_fn *done);
+/* The same for records that the caller keeps. */
+struct proposal *proposal_make_of(struct coordinator *c,
+                                  struct call *call,
+                                  struct span records,
+                                  proposal_fn *done);
 
 /* ---- For coordinator.c and leadership.c ---- */
 
