@@ -64,6 +64,23 @@ void arena_reset(struct arena *arena, size_t keep)
     arena->used = 0;
 }
 
+void arena_adopt(struct arena *arena, struct arena *from)
+{
+    if (from->first == NULL) {
+        return;
+    }
+    struct arena_block *last = from->first;
+    while (last->next != NULL) {
+        last = last->next;
+    }
+    last->next = arena->first; /* blocks before the current one count as full */
+    arena->first = from->first;
+    arena->current = arena->current == NULL ? last : arena->current;
+    arena->used += from->used;
+    arena->held += from->held;
+    *from = (struct arena){.limit = from->limit};
+}
+
 /* Makes the next block the current one; it must have room for [size]. Reuses a kept block if
  * possible. */
 static struct arena_block *next_block(struct arena *arena, size_t size)

@@ -29,6 +29,9 @@ void arena_close(struct arena *arena);
 /* Takes back all memory. Keeps up to [keep] bytes of blocks for reuse and frees the others. */
 void arena_reset(struct arena *arena, size_t keep);
 
+/* Takes over all memory of [from], which is empty afterwards. What was handed out stays valid. */
+void arena_adopt(struct arena *arena, struct arena *from);
+
 /* Returns zeroed memory, aligned to 16 bytes, and never NULL. Ignores the limit. */
 void *arena_alloc(struct arena *arena, size_t size);
 

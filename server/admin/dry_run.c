@@ -22,16 +22,15 @@ void dry_run_begin(struct exchange *exchange)
     }
 }
 
-static json_t *show_member(const struct planned_member *member)
+static json_t *show_member(const struct assignor_member *member, const struct job_tally *tally)
 {
-    const struct job_tally *tally = &member->tally;
     return json_pack("{so so si si si sf sf}", "member_id", shape_text(member->member_id), "name",
                      shape_text(member->instance_id), "capacity", member->capacity, "shards_before",
                      tally->partitions[0], "shards_after", tally->partitions[1], "load_before",
                      tally->load[0], "load_after", tally->load[1]);
 }
 
-static json_t *show_id(const struct planned_member *member)
+static json_t *show_id(const struct assignor_member *member)
 {
     return member == NULL ? json_null() : shape_text(member->member_id);
 }
@@ -66,7 +65,7 @@ void dry_run_show(struct exchange *exchange, const void *response)
     page_end_list(exchange);
     page_begin_list(exchange, "members");
     for (int32_t i = 0; i < plan->members_count; i++) {
-        page_add(exchange, show_member(&plan->members[i]));
+        page_add(exchange, show_member(&plan->members[i], &plan->tallies[i]));
     }
     page_end_list(exchange);
     page_end_object(exchange);

@@ -123,3 +123,26 @@ Test(arena, copies_keep_null_and_empty_apart)
     cr_assert(span_equal(arena_copy(&arena, SPAN_EMPTY), SPAN_EMPTY));
     arena_close(&arena);
 }
+
+Test(arena, adopts_the_memory_of_another)
+{
+    for (size_t own = 0; own < 2; own++) {
+        struct arena arena, other;
+        arena_init(&arena, SIZE_MAX);
+        arena_init(&other, SIZE_MAX);
+        struct span mine = arena_copy(&arena, own ? SPAN_LITERAL("mine") : SPAN_NULL);
+        struct span first = arena_copy(&other, SPAN_LITERAL("first"));
+        arena_alloc(&other, 100000);
+        struct span last = arena_copy(&other, SPAN_LITERAL("last"));
+        arena_adopt(&arena, &other);
+        cr_assert_eq(other.held, 0);
+        arena_close(&other);
+        for (int i = 0; i < 1000; i++) {
+            arena_alloc(&arena, 200);
+        }
+        cr_assert(!own || span_equal(mine, SPAN_LITERAL("mine")));
+        cr_assert(span_equal(first, SPAN_LITERAL("first")));
+        cr_assert(span_equal(last, SPAN_LITERAL("last")));
+        arena_close(&arena);
+    }
+}

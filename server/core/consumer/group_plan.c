@@ -49,23 +49,15 @@ static void copy_moves(const struct state *state,
 
 static void answer(struct coordinator *c, struct call *call, const struct balance *balance)
 {
-    const struct job *job = balance->plan;
+    struct job *job = balance->plan;
     struct group_plan_response *response = group_plan_error(call, KAFKA_NONE);
-    response->assignor = arena_copy(call->arena, job->assignor_name);
+    response->assignor = job->assignor_name;
     response->calm_ms = balance->calm_until_ms > c->now_ms ? balance->calm_until_ms - c->now_ms : 0;
     response->members_count = job->input.member_count;
-    response->members =
-        arena_alloc_raw(call->arena, (size_t)response->members_count * sizeof *response->members);
-    for (int32_t i = 0; i < response->members_count; i++) {
-        const struct assignor_member *member = &job->input.members[i];
-        response->members[i] = (struct planned_member){
-            .member_id = arena_copy(call->arena, member->member_id),
-            .instance_id = arena_copy(call->arena, member->instance_id),
-            .capacity = member->capacity,
-            .tally = job->tallies[i],
-        };
-    }
+    response->members = job->input.members;
+    response->tallies = job->tallies;
     copy_moves(c->state, job, call->arena, response);
+    arena_adopt(call->arena, &job->arena); /* to copy 100,000 members would take too long */
     reply_send(c, call, response);
 }
 

@@ -14,19 +14,12 @@ struct group_plan_request {
     struct span without; /* a member's id or instance id; null: none */
 };
 
-struct planned_member {
-    struct span member_id;
-    struct span instance_id;
-    int32_t capacity;
-    struct job_tally tally;
-};
-
 struct planned_move {
     struct span topic;
     struct span shard;
     double load;
-    const struct planned_member *from; /* NULL: none */
-    const struct planned_member *to;   /* the same */
+    const struct assignor_member *from; /* NULL: none */
+    const struct assignor_member *to;   /* the same */
 };
 
 /* All of it is in the call's arena. */
@@ -34,7 +27,8 @@ struct group_plan_response {
     struct refusal refusal;
     struct span assignor;
     int64_t calm_ms; /* so long no shard moves for its load */
-    struct planned_member *members;
+    const struct assignor_member *members;
+    const struct job_tally *tallies; /* one for each member */
     int32_t members_count;
     struct planned_move *moves; /* the first LIMIT_PLANNED_MOVES */
     int32_t moves_count;
