@@ -29,6 +29,7 @@ void heap_init(void)
     heap_from = (uintptr_t)sbrk(0);
     mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
     mallopt(M_TRIM_THRESHOLD, -1);
+    mallopt(M_MXFAST, 0);
 }
 
 void *heap_take_spare(size_t bytes)

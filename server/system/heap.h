@@ -10,7 +10,10 @@
  * within one turn. Large arenas consist of such blocks (rpc/arena.c).
  *
  * free() gives nothing of the heap back. It would give the whole free top at once, however large
- * that is, and the next large call would wait for fresh pages. heap_sweep.h does it in steps. */
+ * that is, and the next large call would wait for fresh pages. heap_sweep.h does it in steps.
+ *
+ * free() joins a small block with its free neighbours at once. glibc would leave that to the next
+ * large malloc(), which would then do in one turn what many turns have freed. */
 void heap_init(void);
 
 /* Like malloc(), but returns NULL if the heap would have to grow. [bytes] is between 64 KiB and
