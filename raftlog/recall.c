@@ -1,5 +1,6 @@
 #include "raftlog/recall.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,6 +118,12 @@ static void search_in_thread(uv_work_t *work)
         log_search(recall->log->data.raft_dir, recall->first, recall->entries, recall->count);
 }
 
+/* Clients can use up the descriptors, and must not be able to end the process by that. */
+static bool blames_disk(const struct recall *recall)
+{
+    return recall->result != -EMFILE && recall->result != -ENFILE;
+}
+
 static void on_searched(uv_work_t *work, int status)
 {
     struct recall *recall = work->data;
@@ -130,7 +137,7 @@ static void on_searched(uv_work_t *work, int status)
         log->recalls.closed(log);
         return;
     }
-    log->recalls.failures = recall->is_read ? 0 : log->recalls.failures + 1;
+    log->recalls.failures = recall->is_read ? 0 : log->recalls.failures + blames_disk(recall);
     if (recall->is_read) {
         report_log(&log->report, RAFTLOG_INFO, "raftlog_entries_recalled first=%llu count=%zu",
                    recall->first, recall->count);

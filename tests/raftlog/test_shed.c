@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/resource.h>
 
 #include "directory.h"
 #include "segment_bytes.h"
@@ -250,6 +251,26 @@ Test(shed, a_search_that_fails_is_repeated)
     send_from(1);
     end_searches();
     cr_assert(sent_count == 1 && failed_count == 1 && log_.recalls.failures == 0);
+}
+
+Test(shed, a_lack_of_descriptors_does_not_end_the_process)
+{
+    struct rlimit usual;
+    turn();
+    send_from(1); /* starts the pool of threads */
+    end_searches();
+    raftlog_recall_second(&log_);
+    raftlog_recall_second(&log_);
+    cr_assert_eq(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+    for (int i = 0; i < RECALL_FAILURES_MAX; i++) {
+        send_from(1);
+        end_searches();
+    }
+    cr_assert_eq(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    send_from(1);
+    end_searches();
+    cr_assert(sent_count == 2 && failed_count == RECALL_FAILURES_MAX);
 }
 
 Test(shed, a_damaged_entry_ends_the_process, .signal = SIGABRT)
