@@ -190,10 +190,8 @@ static void on_log_closed(void *ctx)
     struct driver *driver = ctx;
     driver->log = NULL; /* driver_begin_input() may make a proposal */
     int64_t now_ms = driver_begin_input(driver);
-    if (coordinator_parked_calls(driver->coordinator) > 0) {
-        coordinator_deposed(driver->coordinator, now_ms);
-        driver_end_input(driver, now_ms);
-    }
+    coordinator_deposed(driver->coordinator, now_ms); /* answers calls, and logs what is untold */
+    driver_end_input(driver, now_ms);
     driver->is_log_closed = true;
     if (driver->compute.running == 0) {
         driver->closed(driver->closed_ctx);
