@@ -275,8 +275,9 @@ int main(void)
 {
     bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 60);
     is_good &= measure("offsets", add_offsets, OFFSETS, 100, 46);
-    is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 480);
-    is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 435);
+    /* 13 bytes of these two are room for deadlines whose pages are not used yet (deadline.c). */
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 490);
+    is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 450);
     is_good &= measure("members at rest", add_resting, MEMBERS, 10, 152);
     is_good &= measure("members at rest", add_resting, MEMBERS, GROUP_MAX, 168);
     is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 152);
