@@ -13,7 +13,8 @@ enum {
     RECALLS_MAX = 4,
     RECALL_WAITING_MAX = 8, /* messages for one recall */
     /* A search fails now and then, while the library renames a file. After so many failures in a
-     * row the disk has lost an entry, and the process ends: G6 (fail-stop). */
+     * row the disk has lost an entry, and the process ends: G6 (fail-stop). A search that
+     * lacked a descriptor (EMFILE, ENFILE) does not count, since clients can use these up. */
     RECALL_FAILURES_MAX = 100
 };
 

@@ -58,24 +58,35 @@ static bool is_lent(const struct raft_log *log, raft_index index)
     return ref->count != 1 || ref->next != NULL;
 }
 
-/* Neighbouring entries that were received or loaded together share one allocation, their batch.
- * Entries that are no commands stay whole, so they get one of their own. */
-static void shed_one(struct shed *shed, struct raft_entry *entry, const struct raft_entry *next)
+void shed_begin(struct raft *raft)
 {
-    struct span bytes = span_of(entry->buf.base, entry->buf.len);
-    void *memory = entry->batch == NULL ? entry->buf.base : entry->batch;
-    uint64_t mark = 0;
-    entry->buf.base = NULL;
-    if (entry->type == RAFT_COMMAND) {
-        mark = batch_mark(bytes);
-    } else if (bytes.len > 0) {
-        entry->buf.base = raft_malloc(bytes.len);
-        ensure(entry->buf.base != NULL);
-        memcpy(entry->buf.base, bytes.data, bytes.len);
+    const struct raft_log *log = &raft->log;
+    void *file = NULL;
+    for (size_t at = log->front; at != log->back; at = (at + 1) % log->size) {
+        struct raft_entry *entry = &log->entries[at];
+        if (entry->batch != file) {
+            raft_free(file);
+            file = entry->batch;
+        }
+        if (file != NULL) {
+            void *own = raft_malloc(entry->buf.len > 0 ? entry->buf.len : 1);
+            ensure(own != NULL);
+            entry->buf.base = memcpy(own, entry->buf.base, entry->buf.len);
+            entry->batch = NULL;
+        }
     }
-    entry->batch = NULL;
-    if (memory != next->batch) {
-        raft_free(memory);
+    raft_free(file);
+}
+
+/* Entries that are no commands stay whole. */
+static void shed_one(struct shed *shed, struct raft_entry *entry)
+{
+    uint64_t mark = 0;
+    ensure(entry->batch == NULL);
+    if (entry->type == RAFT_COMMAND) {
+        mark = batch_mark(span_of(entry->buf.base, entry->buf.len));
+        raft_free(entry->buf.base);
+        entry->buf.base = NULL;
     }
     buf_append(&shed->marks, &mark, sizeof mark);
     shed->last++;
@@ -87,9 +98,8 @@ void shed_step(struct shed *shed, struct raft *raft)
     follow(shed, log);
     raft_index kept = find_kept(shed, raft);
     raft_index end = shed->last + SHED_STEP_ENTRIES;
-    while (shed->last < end && shed->last + 1 < kept && !is_lent(log, shed->last + 1) &&
-           !is_lent(log, shed->last + 2)) {
-        shed_one(shed, shed_entry(log, shed->last + 1), shed_entry(log, shed->last + 2));
+    while (shed->last < end && shed->last + 1 < kept && !is_lent(log, shed->last + 1)) {
+        shed_one(shed, shed_entry(log, shed->last + 1));
     }
     shed->is_due = shed->last == end;
 }

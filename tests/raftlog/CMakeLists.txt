@@ -15,6 +15,7 @@ add_executable(test_raftlog
     test_hello.c
     test_leading.c
     test_library.c
+    test_loaded.c
     test_memory.c
     test_messages.c
     test_order.c

@@ -9,7 +9,7 @@
 #include "tests/raftlog/leader.h"
 #include "tests/rpc/leaks.h"
 
-/* The last KEPT entries are the fewest that have SHED_KEPT_BYTES. Every three share a batch. */
+/* The last KEPT entries are the fewest that have SHED_KEPT_BYTES. Every three share a file. */
 enum { BYTES = 256, KEPT = SHED_KEPT_BYTES / BYTES, OLD = SHED_STEP_ENTRIES + 2, ALL = OLD + KEPT };
 enum { BARRIER = 5, CLOSED = 8, SENT = 12 };
 
@@ -99,6 +99,7 @@ static void set_up(void)
     log_.raft.last_applied = log_.raft.last_stored = progress[1].match_index = ALL;
     log_.raft.configuration = (struct raft_configuration){.servers = servers, .n = 2};
     log_.raft.leader_state.progress = progress;
+    shed_begin(&log_.raft);
     log_.io.send = on_send;
     raftlog_recall_attach(&log_);
 }
@@ -119,7 +120,7 @@ static raft_index turn(void)
     for (raft_index index = log_.raft.log.offset + 1; index <= ALL; index++) {
         const struct raft_entry *entry = &entries[index - 1];
         bool is_shed = index <= log_.shed.last && index != BARRIER;
-        cr_assert(is_shed ? shed_has(entry) && entry->batch == NULL : is_whole(entry, index));
+        cr_assert(is_shed ? shed_has(entry) : is_whole(entry, index));
     }
     return log_.shed.last;
 }
@@ -150,7 +151,7 @@ Test(shed, nothing_that_is_still_needed)
     cr_assert_eq(turn(), 6, "a message has the seventh");
     refs[7 - 1].count = 1;
     refs[12 - 1].next = &refs[0];
-    cr_assert_eq(turn(), 10, "a truncated twelfth may share the batch of the eleventh");
+    cr_assert_eq(turn(), 11, "a message has a truncated twelfth, and may have this one");
 }
 
 static void on_sent(struct raft_io_send *request, int status)
