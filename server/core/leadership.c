@@ -11,6 +11,7 @@
 #include "server/core/live/seating.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
+#include "server/core/records/record.h"
 #include "server/core/takeover.h"
 #include "server/core/topics/reclaim.h"
 #include "server/core/topics/retirement.h"
@@ -59,7 +60,10 @@ static void serve_if_ready(struct coordinator *c)
     }
 }
 
-/* ---- R9 (frozen leader): an empty entry shows that this node still leads ---- */
+/* ---- The barrier: an entry that must be applied before the node serves ----
+ *
+ * R9 (frozen leader): it shows that this node still leads. In a new cluster it sets the first
+ * feature level, so that no call is refused for a level that is only on its way. */
 
 static void barrier_applied(struct coordinator *c,
                             struct proposal *proposal,
@@ -90,6 +94,10 @@ static void barrier_given_up(struct coordinator *c,
 static void propose_barrier(struct coordinator *c)
 {
     struct buf records = BUF_EMPTY;
+    struct record_feature_level first = {nodes_first_level(c)};
+    if (first.level >= 0) {
+        record_append(&records, RECORD_FEATURE_LEVEL, &first);
+    }
     struct proposal *proposal = proposal_make(c, NULL, &records, barrier_applied);
     proposal->give_up = barrier_given_up;
     c->barrier = proposal->number;
@@ -147,7 +155,9 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms)
     }
     c->now_ms = now_ms;
     c->is_elected = true;
-    if (c->barrier_needed) { /* The node stood still since, so another one may lead by now. */
+    /* If the node stood still since it won, another one may lead by now. */
+    c->barrier_needed = c->barrier_needed || nodes_first_level(c) >= 0;
+    if (c->barrier_needed) {
         propose_barrier(c);
     }
     serve_if_ready(c);

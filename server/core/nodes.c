@@ -61,21 +61,6 @@ static bool is_in_flight(const struct coordinator *c, const struct announced *no
     return false;
 }
 
-/* A cluster without a registry is new, and begins at the highest level that all its nodes support.
- * They have all heard each other, or it would not have formed. */
-static void append_first_level(const struct coordinator *c, struct buf *records)
-{
-    uint64_t at = 0;
-    struct record_feature_level record = {INT32_MAX};
-    for (const struct announced *node = c->announced->first; node != NULL; node = node->next) {
-        record.level = node->feature_level < record.level ? node->feature_level : record.level;
-    }
-    if (state_next_node(c->state, &at) == NULL &&
-        record.level > state_totals(c->state)->feature_level) {
-        record_append(records, RECORD_FEATURE_LEVEL, &record);
-    }
-}
-
 void nodes_propose(struct coordinator *c)
 {
     bool any = false;
@@ -91,7 +76,6 @@ void nodes_propose(struct coordinator *c)
             .node = node->id, .card = node->card.len > 0 ? buf_span(&node->card) : SPAN_EMPTY};
         struct buf records = BUF_EMPTY;
         record_append(&records, RECORD_NODE, &record);
-        append_first_level(c, &records);
         proposal_make(c, NULL, &records, node_done)->data = node;
     }
     if (any) {
@@ -175,6 +159,21 @@ int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id)
 {
     const struct announced *node = find(c, node_id);
     return node == NULL ? -1 : node->feature_level;
+}
+
+/* The nodes of a new cluster have all heard each other, or it would not have formed. */
+int32_t nodes_first_level(const struct coordinator *c)
+{
+    uint64_t at = 0;
+    const struct announced *node = c->announced->first;
+    if (node == NULL || state_next_node(c->state, &at) != NULL) {
+        return -1;
+    }
+    int32_t level = node->feature_level;
+    while ((node = node->next) != NULL) {
+        level = node->feature_level < level ? node->feature_level : level;
+    }
+    return level > state_totals(c->state)->feature_level ? level : -1;
 }
 
 void nodes_init(struct coordinator *c)

@@ -19,5 +19,8 @@ void nodes_propose(struct coordinator *c);
 /* The highest feature level that the node supports, by the last card that it has announced to this
  * process; -1: there is none. */
 int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id);
+/* A cluster without a registry is new, and begins at the highest feature level that all its nodes
+ * support. Returns that level, or -1 if the cluster has it already or is not new. */
+int32_t nodes_first_level(const struct coordinator *c);
 
 #endif

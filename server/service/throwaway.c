@@ -9,8 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/core/facts/state.h"
-#include "server/core/records/feature_level.h"
 #include "server/http/writer.h"
 
 enum { STARTING_POLL_MS = 1, POLL_MS = 20, MEMORY_BYTES_MIN = 512 << 20 };
@@ -181,8 +179,7 @@ static void on_alarm(void *ctx)
         stop_begin(server);
         return;
     }
-    if (!throwaway->is_announced && driver_is_leading(driver) &&
-        state_totals(driver_state(driver))->feature_level == FEATURE_LEVEL_HIGHEST) {
+    if (!throwaway->is_announced && driver_is_leading(driver)) {
         throwaway->is_announced = true;
         announce(server->config);
     }

@@ -422,7 +422,7 @@ static void run_hurry(struct command *cmd)
     tell_of_call(cmd, coordinator_hurry);
 }
 
-/* A card with one listener on this host. */
+/* A card with one listener on this host, and the highest feature level if one follows. */
 static void run_card(struct command *cmd)
 {
     int node = node_of(cmd, parse_word(&cmd->p));
@@ -430,6 +430,9 @@ static void run_card(struct command *cmd)
     struct node_listener listener = {
         .name = SPAN_LITERAL("PLAINTEXT"), .host = parse_text(&cmd->p), .port = 9092};
     struct node description = {.rack = SPAN_NULL, .listeners = &listener, .listeners_count = 1};
+    if (!span_is_null(parse_peek(&cmd->p))) {
+        description.feature_level = (int32_t)number(cmd);
+    }
     node_encode_card(&description, &card);
     coordinator_node(coordinator_of(cmd), cmd->w->nodes[node].id, buf_span(&card), cmd->w->now_ms);
     buf_close(&card);
