@@ -338,7 +338,7 @@ class FullDisk(base.ClusterTest):
             self.fill(filler, leave=0)
             for offset in range(3, 40):
                 self.commit(coordinator, offset, size=4096)
-            self.assertEqual(coordinator.ask(member.beat), 0)
+                self.assertEqual(coordinator.ask(member.beat), 0)
             # the node may have ended because the disk was full
             cluster.expected_exits.add(EXIT_LOG_FAILED)
             filler.unlink()
