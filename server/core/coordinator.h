@@ -26,7 +26,7 @@
  * FOLLOWING  The node refuses calls at once: R20 (answers of followers).
  * SETTLING   The node has won an election, or it stood still while it led: R9 (frozen leader).
  *            Calls wait until an entry of its own proves that it leads, and until a new
- *            cluster has its first feature level, but for one election timeout at most.
+ *            cluster has its first feature level, but not for long: R11 (deadlines).
  * LEADING    The node serves.
  *
  * [now_ms] is a clock of this node that never goes back. It means nothing on other nodes. */

@@ -164,9 +164,8 @@ int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id)
 /* The nodes of a new cluster have all heard each other, or it would not have formed. */
 int32_t nodes_first_level(const struct coordinator *c)
 {
-    uint64_t at = 0;
     const struct announced *node = c->announced->first;
-    if (node == NULL || state_next_node(c->state, &at) != NULL) {
+    if (node == NULL || state_count_nodes(c->state) > 0) {
         return -1;
     }
     int32_t level = node->feature_level;

@@ -45,6 +45,8 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->fresh = c->next_number;
 }
 
+/* After an election timeout another node may lead, and the client should look for it. The client of
+ * a lone node has nowhere to go, so its call waits as long as for any other entry. */
 static void wait_until_settled(struct coordinator *c, struct call *call)
 {
     if (c->unsettled.count >= LIMIT_UNSETTLED_CALLS) {
@@ -52,7 +54,11 @@ static void wait_until_settled(struct coordinator *c, struct call *call)
         reply_error(c, call, KAFKA_NOT_COORDINATOR);
         return;
     }
-    call->deadline_ms = c->now_ms + c->limits.election_timeout_ms;
+    int64_t wait_ms = c->limits.election_timeout_ms;
+    if (state_count_nodes(c->state) == 1 && wait_ms < LIMIT_PROPOSAL_TIMEOUT_MS) {
+        wait_ms = LIMIT_PROPOSAL_TIMEOUT_MS;
+    }
+    call->deadline_ms = c->now_ms + wait_ms;
     call_list_push(&c->unsettled, call);
 }
 

@@ -93,11 +93,7 @@ struct refusal topics_take_room(struct coordinator *c,
 
 int16_t topics_replication(const struct coordinator *c)
 {
-    int16_t nodes = 0;
-    uint64_t at = 0;
-    while (nodes < INT16_MAX && state_next_node(c->state, &at) != NULL) {
-        nodes++;
-    }
+    int16_t nodes = state_count_nodes(c->state);
     return nodes == 0 ? 1 : nodes;
 }
 
