@@ -62,7 +62,7 @@ class Node:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(self.arguments(), stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, **options)
-        self.wait_for("leading term=")
+        self.wait_for("took_over term=")
         return self
 
     def text(self):
