@@ -115,11 +115,13 @@ class Caps(TlsTest):
         self.assertEqual(quotas.alter(alice, [({"client-id": None}, {"request_percentage": 1.9})]),
                          [0])
         greedy = self.plain()
+        line = "limit key=max.request.percentage.per.ip effect=throttled quota=2 "
         for i in range(2000):
             greedy.client_id = f"id-{i}"
-            if is_throttled(greedy):
+            # On a busy machine one request may be slow enough to use up the quota of its client id.
+            if is_throttled(greedy) and line in self.node.text():
                 break
-        self.node.wait_for("limit key=max.request.percentage.per.ip effect=throttled quota=2 ")
+        self.assertIn(line, self.node.text())
 
     def test_connections(self):
         alice, bob = self.begin({"max.connections.per.user": 2})
