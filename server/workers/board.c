@@ -6,6 +6,7 @@
 #include "rpc/reader.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/fence.h"
+#include "server/core/facts/shard_names.h"
 #include "server/core/store/key.h"
 #include "server/core/worker/shard_id.h"
 #include "server/workers/limits.h"
@@ -18,14 +19,26 @@ uint64_t board_end(const struct board *board)
     return board->first_place + board->changes.len;
 }
 
-uint64_t board_read(const struct board *board, uint64_t *place, struct span *shard)
+/* A change is its version, its topic's name and a count. The first of so many numbers follows. If
+ * the count is 0, the name of one shard follows instead. */
+struct span board_read(const struct board *board,
+                       struct board_place *place,
+                       uint64_t since,
+                       struct arena *arena)
 {
-    size_t at = *place - board->first_place;
+    size_t at = place->change - board->first_place;
     struct reader reader = reader_of(span_of(board->changes.data + at, board->changes.len - at));
-    uint64_t version = reader_uvarint(&reader);
-    *shard = reader_span(&reader);
-    *place = board_end(board) - reader_left(&reader);
-    return version;
+    struct shard_digits digits;
+    bool is_new = reader_uvarint(&reader) > since;
+    struct span topic = reader_span(&reader);
+    int32_t count = (int32_t)reader_uvarint(&reader);
+    struct span name =
+        count == 0 ? reader_span(&reader)
+                   : shard_names_number((int32_t)reader_uvarint(&reader) + place->shard, &digits);
+    if (!is_new || ++place->shard >= count) {
+        *place = (struct board_place){.change = board_end(board) - reader_left(&reader)};
+    }
+    return is_new ? shard_id_join(arena, topic, name) : SPAN_NULL;
 }
 
 /* Whoever has a place finds it before the first one afterwards, also if it was the end. */
@@ -53,18 +66,29 @@ static void forget_older(struct board *board)
     board->newer_count = 0;
 }
 
-/* The id is copied, because the number may soon have another name. */
-static void remember(struct board *board, const struct topic *topic, int32_t partition)
+/* Remembers the first shards of [run], and returns how many. A name is copied, because its number
+ * may soon have another one. */
+static int32_t remember(struct board *board, const struct topic *topic, struct run run)
 {
-    struct arena *scratch = &board->all->scratch;
-    size_t before = board->changes.len;
-    buf_put_uvarint(&board->changes, board->version);
-    buf_put_span(&board->changes, shard_id_write(scratch, (struct shard_id){topic, partition}));
-    arena_reset(scratch, SIZE_MAX);
-    board->all->changes_bytes += board->changes.len - before;
-    if (++board->newer_count == WORKERS_CHANGES) {
+    struct buf *changes = &board->changes;
+    size_t before = changes->len;
+    int32_t room = topic->labels != NULL ? 1 : WORKERS_CHANGES - board->newer_count;
+    int32_t count = run.count < room ? run.count : room;
+    buf_put_uvarint(changes, board->version);
+    buf_put_span(changes, topic->name);
+    if (topic->labels != NULL) {
+        buf_put_uvarint(changes, 0);
+        buf_put_span(changes, shard_names_label(topic, run.first).name);
+    } else {
+        buf_put_uvarint(changes, (uint64_t)count);
+        buf_put_uvarint(changes, (uint64_t)run.first);
+    }
+    board->all->changes_bytes += changes->len - before;
+    board->newer_count += count;
+    if (board->newer_count == WORKERS_CHANGES) {
         forget_older(board);
     }
+    return count;
 }
 
 static bool remember_runs(struct board *board, const struct run *runs, size_t count)
@@ -77,8 +101,8 @@ static bool remember_runs(struct board *board, const struct run *runs, size_t co
         if (topic == NULL || run->first + run->count > topic->partitions_count) {
             return false;
         }
-        for (int32_t i = 0; i < run->count; i++) {
-            remember(board, topic, run->first + i);
+        for (int32_t i = 0; i < run->count;) {
+            i += remember(board, topic, (struct run){run->topic, run->first + i, run->count - i});
         }
     }
     return board->all->changes_bytes <= WORKERS_CHANGES_BYTES;
@@ -171,7 +195,6 @@ struct owners_observer board_init_all(struct boards *all,
 {
     *all =
         (struct boards){.state = state, .events = events, .deletion = state_totals(state)->index};
-    arena_init(&all->scratch, SIZE_MAX);
     TAILQ_INIT(&all->used);
     TAILQ_INIT(&all->idle);
     return (struct owners_observer){on_changed, on_topic_deleted, all};
@@ -195,7 +218,6 @@ void board_close_all(struct boards *all)
 {
     board_expire(all, INT64_MAX);
     ensure(TAILQ_EMPTY(&all->used) && all->changes_bytes == 0);
-    arena_close(&all->scratch);
     table_close(&all->by_group);
 }
 

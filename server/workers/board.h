@@ -24,13 +24,13 @@ struct board {
     uint64_t floor;    /* all changes after this version are remembered */
     uint64_t deletion; /* boards.deletion, when it last looked for deleted topics */
 
-    /* Each change is a version and a shard's id. A place counts bytes from the first change ever.
-     */
+    /* Each change has a version, and one named shard or a run of numbered ones. A place counts
+     * bytes from the first change ever. */
     struct buf changes;
     uint64_t first_place;
     size_t older_bytes;     /* of the changes that are forgotten next, ... */
     uint64_t older_version; /* ... and the last one's version */
-    int64_t newer_count;    /* of the changes behind these */
+    int32_t newer_count;    /* of the shards in the changes behind these */
 
     struct watchers waiting;
     STAILQ_HEAD(, listing) queued; /* its listings that have no chore yet, ... */
@@ -56,7 +56,6 @@ struct boards {
     TAILQ_HEAD(, board) idle; /* the oldest first */
     size_t idle_count;
     size_t changes_bytes;
-    struct arena scratch;
 };
 
 /* Returns the observer that [state] must get. */
@@ -75,8 +74,16 @@ void board_release(struct board *board, int64_t now_ms);
 void board_update(struct board *board);
 /* The place behind the last change. */
 uint64_t board_end(const struct board *board);
-/* Reads the change at [*place], which must lie from first_place to before the end, and moves on.
- * Returns its version. [shard] is good until the next apply. */
-uint64_t board_read(const struct board *board, uint64_t *place, struct span *shard);
+
+struct board_place {
+    uint64_t change; /* from first_place to before the end */
+    int32_t shard;   /* so many of its shards have been read */
+};
+/* Returns the id of the shard at [*place], in the arena, and moves on. If the change is not later
+ * than the version [since], it returns null and passes all of it. */
+struct span board_read(const struct board *board,
+                       struct board_place *place,
+                       uint64_t since,
+                       struct arena *arena);
 
 #endif

@@ -116,7 +116,7 @@ static bool collect(struct listing *listing, struct pace *pace)
     board_update(board);
     listing->topics.len = 0;
     listing->is_whole = listing->since == 0 || listing->since < board->floor;
-    uint64_t place = listing->is_whole ? board_end(board) : board->first_place;
+    struct board_place place = {listing->is_whole ? board_end(board) : board->first_place, 0};
     if (listing->is_whole && group != NULL) {
         size_t count;
         const uint64_t *topics =
@@ -125,14 +125,14 @@ static bool collect(struct listing *listing, struct pace *pace)
             look_at_topic(listing, topics[i], pace);
         }
     }
-    for (board_update(board); has_room(listing) && place >= board->first_place;
+    for (board_update(board); has_room(listing) && place.change >= board->first_place;
          board_update(board)) {
-        struct span shard;
-        if (place == board_end(board)) {
+        if (place.change == board_end(board)) {
             return true;
         }
-        if (board_read(board, &place, &shard) > listing->since) {
-            look_at(listing, arena_copy(&listing->arena, shard), pace);
+        struct span shard = board_read(board, &place, listing->since, &listing->arena);
+        if (!span_is_null(shard)) {
+            look_at(listing, shard, pace);
         }
         pace_steps(pace, 1);
     }

@@ -1,3 +1,7 @@
+add_executable(test_board test_board.c)
+target_link_libraries(test_board PRIVATE workers PkgConfig::CRITERION)
+add_test(NAME workers.board COMMAND test_board)
+
 # The workers' port of real nodes (with ports as in tests/cluster).
 foreach(name
         beats

@@ -68,7 +68,7 @@ int32_t shard_names_lack(const struct topic *topic, int32_t count, int64_t stamp
 
 /* ---- From numbers to names, and back ---- */
 
-static struct span write_number(int32_t number, struct shard_digits *digits)
+struct span shard_names_number(int32_t number, struct shard_digits *digits)
 {
     char *end = digits->text + sizeof digits->text;
     char *at = end;
@@ -99,7 +99,7 @@ struct span shard_names_of(const struct topic *topic,
                            int32_t partition,
                            struct shard_digits *digits)
 {
-    return topic->labels == NULL ? write_number(partition, digits)
+    return topic->labels == NULL ? shard_names_number(partition, digits)
                                  : shard_names_label(topic, partition).name;
 }
 

@@ -63,6 +63,8 @@ static inline bool shard_names_is_legal(struct span name)
 struct span shard_names_of(const struct topic *topic,
                            int32_t partition,
                            struct shard_digits *digits);
+/* The same in any numbered topic. */
+struct span shard_names_number(int32_t number, struct shard_digits *digits);
 /* The partition with that name, which may be ending; -1: there is none. O(1). */
 int32_t shard_names_find(const struct topic *topic, struct span name);
 

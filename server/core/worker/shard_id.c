@@ -16,16 +16,19 @@ struct shard_id shard_id_read(const struct state *state, struct span text)
     return (struct shard_id){partition < 0 ? NULL : topic, partition};
 }
 
-struct span shard_id_write(struct arena *arena, struct shard_id id)
+struct span shard_id_join(struct arena *arena, struct span topic, struct span name)
 {
-    struct shard_digits digits;
-    struct span topic = id.topic->name;
-    struct span name = shard_names_of(id.topic, id.partition, &digits);
     uint8_t *text = arena_alloc_raw(arena, topic.len + 1 + name.len);
     memcpy(text, topic.data, topic.len);
     text[topic.len] = '/';
     memcpy(text + topic.len + 1, name.data, name.len);
     return span_of(text, topic.len + 1 + name.len);
+}
+
+struct span shard_id_write(struct arena *arena, struct shard_id id)
+{
+    struct shard_digits digits;
+    return shard_id_join(arena, id.topic->name, shard_names_of(id.topic, id.partition, &digits));
 }
 
 const struct held_run *shard_id_held(struct shard_id id,

@@ -1,0 +1,124 @@
+/* What a board remembers of changed shards, and how much memory that takes. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "server/core/records/feature_level.h"
+#include "server/core/records/record.h"
+#include "server/workers/board.h"
+#include "server/workers/limits.h"
+
+static struct state *state;
+static struct boards all;
+static struct owners_observer observer;
+static struct board *board;
+static struct arena arena;
+
+static void apply(enum record_type type, const void *record)
+{
+    struct buf bytes = BUF_EMPTY;
+    struct verdict verdict;
+    record_append(&bytes, type, record);
+    state_apply(state, state_totals(state)->index + 1, 1, 1, buf_span(&bytes), &verdict, 1);
+    cr_assert_eq(verdict.error, 0);
+    buf_close(&bytes);
+}
+
+static void on_changed(struct board *changed)
+{
+    cr_assert_eq(changed, board);
+}
+
+static void on_any(struct boards *boards)
+{
+    cr_assert_eq(boards, &all);
+}
+
+static void set_up(void)
+{
+    struct span names[] = {SPAN_LITERAL("a"), SPAN_LITERAL("b")};
+    state = state_new();
+    arena_init(&arena, SIZE_MAX);
+    apply(RECORD_FEATURE_LEVEL, &(struct record_feature_level){FEATURE_LEVEL_HIGHEST});
+    apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = SPAN_LITERAL("g")});
+    apply(RECORD_TOPIC_CREATED, &(struct record_topic_created){
+                                    .name = SPAN_LITERAL("t"), .uuid = {{1}}, .partitions = 50000});
+    apply(RECORD_SHARDS_NAMED, &(struct record_shards_named){.topic = SPAN_LITERAL("n"),
+                                                             .uuid = {{2}},
+                                                             .weight = -1,
+                                                             .names = names,
+                                                             .names_count = 2});
+    observer = board_init_all(&all, state, (struct board_events){on_changed, on_any, on_any});
+    board = board_use(&all, SPAN_LITERAL("g"));
+}
+
+static void tear_down(void)
+{
+    board_release(board, 0);
+    board_close_all(&all);
+    arena_close(&arena);
+    state_free(state);
+}
+
+TestSuite(board, .init = set_up, .fini = tear_down);
+
+/* Returns the version of the change. */
+static uint64_t change(const char *topic, int32_t first, int32_t count)
+{
+    struct run run = {state_topic(state, span_from_cstr(topic))->id, first, count};
+    cr_assert_eq(state_apply(state, state_totals(state)->index + 1, 1, 1, SPAN_EMPTY, NULL, 0), 0);
+    observer.changed(observer.ctx, state_group(state, SPAN_LITERAL("g"))->facts, &run, 1);
+    return board->version;
+}
+
+static bool reads(struct board_place *place, uint64_t since, const char *id)
+{
+    return span_equal(board_read(board, place, since, &arena), span_from_cstr(id));
+}
+
+static void expect_numbers(struct board_place *place, int32_t first, int32_t count)
+{
+    int32_t found = 0;
+    for (char id[16]; found < count; found++) {
+        snprintf(id, sizeof id, "t/%d", first + found);
+        if (!reads(place, 0, id)) {
+            break;
+        }
+    }
+    cr_assert_eq(found, count);
+}
+
+Test(board, a_run_of_numbers_is_one_change)
+{
+    change("t", 7, WORKERS_CHANGES);
+    cr_assert_lt(all.changes_bytes, 20);
+    struct board_place place = {board->first_place, 0};
+    expect_numbers(&place, 7, WORKERS_CHANGES);
+    cr_assert_eq(place.change, board_end(board));
+}
+
+Test(board, passes_old_changes_at_once_and_copies_names)
+{
+    uint64_t since = change("t", 0, 100);
+    change("n", 0, 2);
+    apply(RECORD_TOPIC_DELETED,
+          &(struct record_topic_deleted){.topic = state_topic(state, SPAN_LITERAL("n"))->id});
+    struct board_place place = {board->first_place, 0};
+    cr_assert(span_is_null(board_read(board, &place, since, &arena)));
+    cr_assert(reads(&place, since, "n/a"));
+    cr_assert(reads(&place, since, "n/b"));
+    cr_assert_eq(place.change, board_end(board));
+}
+
+Test(board, forgets_by_shards_also_within_a_run)
+{
+    uint64_t floor = board->floor;
+    change("t", 0, WORKERS_CHANGES - 1);
+    uint64_t second = change("t", 20000, WORKERS_CHANGES);
+    cr_assert_eq(board->floor, floor);
+    change("t", 40000, 1);
+    cr_assert_eq(board->floor, second);
+    struct board_place place = {board->first_place, 0};
+    expect_numbers(&place, 20001, WORKERS_CHANGES - 1);
+    expect_numbers(&place, 40000, 1);
+    cr_assert_eq(place.change, board_end(board));
+}
