@@ -235,6 +235,21 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     }
 }
 
+/* A list of partitions may have a million numbers. decode_count() has seen that they are there. */
+static void decode_i32s(struct decoder *d, uint8_t *out, size_t count)
+{
+    enum { PIECE = 256 };
+    const uint8_t *in = reader_take(d->reader, count * sizeof(uint32_t));
+    for (size_t i = 0; i < count;) {
+        size_t piece = count - i < PIECE ? count - i : PIECE;
+        for (size_t end = i + piece; i < end; i++, in += sizeof(uint32_t)) {
+            ((uint32_t *)(void *)out)[i] =
+                (uint32_t)in[0] << 24 | (uint32_t)in[1] << 16 | (uint32_t)in[2] << 8 | in[3];
+        }
+        pace_steps(d->pace, (int64_t)piece);
+    }
+}
+
 static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t *out)
 {
     /* The list may be null, but its items never are. */
@@ -249,6 +264,10 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
     }
     uint8_t *item = decode_count(d, f, out, bytes_min, size);
     if (item == NULL) {
+        return;
+    }
+    if (kind == KIND_i32) {
+        decode_i32s(d, item, (size_t)*value_count(f, out));
         return;
     }
     for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {

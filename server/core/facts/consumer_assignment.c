@@ -56,19 +56,45 @@ struct span consumer_assignment_write(const struct state *state,
     return copy;
 }
 
+/* Adds those of the partitions that the topic has. Neighbours in the list are added at once. */
+static void add_runs(struct run_set *runs,
+                     const struct topic *topic,
+                     const struct consumer_protocol_topic_partition *named,
+                     struct arena *arena)
+{
+    struct run run = {.topic = topic->id};
+    for (int32_t i = 0; i < named->partitions_count; i++) {
+        int32_t partition = named->partitions[i];
+        if (partition < 0 || partition >= topic->partitions_count ||
+            (topic->labels != NULL && shard_names_phase(topic, partition) != SHARD_LIVE)) {
+            continue;
+        }
+        if (partition != run.first + run.count) {
+            run_set_push(runs, arena, run);
+            run = (struct run){topic->id, partition, 0};
+        }
+        run.count++;
+    }
+    run_set_push(runs, arena, run);
+}
+
 static struct run_set find_runs(const struct state *state,
                                 const struct consumer_protocol_topic_partition *all,
                                 int32_t count,
                                 struct arena *arena)
 {
     struct run_set runs = {0}; /* in no order */
-    for (const struct consumer_protocol_topic_partition *named = all; count-- > 0; named++) {
-        const struct topic *topic = state_topic(state, named->topic);
-        for (int32_t i = 0; topic != NULL && i < named->partitions_count; i++) {
-            int32_t partition = named->partitions[i];
-            if (partition >= 0 && partition < topic->partitions_count &&
-                shard_names_phase(topic, partition) == SHARD_LIVE) {
-                run_set_push(&runs, arena, (struct run){topic->id, partition, 1});
+    for (int32_t from = 0; from < count; from += STATE_TOPICS_TOGETHER) {
+        struct span names[STATE_TOPICS_TOGETHER];
+        const struct topic *topics[STATE_TOPICS_TOGETHER];
+        int32_t some = 0;
+        for (; some < STATE_TOPICS_TOGETHER && from + some < count; some++) {
+            names[some] = all[from + some].topic;
+        }
+        state_topics_named(state, names, some, topics);
+        for (int32_t i = 0; i < some; i++) {
+            if (topics[i] != NULL) {
+                add_runs(&runs, topics[i], &all[from + i], arena);
             }
         }
     }

@@ -209,6 +209,22 @@ const struct topic *state_topic(const struct state *state, struct span name)
     return table_find(&state->topics_by_name, key_hash(name), topic_has_name, &name);
 }
 
+void state_topics_named(const struct state *state,
+                        const struct span *names,
+                        int32_t count,
+                        const struct topic **topics)
+{
+    enum { NAME_BYTES = 64 }; /* a topic's name follows it in memory */
+    uint64_t hashes[STATE_TOPICS_TOGETHER] = {0};
+    for (int32_t i = 0; i < count; i++) {
+        hashes[i] = key_hash(names[i]);
+    }
+    table_expect(&state->topics_by_name, hashes, count, sizeof(struct topic) + NAME_BYTES);
+    for (int32_t i = 0; i < count; i++) {
+        topics[i] = table_find(&state->topics_by_name, hashes[i], topic_has_name, &names[i]);
+    }
+}
+
 const struct topic *state_topic_by_id(const struct state *state, uint64_t id)
 {
     return table_find(&state->topics_by_id, key_hash_id(id), topic_has_id, &id);

@@ -87,6 +87,9 @@ void table_expect(const struct table *table, const uint64_t *hashes, int32_t cou
             memory_fetch(table->entries[at].item, bytes);
         }
     }
+    if (is_moving(table)) {
+        table_expect(&table->other->table, hashes, count, bytes);
+    }
 }
 
 static void vacate(struct table *table, size_t hole)
