@@ -8,6 +8,9 @@
 #include "rpc/ensure.h"
 
 enum { FLAG_LZ4 = 1, FLAG_ENDS_ERA = 2, SUM_AT = 20, PAD = 8 };
+/* LZ4 spends most of its time on short repetitions, which save little. With this acceleration it
+ * finds only long ones, in a quarter of the time. */
+enum { HASTE = 64 };
 static const uint32_t magic = 0x524c4231; /* "RLB1" */
 
 static size_t padded(size_t len)
@@ -37,8 +40,9 @@ static size_t put_body(struct span body, struct buf *out, uint16_t *flags)
     if (body.len >= BATCH_COMPRESS_BYTES_MIN) {
         size_t worth = body.len - body.len / 8;
         uint8_t *at = buf_reserve(out, worth);
-        int len =
-            LZ4_compress_default((const char *)body.data, (char *)at, (int)body.len, (int)worth);
+        int haste = body.len < BATCH_HASTE_BYTES_MIN ? 1 : HASTE;
+        int len = LZ4_compress_fast((const char *)body.data, (char *)at, (int)body.len, (int)worth,
+                                    haste);
         if (len > 0) {
             out->len += (size_t)len;
             *flags = FLAG_LZ4;

@@ -162,6 +162,28 @@ Test(batch, is_compressed_from_a_length_on_and_where_it_helps)
     cr_assert_geq(stored_len(n, false), n);
 }
 
+/* The body has random digits below 6, so it repeats only a few bytes at a time. */
+static bool is_shortened(size_t len)
+{
+    struct buf body = BUF_EMPTY;
+    struct buf entry = BUF_EMPTY;
+    for (uint32_t state = 1; body.len < len; state = state * 1664525 + 1013904223) {
+        buf_put_u8(&body, (uint8_t)('0' + (state >> 16) % 6));
+    }
+    batch_seal(&header, span_of(body.data, len), &entry);
+    bool is_shorter = entry.len < len;
+    buf_close(&body);
+    buf_close(&entry);
+    return is_shorter;
+}
+
+Test(batch, spends_no_time_on_short_repetitions_in_a_large_body)
+{
+    cr_assert(is_shortened(BATCH_HASTE_BYTES_MIN - 1));
+    cr_assert_not(is_shortened(BATCH_HASTE_BYTES_MIN));
+    cr_assert_lt(stored_len(BATCH_HASTE_BYTES_MIN, true), BATCH_HASTE_BYTES_MIN / 2);
+}
+
 Test(batch, raw_limit)
 {
     cr_assert_lt(stored_len(BATCH_RAW_BYTES_MAX, true), BATCH_RAW_BYTES_MAX / 2);
