@@ -218,7 +218,10 @@ static void decide_some(struct coordinator *c,
         struct call *call = call_list_pop(list);
         *left -= 1 + (call->is_large ? (int32_t)(call->arena->used / CALL_BYTES) : 0);
         int64_t looked = c->live.looked;
+        size_t leaving = live->consumer->for_removal.count;
         call_decide(c, call);
+        /* A leave counts twice: the turn that applies a removal also answers it, and goes on. */
+        *left -= live->consumer->for_removal.count > leaving;
         *left -= (int32_t)((c->live.looked - looked) * LIMIT_BATCH_CALLS / LIMIT_SLICE_LOOKS);
         *left = call->is_admitted ? 0 : *left;
     }

@@ -11,6 +11,9 @@
 /* About how many bytes a share and a run take in a record. */
 enum { SHARE_BYTES = 16, RUN_BYTES = 16 };
 
+/* The turn that applies the last chunk also ends the waits of all members. */
+enum { CHUNK_SHARES = (LIMIT_TARGET_SHARES + 1) / 2 };
+
 static bool is_same(const struct assignor_member *member, const struct assignor_share *share)
 {
     return member->current_count == share->run_count &&
@@ -48,6 +51,7 @@ static int64_t moved_to(const struct assignor_member *member, const struct assig
 
 struct writer {
     struct job *job;
+    struct arena *scratch;
     struct record_share *shares; /* the shares of the chunk at hand */
     int32_t shares_count;
     size_t bytes;
@@ -100,14 +104,14 @@ static void write_share(struct writer *writer, int32_t member, const struct assi
 {
     struct job *job = writer->job;
     size_t bytes = SHARE_BYTES + (size_t)share->run_count * RUN_BYTES;
-    bool is_full = writer->shares_count == LIMIT_TARGET_SHARES ||
+    bool is_full = writer->shares_count == CHUNK_SHARES ||
                    (writer->shares_count > 0 && writer->bytes + bytes > LIMIT_CHUNK_BYTES);
     if (is_full) {
         stage(writer);
     }
     struct record_share *out = &writer->shares[writer->shares_count++];
     *out = (struct record_share){.member = job->members[member], .runs_count = share->run_count};
-    out->runs = arena_alloc(&job->arena, (size_t)share->run_count * sizeof *out->runs);
+    out->runs = arena_alloc(writer->scratch, (size_t)share->run_count * sizeof *out->runs);
     for (int32_t i = 0; i < share->run_count; i++) {
         out->runs[i] = (struct record_run){
             .topic = job->topics[share->runs[i].topic],
@@ -118,12 +122,12 @@ static void write_share(struct writer *writer, int32_t member, const struct assi
     writer->bytes += bytes;
 }
 
-static void write_target(struct job *job, struct assignor_result result)
+static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
 {
-    struct writer writer = {.job = job};
+    struct writer writer = {.job = job, .scratch = scratch};
     size_t most = (size_t)job->input.member_count;
-    most = most < LIMIT_TARGET_SHARES ? most : LIMIT_TARGET_SHARES;
-    writer.shares = arena_alloc(&job->arena, most * sizeof *writer.shares);
+    most = most < CHUNK_SHARES ? most : CHUNK_SHARES;
+    writer.shares = arena_alloc(scratch, most * sizeof *writer.shares);
     job->is_exhausted = result.is_exhausted;
     for (int32_t i = 0; i < job->input.member_count; i++) {
         const struct assignor_member *member = &job->input.members[i];
@@ -177,8 +181,10 @@ void job_assign(struct job *job)
     if (job->loads != NULL) {
         job_weigh(job);
     }
+    struct arena scratch; /* it may have many megabytes, which the loop must not have to free */
+    arena_init(&scratch, SIZE_MAX);
     struct assignor_input input = remaining(job);
-    struct assignor_result result = assignor_assign(job->assignor, &input, &job->arena);
+    struct assignor_result result = assignor_assign(job->assignor, &input, &scratch);
     for (int32_t i = 0; job->member_topics_max > 0 && i < input.member_count; i++) {
         job->unowned += cut(&result.shares[i], job->member_topics_max);
     }
@@ -187,6 +193,7 @@ void job_assign(struct job *job)
         job_compare(job, result.shares, input.member_count);
     }
     if (!job->is_trial) {
-        write_target(job, result);
+        write_target(job, result, &scratch);
     }
+    arena_close(&scratch);
 }

@@ -262,7 +262,6 @@ void live_turn(struct coordinator *c)
         return; /* the groups stay marked until this node serves again */
     }
     c->live.looked = 0;
-    c->live.named = 0;
     c->live.seated = 0;
     while (c->live.dirty != NULL) {
         struct live_group *live = c->live.dirty;
@@ -280,6 +279,7 @@ void live_turn(struct coordinator *c)
             rest_consider(c, live);
         }
     }
+    c->live.named = 0;
 }
 
 /* ---- Questions ---- */

@@ -37,12 +37,21 @@ void editions_freeze(struct editions *editions)
     editions->current++;
 }
 
-void editions_release(struct editions *editions)
+void editions_release(struct editions *editions, size_t most)
 {
     ensure(editions->freezes > 0);
-    if (--editions->freezes == 0) {
-        free_some(&editions->held, SIZE_MAX);
+    if (--editions->freezes > 0) {
+        return;
     }
+    bool holds_more = editions->held.count > editions->spent.count;
+    struct editions_pile less = holds_more ? editions->spent : editions->held;
+    editions->spent = holds_more ? editions->held : editions->spent;
+    editions->held = (struct editions_pile){0};
+    for (size_t i = 0; i < less.count; i++) {
+        push(&editions->spent, less.blocks[i]);
+    }
+    free(less.blocks);
+    free_some(&editions->spent, most);
 }
 
 void editions_drop(struct editions *editions, void *memory, uint32_t made)
@@ -52,6 +61,7 @@ void editions_drop(struct editions *editions, void *memory, uint32_t made)
     }
     if (editions_holds(editions, made)) {
         push(&editions->held, memory);
+        free_some(&editions->spent, 1); /* so snapshots cannot fill that faster than it is swept */
     } else if (editions->is_deferring) {
         push(&editions->spent, memory);
     } else {

@@ -22,7 +22,7 @@ struct editions_pile {
 struct editions {
     uint32_t current;
     uint32_t freezes; /* how many snapshots are not released yet */
-    /* Memory that they may still read; it is freed when the last one is released. */
+    /* Memory that they may still read, until the last one is released. */
     struct editions_pile held;
     /* To free thousands of blocks takes too long for one turn. Whoever drops so many sets this
      * meanwhile. Then they wait in [spent] for editions_sweep(). */
@@ -34,7 +34,8 @@ struct editions {
 void editions_close(struct editions *editions);
 
 void editions_freeze(struct editions *editions);
-void editions_release(struct editions *editions);
+/* If it was the last one, all that was held is spent, and up to [most] blocks are freed at once. */
+void editions_release(struct editions *editions, size_t most);
 
 /* Whether a snapshot needs what was made in edition [made]. */
 static inline bool editions_holds(const struct editions *editions, uint32_t made)

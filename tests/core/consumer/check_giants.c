@@ -53,6 +53,78 @@ static void check_portions(int topics, int steps)
     end();
 }
 
+/* The turn that stores a member's names looks up only few of them. */
+static void check_join_rests(int topics, int jobs_at_once)
+{
+    begin(1);
+    lead();
+    struct consumer_group_heartbeat_request *request = first_beat(topics);
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+    while (committed[RECORD_CONSUMER_MEMBER] == 0) {
+        step();
+    }
+    ensure(jobs_count == jobs_at_once);
+    while (reply == NULL) {
+        step();
+    }
+    end();
+}
+
+/* ---- Many members go ---- */
+
+static void add_members(int count)
+{
+    begin(0);
+    add_group("g", false);
+    for (int i = 0; i < count; i++) {
+        struct record_consumer_member member = member_of("g", i);
+        apply(RECORD_CONSUMER_MEMBER, &member);
+    }
+}
+
+/* The first leave closes the gate, and the others wait there. */
+static void check_leaves(int waiting, int records)
+{
+    add_members(1 + waiting);
+    lead();
+    for (int i = 0; i < 100; i++) {
+        step();
+    }
+    for (int i = 0; i <= waiting; i++) {
+        struct consumer_group_heartbeat_request *request = first_beat(0);
+        request->member_id = names[i];
+        request->member_epoch = -1;
+        send_call(API_ConsumerGroupHeartbeat, 1, request);
+    }
+    while (group("g")->members_count > 0) {
+        step();
+    }
+    ensure(committed[RECORD_CONSUMER_REMOVED] == 1 + records);
+    end();
+}
+
+/* What a snapshot has kept of them is freed in slices. */
+static void check_release(int members, int ticks)
+{
+    add_members(members);
+    void *frozen = coordinator_freeze(core);
+    while (group("g")->members_count > 0) {
+        uint64_t id = group("g")->members[0]->id;
+        apply(RECORD_CONSUMER_REMOVED,
+              &(struct record_consumer_removed){.group = group("g")->id,
+                                                .members = &id,
+                                                .members_count = 1,
+                                                .epoch = group("g")->generation + 1});
+    }
+    coordinator_release(core, frozen);
+    for (int i = 0; i < ticks; i++) {
+        ensure(coordinator_next_deadline(core) <= now_ms + LIMIT_SWEEP_MS);
+        tick();
+    }
+    ensure(coordinator_next_deadline(core) == INT64_MAX);
+    end();
+}
+
 /* ---- A target in chunks ---- */
 
 enum mishap { NO_MISHAP, REFUSED, REPLACED, NEW_TOPIC };
@@ -567,9 +639,15 @@ int main(void)
     check_studies(LIMIT_CHEAP_STEPS + 1, 2);
     check_portions(LIMIT_STEP_RUNS, 1);
     check_portions(LIMIT_STEP_RUNS + 1, 2);
-    check_target(NO_MISHAP, 2);
-    check_target(REFUSED, 1 + 1 + 2); /* the second one removes the first */
-    check_target(REPLACED, 1 + 2);
+    check_join_rests(2000, 1);
+    check_join_rests(2400, 0);
+    check_leaves(LIMIT_BATCH_CALLS / 2, 1);
+    check_leaves(LIMIT_BATCH_CALLS / 2 + 1, 2);
+    check_release(10, 0);
+    check_release(LIMIT_SLICE_BLOCKS, 2);
+    check_target(NO_MISHAP, 4);
+    check_target(REFUSED, 1 + 1 + 4); /* the second one removes the first */
+    check_target(REPLACED, 1 + 4);
     check_upgrade(LIMIT_CHUNK_MEMBERS, 10, 0);
     check_upgrade(LIMIT_CHUNK_MEMBERS + 1, 10, 2 + 2 + 1);
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);

@@ -129,6 +129,8 @@ Test(job, most_votes_win_then_the_configuration)
     job_free(job);
 }
 
+enum { CHUNK_SHARES = LIMIT_TARGET_SHARES / 2 };
+
 /* Runs a job and applies its records. Returns the number of shares in them. */
 static int32_t run(int64_t *moved, int32_t *chunks)
 {
@@ -136,7 +138,9 @@ static int32_t run(int64_t *moved, int32_t *chunks)
     int32_t shares = 0;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
+    size_t before = job->arena.used;
     job_assign(job);
+    cr_assert_lt(job->arena.used - before, 1000, "the loop would have to free that");
     for (int32_t i = 0; i < job->chunks_count; i++) {
         struct reader reader = reader_of(buf_span(&job->chunks[i]));
         struct record record;
@@ -147,7 +151,7 @@ static int32_t run(int64_t *moved, int32_t *chunks)
         int32_t in_chunk =
             is_last ? ((const struct record_consumer_target *)record.body)->shares_count
                     : ((const struct record_consumer_target_staged *)record.body)->shares_count;
-        cr_assert_leq(in_chunk, LIMIT_TARGET_SHARES);
+        cr_assert_leq(in_chunk, CHUNK_SHARES);
         shares += in_chunk;
         cr_assert_eq(state_apply(state, ++index_, 1, 1, buf_span(&job->chunks[i]), &verdict, 1), 1);
         cr_assert_eq(verdict.error, 0);
@@ -184,22 +188,22 @@ Test(job, large_targets_go_in_chunks)
 {
     int64_t moved;
     int32_t chunks;
-    add_topic("large", LIMIT_TARGET_SHARES + 1);
-    for (int i = 0; i < LIMIT_TARGET_SHARES; i++) {
+    add_topic("large", CHUNK_SHARES + 1);
+    for (int i = 0; i < CHUNK_SHARES; i++) {
         char id[16];
         snprintf(id, sizeof id, "m%d", i);
         add_member(id, NULL, "large", NULL);
     }
-    cr_assert_eq(run(&moved, &chunks), LIMIT_TARGET_SHARES);
+    cr_assert_eq(run(&moved, &chunks), CHUNK_SHARES);
     cr_assert_eq(chunks, 1);
     add_member("another", NULL, "large", NULL);
-    add_topic("more", LIMIT_TARGET_SHARES + 1);
-    for (int i = 0; i <= LIMIT_TARGET_SHARES; i++) {
+    add_topic("more", CHUNK_SHARES + 1);
+    for (int i = 0; i <= CHUNK_SHARES; i++) {
         char id[16];
         snprintf(id, sizeof id, "n%d", i);
         add_member(id, NULL, "more", NULL);
     }
-    cr_assert_eq(run(&moved, &chunks), LIMIT_TARGET_SHARES + 3, "one of each, and who gives one");
+    cr_assert_eq(run(&moved, &chunks), CHUNK_SHARES + 3, "one of each, and who gives one");
     cr_assert_eq(chunks, 2);
     state_check(state);
 }
