@@ -15,12 +15,13 @@ static struct run_set portion_of(const struct run_set *set)
 
 static struct run_set take_free(const struct reconcile_input *input, struct arena *arena)
 {
+    int32_t most = LIMIT_STEP_RUNS - input->surplus.count;
     struct run_set wanted = portion_of(&input->lacking);
     struct run_set taken = run_set_new(arena, wanted.count);
     for (int32_t i = 0; i < wanted.count; i++) {
         const struct run *run = &wanted.runs[i];
-        for (int32_t at = run->first, last = at + run->count, end;
-             at < last && taken.count < LIMIT_STEP_RUNS; at = end) {
+        for (int32_t at = run->first, last = at + run->count, end; at < last && taken.count < most;
+             at = end) {
             end = at + 1;
             bool is_free = input->is_free(input->ctx, run->topic, at, &end);
             end = end < last ? end : last;
@@ -52,8 +53,9 @@ static struct reconcile_outcome wait_for_client(const struct reconcile_input *in
     };
 }
 
-/* The client has some of the surplus, and nothing of what the member has revoked so far. It may be
- * about to take over some of that, which stays revoked until keep_doubtful() decides. */
+/* The client has some of the surplus, or may be about to take over much of it. It has nothing of
+ * what the member has revoked so far. It may be about to take over some of that, too, which stays
+ * revoked until keep_doubtful() decides. */
 static struct reconcile_outcome revoke(const struct reconcile_input *input, struct arena *arena)
 {
     struct run_set nothing = {0};
@@ -120,7 +122,9 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     if (!input->is_let_go && !has_given_up(input, &input->revoking)) {
         return wait_for_client(input, arena);
     }
-    if (!has_given_up(input, &input->surplus)) {
+    bool has_many_doubts =
+        input->surplus.count > LIMIT_STEP_RUNS && input->unacknowledged.count > 0;
+    if (has_many_doubts || !has_given_up(input, &input->surplus)) {
         return revoke(input, arena);
     }
     struct reconcile_outcome outcome = advance(input, arena);

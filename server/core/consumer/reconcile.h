@@ -10,7 +10,7 @@
  *
  * The function sees only how the member differs from its target. One step gains or revokes at most
  * LIMIT_STEP_RUNS runs, since each may lie anywhere in the table of owners. The others follow with
- * its next heartbeats.
+ * its next heartbeats. The runs that a step loses count against those that it may gain.
  *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.

@@ -141,6 +141,24 @@ static void check_revocation(int runs, int portions)
     end();
 }
 
+/* The target is another partition, and the client reports nothing of its so many runs. */
+static void check_loss_and_gain(int runs, bool has_acknowledged, int steps)
+{
+    add_scattered(runs);
+    lead();
+    beat(beat_of(0, 0, has_acknowledged ? runs : 0));
+    aim(0, scattered(0, 1, 1).owned, 1);
+    uint64_t topic = state_topic(coordinator_state(core), names[0])->id;
+    for (int i = 1, before = 0; i <= steps; i++) {
+        beat(beat_of(0, 0, 0));
+        int revoking = consumer_revoking(group_find_member(group("g"), names[0])).count;
+        ensure(revoking - before <= LIMIT_STEP_RUNS);
+        ensure((consumer_owner(group("g"), topic, 1) != NULL) == (i == steps));
+        before = revoking;
+    }
+    end();
+}
+
 /* The target of member 1 is one run, which ends with a free partition. Member 0 still has so many
  * runs in it. The gaps between them are free, or a third member has them. */
 static void check_crowded_step(int runs, int filled, int gained)
@@ -199,6 +217,12 @@ int main(void)
     check_step_record(LIMIT_CHEAP_STEPS + 1, RECORD_CONSUMER_CURRENT);
     check_revocation(LIMIT_STEP_RUNS, 1);
     check_revocation(LIMIT_STEP_RUNS + 1, 2);
+    check_loss_and_gain(LIMIT_STEP_RUNS - 1, true, 1);
+    check_loss_and_gain(LIMIT_STEP_RUNS, true, 2);
+    check_loss_and_gain(3 * LIMIT_STEP_RUNS, true, 2);
+    check_loss_and_gain(LIMIT_STEP_RUNS, false, 2);
+    check_loss_and_gain(LIMIT_STEP_RUNS + 1, false, 2);
+    check_loss_and_gain(3 * LIMIT_STEP_RUNS - 1, false, 3);
     check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
