@@ -130,6 +130,15 @@ static void make_room(struct coordinator *c)
     }
 }
 
+static int count_present(const struct coordinator *c)
+{
+    int count = 0;
+    for (const struct announced *node = c->announced->first; node != NULL; node = node->next) {
+        count += node->card.len > 0;
+    }
+    return count;
+}
+
 void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card)
 {
     struct announced *node = find(c, node_id);
@@ -152,6 +161,7 @@ void nodes_heard(struct coordinator *c, uint64_t node_id, struct span card)
     node->feature_level = read == NULL ? -1 : read->feature_level;
     free(read);
     node->is_refused = false;
+    c->is_alone = count_present(c) == 1;
     nodes_propose(c);
 }
 
@@ -164,8 +174,9 @@ int32_t nodes_feature_level(struct coordinator *c, uint64_t node_id)
 /* The nodes of a new cluster have all heard each other, or it would not have formed. */
 int32_t nodes_first_level(const struct coordinator *c)
 {
+    uint64_t at = 0;
     const struct announced *node = c->announced->first;
-    if (node == NULL || state_count_nodes(c->state) > 0) {
+    if (node == NULL || state_next_node(c->state, &at) != NULL) {
         return -1;
     }
     int32_t level = node->feature_level;

@@ -55,7 +55,7 @@ static void wait_until_settled(struct coordinator *c, struct call *call)
         return;
     }
     int64_t wait_ms = c->limits.election_timeout_ms;
-    if (state_count_nodes(c->state) == 1 && wait_ms < LIMIT_PROPOSAL_TIMEOUT_MS) {
+    if (c->is_alone && wait_ms < LIMIT_PROPOSAL_TIMEOUT_MS) {
         wait_ms = LIMIT_PROPOSAL_TIMEOUT_MS;
     }
     call->deadline_ms = c->now_ms + wait_ms;

@@ -48,6 +48,7 @@ struct coordinator {
     uint64_t term;      /* in which this node is SETTLING or LEADING */
     enum role role;
     bool is_stopping;
+    bool is_alone;   /* It has heard of no other node, or all others have left: nodes_heard(). */
     int64_t now_ms;  /* as of this input */
     int64_t wall_ms; /* as of the last tick; -1: it cannot be trusted */
 

@@ -287,11 +287,6 @@ const struct node *state_next_node(const struct state *state, uint64_t *at)
     return roll_next(&state->nodes, at);
 }
 
-int16_t state_count_nodes(const struct state *state)
-{
-    return (int16_t)state->nodes.count;
-}
-
 /* ---- Groups ---- */
 
 struct group_slot *state_add_group(struct state *state, struct group *group)

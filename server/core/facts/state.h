@@ -55,8 +55,6 @@ uint64_t state_next_id(const struct state *state);
 struct group_slot *state_next_group(const struct state *state, uint64_t *at);
 const struct topic *state_next_topic(const struct state *state, uint64_t *at);
 const struct node *state_next_node(const struct state *state, uint64_t *at);
-/* The number of nodes in the registry. It is 0 until the first leader has written to it. */
-int16_t state_count_nodes(const struct state *state);
 
 struct state_totals {
     uint64_t index;   /* of the last batch that was applied */

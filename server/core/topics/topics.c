@@ -93,7 +93,11 @@ struct refusal topics_take_room(struct coordinator *c,
 
 int16_t topics_replication(const struct coordinator *c)
 {
-    int16_t nodes = state_count_nodes(c->state);
+    int16_t nodes = 0;
+    uint64_t at = 0;
+    while (nodes < INT16_MAX && state_next_node(c->state, &at) != NULL) {
+        nodes++;
+    }
     return nodes == 0 ? 1 : nodes;
 }
 
