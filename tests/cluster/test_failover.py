@@ -2,6 +2,7 @@
 the coordinator (behaviours 1, 30, 32, 33, 35, 36 and 40, row 37).
 """
 
+import concurrent.futures
 import datetime
 import re
 import threading
@@ -71,24 +72,12 @@ def group_of(cluster, name, size, partitions, **join):
 
 
 def form(cluster, count, size, partitions, **join):
-    """Makes many groups at once, so that they share the initial delay. Returns {name: members}."""
-    crowd = {f"g{n}": [groups.Member(cluster, f"g{n}", f"g{n}-{k}", **join).open()
-                       for k in range(size)] for n in range(count)}
-    for members in crowd.values():
-        for member in members:
-            member.obtain_id()
-    for members in crowd.values():
-        for member in members:
-            member.join_begin()
-    for members in crowd.values():
-        for member in members:
-            error = member.join_end()
-            assert error == 0, error
-        groups.assign(members, partitions)
-    for members in crowd.values():
-        for member in members:
-            member.close()
-    return crowd
+    """Makes many groups at once. One after the other, the first sessions would end on a slow disk
+    before the last group stands. Returns {name: members}."""
+    names = [f"g{n}" for n in range(count)]
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        made = pool.map(lambda name: group_of(cluster, name, size, partitions, **join), names)
+        return dict(zip(names, made))
 
 
 def describe(cluster, group):
