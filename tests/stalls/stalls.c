@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <linux/aio_abi.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,7 +109,8 @@ long syscall(long number, ...)
     va_end(list);
     if (number == SYS_io_submit && disk_ms > 0) {
         const struct iocb *const *writes = (const struct iocb *const *)with[2];
-        if ((writes[0]->aio_rw_flags & RWF_NOWAIT) != 0) {
+        bool is_of_loop = (writes[0]->aio_flags & IOCB_FLAG_RESFD) != 0;
+        if (is_of_loop && (writes[0]->aio_rw_flags & RWF_NOWAIT) != 0) {
             errno = EAGAIN;
             return -1;
         }
