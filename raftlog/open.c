@@ -196,11 +196,8 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     struct raftlog *log = new_log(options, events, ctx);
     *out = log; /* the owner's callbacks may need it before this function returns */
     raftlog_network_init(log);
-    bool is_good = raftlog_recover(log, message, message_len);
-    if (is_good) {
-        raftlog_preload_begin(log);
-        is_good = raftlog_library_open(log, message, message_len);
-    }
+    bool is_good = raftlog_recover(log, message, message_len) &&
+                   raftlog_library_open(log, message, message_len);
     if (is_good) {
         raftlog_network_attach(log);
         raftlog_recall_attach(log);

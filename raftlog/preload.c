@@ -38,7 +38,7 @@ static void unpack_ahead(void *ctx)
 
 void raftlog_preload_begin(struct raftlog *log)
 {
-    if (log->startup.standing != HELLO_VOTER) {
+    if (log->data.marker != DATA_DIR_MARKER_VOTER) {
         return;
     }
     struct raft_files files;
@@ -100,7 +100,7 @@ void raftlog_preload_finish(struct raftlog *log)
 {
     struct preload *preload = &log->preload;
     wait_for_thread(preload);
-    if (preload->is_unpacked && is_complete(log)) {
+    if (preload->is_unpacked && log->startup.standing == HELLO_VOTER && is_complete(log)) {
         preload->load = log->io.load;
         log->io.load = hand_over;
         preload->has_log = true;

@@ -1,6 +1,7 @@
 /* Shortens a start by a second thread. The library would first open, then check all files of the
- * log, and then hand out the snapshot. Here the snapshot is unpacked while the library opens, and
- * restored while the library checks the log. The thread touches only files and its own results.
+ * log, and then hand out the snapshot. Here the snapshot is unpacked while the directory is
+ * inspected and the library opens, and restored while the library checks the log. The thread
+ * touches only files and its own results.
  *
  * No check is left out, and the library still decides which snapshot counts. If that is another
  * one, or if anything goes wrong here, the start goes on as it would without this file. */
@@ -44,7 +45,7 @@ struct preload {
 
 struct raftlog;
 
-/* Begins to read the newest snapshot, if this node will start at once. After raftlog_recover(). */
+/* Begins to read the newest snapshot, if this node was a voter. After data_dir_open(). */
 void raftlog_preload_begin(struct raftlog *log);
 /* Restores that snapshot and loads the log. raft_start() must follow. */
 void raftlog_preload_finish(struct raftlog *log);

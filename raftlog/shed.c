@@ -58,38 +58,40 @@ static bool is_lent(const struct raft_log *log, raft_index index)
     return ref->count != 1 || ref->next != NULL;
 }
 
-void shed_begin(struct raft *raft)
+/* Counts the next entry as shed, and returns whether its bytes can go. Those of entries that are no
+ * commands stay. */
+static bool note_next(struct shed *shed, const struct raft_entry *entry)
+{
+    bool is_command = entry->type == RAFT_COMMAND;
+    uint64_t mark = is_command ? batch_mark(span_of(entry->buf.base, entry->buf.len)) : 0;
+    buf_append(&shed->marks, &mark, sizeof mark);
+    shed->last++;
+    return is_command;
+}
+
+static void *copy_of(const struct raft_buffer *bytes)
+{
+    void *copy = raft_malloc(bytes->len > 0 ? bytes->len : 1);
+    ensure(copy != NULL);
+    return memcpy(copy, bytes->base, bytes->len);
+}
+
+void shed_begin(struct shed *shed, struct raft *raft)
 {
     const struct raft_log *log = &raft->log;
+    follow(shed, log);
+    raft_index kept = find_kept(shed, raft);
     void *file = NULL;
-    for (size_t at = log->front; at != log->back; at = (at + 1) % log->size) {
-        struct raft_entry *entry = &log->entries[at];
+    for (raft_index index = log->offset + 1; index <= raft->last_stored; index++) {
+        struct raft_entry *entry = shed_entry(log, index);
         if (entry->batch != file) {
             raft_free(file);
             file = entry->batch;
         }
-        if (file != NULL) {
-            void *own = raft_malloc(entry->buf.len > 0 ? entry->buf.len : 1);
-            ensure(own != NULL);
-            entry->buf.base = memcpy(own, entry->buf.base, entry->buf.len);
-            entry->batch = NULL;
-        }
+        entry->buf.base = index < kept && note_next(shed, entry) ? NULL : copy_of(&entry->buf);
+        entry->batch = NULL;
     }
     raft_free(file);
-}
-
-/* Entries that are no commands stay whole. */
-static void shed_one(struct shed *shed, struct raft_entry *entry)
-{
-    uint64_t mark = 0;
-    ensure(entry->batch == NULL);
-    if (entry->type == RAFT_COMMAND) {
-        mark = batch_mark(span_of(entry->buf.base, entry->buf.len));
-        raft_free(entry->buf.base);
-        entry->buf.base = NULL;
-    }
-    buf_append(&shed->marks, &mark, sizeof mark);
-    shed->last++;
 }
 
 void shed_step(struct shed *shed, struct raft *raft)
@@ -99,7 +101,12 @@ void shed_step(struct shed *shed, struct raft *raft)
     raft_index kept = find_kept(shed, raft);
     raft_index end = shed->last + SHED_STEP_ENTRIES;
     while (shed->last < end && shed->last + 1 < kept && !is_lent(log, shed->last + 1)) {
-        shed_one(shed, shed_entry(log, shed->last + 1));
+        struct raft_entry *entry = shed_entry(log, shed->last + 1);
+        ensure(entry->batch == NULL);
+        if (note_next(shed, entry)) {
+            raft_free(entry->buf.base);
+            entry->buf.base = NULL;
+        }
     }
     shed->is_due = shed->last == end;
 }

@@ -117,7 +117,7 @@ static bool start(struct raftlog *log, char *message, size_t len)
         }
         return false;
     }
-    shed_begin(&log->raft);
+    shed_begin(&log->shed, &log->raft);
     if (!(log->era.number == 0 ? raftlog_voters_load : enter_era)(log, message, len)) {
         return false;
     }

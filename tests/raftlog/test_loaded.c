@@ -11,6 +11,7 @@ enum { LOADED = 5, HELD = LOADED, BYTES = 64 };
 
 static struct raft raft;
 static struct raft_io io;
+static struct shed shed;
 static raft_io_recv_cb receive;
 static raft_io_tick_cb tick;
 static raft_time now_ms;
@@ -211,7 +212,7 @@ static void set_up(void)
                           .random = least};
     cr_assert_eq(raft_init(&raft, &io, &fsm, 1, "1"), 0);
     cr_assert_eq(__real_raft_start(&raft), 0);
-    shed_begin(&raft);
+    shed_begin(&shed, &raft);
     lead_until_a_message_is_stuck();
 }
 
@@ -220,17 +221,16 @@ static void send_the_message(void)
     cr_assert_eq(stuck.bytes[0], 'x');
     stuck.done(stuck.request, 0);
     raft_close(&raft, NULL);
+    shed_close(&shed);
 }
 
 TestSuite(loaded, .init = set_up, .fini = leaks_abort);
 
 Test(loaded, entries_of_a_message_outlive_a_truncation_and_their_shed_neighbours)
 {
-    struct shed shed = {.last = 0};
     be_overruled(HELD - 1);
     shed_step(&shed, &raft);
     cr_assert_geq(shed.last, HELD - 2);
-    shed_close(&shed);
     send_the_message();
 }
 

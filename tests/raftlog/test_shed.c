@@ -99,7 +99,6 @@ static void set_up(void)
     log_.raft.last_applied = log_.raft.last_stored = progress[1].match_index = ALL;
     log_.raft.configuration = (struct raft_configuration){.servers = servers, .n = 2};
     log_.raft.leader_state.progress = progress;
-    shed_begin(&log_.raft);
     log_.io.send = on_send;
     raftlog_recall_attach(&log_);
 }
@@ -110,7 +109,16 @@ static void tear_down(void)
     leaks_abort();
 }
 
-TestSuite(shed, .init = set_up, .fini = tear_down);
+/* As on a node with peers, which applies its log only after the start. */
+static void set_up_and_begin(void)
+{
+    set_up();
+    log_.raft.last_applied = 0;
+    shed_begin(&log_.shed, &log_.raft);
+    log_.raft.last_applied = ALL;
+}
+
+TestSuite(shed, .init = set_up_and_begin, .fini = tear_down);
 
 /* Returns how many entries are shed after one more turn. */
 static raft_index turn(void)
@@ -174,6 +182,16 @@ static int send_from(raft_index first)
 static void end_searches(void)
 {
     uv_run(log_.loop, UV_RUN_DEFAULT);
+}
+
+Test(shed_at_start, all_that_may_go, .init = set_up, .fini = tear_down)
+{
+    shed_begin(&log_.shed, &log_.raft);
+    cr_assert_eq(log_.shed.last, OLD);
+    cr_assert_eq(turn(), OLD);
+    send_from(1);
+    end_searches();
+    cr_assert_eq(sent_count, 1);
 }
 
 Test(shed, messages_wait_for_one_search)
