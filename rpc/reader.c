@@ -62,32 +62,10 @@ static uint64_t read_bytewise(struct reader *r, unsigned bits)
     return 0;
 }
 
-/* Moves the low seven bits of all bytes together. */
-static uint64_t squeeze(uint64_t word)
-{
-    word = (word & 0x7f007f007f007f00) >> 1 | (word & 0x007f007f007f007f);
-    word = (word & 0x3fff00003fff0000) >> 2 | (word & 0x00003fff00003fff);
-    return (word & 0x0fffffff00000000) >> 4 | (word & 0x000000000fffffff);
-}
-
-/* Times and offsets take up to eight bytes, which this reads as one word. */
 uint64_t reader_leb128_long(struct reader *r, unsigned bits)
 {
-    uint64_t word = UINT64_MAX;
-    if (bits == 64 && reader_left(r) >= sizeof word) {
-        memcpy(&word, r->at, sizeof word);
-        word = __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap64(word);
-    }
-    uint64_t ends = ~word & 0x8080808080808080;
-    if (ends == 0) {
-        return read_bytewise(r, bits);
-    }
-    size_t last = (size_t)__builtin_ctzll(ends) / 8;
-    if (r->at[last] == 0) { /* the number may have more bytes than it needs */
-        return read_bytewise(r, bits);
-    }
-    r->at += last + 1;
-    return squeeze(word & (ends ^ (ends - 1)));
+    uint64_t v;
+    return bits == 64 && reader_leb128_in_word(r, &v) ? v : read_bytewise(r, bits);
 }
 
 struct span reader_span(struct reader *r)

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "rpc/span.h"
 
@@ -47,6 +48,30 @@ uint16_t reader_be16(struct reader *r);
 uint32_t reader_be32(struct reader *r);
 uint64_t reader_be64(struct reader *r);
 
+/* Times and offsets take up to eight bytes, which this reads as one word. False: it has read
+ * nothing, since the number is longer, near the end, or may have more bytes than it needs. */
+static inline bool reader_leb128_in_word(struct reader *r, uint64_t *out)
+{
+    uint64_t word;
+    if (reader_left(r) < sizeof word) {
+        return false;
+    }
+    memcpy(&word, r->at, sizeof word);
+    word = __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? word : __builtin_bswap64(word);
+    uint64_t ends = ~word & 0x8080808080808080;
+    size_t last = ends == 0 ? 0 : (size_t)__builtin_ctzll(ends) / 8;
+    if (ends == 0 || r->at[last] == 0) {
+        return false;
+    }
+    r->at += last + 1;
+    word &= ends ^ (ends - 1);
+    /* The low seven bits of all bytes move together. */
+    word = (word & 0x7f007f007f007f00) >> 1 | (word & 0x007f007f007f007f);
+    word = (word & 0x3fff00003fff0000) >> 2 | (word & 0x00003fff00003fff);
+    *out = (word & 0x0fffffff00000000) >> 4 | (word & 0x000000000fffffff);
+    return true;
+}
+
 /* Reads a LEB128 number of at most [bits] bits; the functions below use this. */
 uint64_t reader_leb128_long(struct reader *r, unsigned bits);
 
@@ -71,10 +96,21 @@ static inline uint32_t reader_uvarint32(struct reader *r)
     return (uint32_t)reader_leb128(r, 32);
 }
 
+static inline int64_t reader_signed(uint64_t zigzag)
+{
+    return (int64_t)(zigzag >> 1 ^ (~(zigzag & 1) + 1));
+}
+
 static inline int64_t reader_varint(struct reader *r)
 {
-    uint64_t v = reader_leb128(r, 64);
-    return (int64_t)(v >> 1 ^ (~(v & 1) + 1));
+    return reader_signed(reader_leb128(r, 64));
+}
+
+/* Does what reader_uvarint() does, in more code and less time if the number is large. */
+static inline __attribute__((always_inline)) uint64_t reader_large_uvarint(struct reader *r)
+{
+    uint64_t v;
+    return __builtin_expect(reader_leb128_in_word(r, &v), 1) ? v : reader_uvarint(r);
 }
 
 struct span reader_span(struct reader *r);

@@ -6,8 +6,7 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
 
-enum { PARTITION_MAX = (1 << OFFSET_PARTITION_BITS) - 1 };
-_Static_assert((int)LIMIT_PARTITIONS <= PARTITION_MAX, "a row has room for each partition");
+_Static_assert((int)LIMIT_PARTITIONS <= OFFSETS_PARTITION_MAX, "a row has room for each partition");
 
 /* How many pages [rows] rows need. */
 static int32_t count_pages(uint32_t rows)
@@ -88,8 +87,7 @@ struct offset_row *offsets_add(struct editions *editions,
         offsets_reserve(offsets, offsets->count);
     }
     struct offset_row *row = edit_row(editions, offsets, at);
-    ensure(partition >= 0 && partition <= PARTITION_MAX);
-    *row = (struct offset_row){.topic = topic, .partition = (uint32_t)partition & PARTITION_MAX};
+    *row = offsets_new_row(topic, partition);
     if (offsets->many == NULL && offsets->count > OFFSETS_SEARCHED_MAX) {
         offsets->many = memory_new(sizeof *offsets->many);
     }

@@ -3,12 +3,14 @@
 #ifndef SERVER_CORE_FACTS_OFFSETS_TABLE_H
 #define SERVER_CORE_FACTS_OFFSETS_TABLE_H
 
+#include "rpc/ensure.h"
 #include "server/core/facts/offsets.h"
 
 enum {
     OFFSETS_SEARCHED_MAX = 16, /* up to this many rows are searched one by one */
     OFFSETS_FIRST_ROWS = 1024, /* so many stand in one array, and all further ones in pages */
-    OFFSETS_PAGE_ROWS = 64
+    OFFSETS_PAGE_ROWS = 64,
+    OFFSETS_PARTITION_MAX = (1 << OFFSET_PARTITION_BITS) - 1
 };
 
 /* Versions of a group share a page until one of its rows changes. */
@@ -62,6 +64,30 @@ static inline uint32_t offsets_number_of(const struct offsets *offsets,
     while (row < offsets->count && !offsets_is_row(&offsets->rows[row], topic, partition)) {
         row++;
     }
+    return row;
+}
+
+static inline struct offset_row offsets_new_row(uint64_t topic, int32_t partition)
+{
+    ensure(partition >= 0 && partition <= OFFSETS_PARTITION_MAX);
+    return (struct offset_row){.topic = topic,
+                               .partition = (uint32_t)partition & OFFSETS_PARTITION_MAX};
+}
+
+/* Whether one more row needs neither memory nor an index. */
+static inline bool offsets_has_room(const struct offsets *offsets)
+{
+    return offsets->many == NULL && offsets->count < offsets->cap &&
+           offsets->count < OFFSETS_SEARCHED_MAX;
+}
+
+/* Does what offsets_add() does, if offsets_has_room(). */
+static inline struct offset_row *offsets_add_in_room(struct offsets *offsets,
+                                                     uint64_t topic,
+                                                     int32_t partition)
+{
+    struct offset_row *row = &offsets->rows[offsets->count++];
+    *row = offsets_new_row(topic, partition);
     return row;
 }
 

@@ -11,6 +11,7 @@
 #include "server/core/records/record.h"
 #include "server/core/store/deadline.h"
 #include "server/core/store/editions.h"
+#include "server/core/store/hash.h"
 #include "server/core/store/roll.h"
 #include "server/core/store/shelf.h"
 #include "server/core/store/table.h"
@@ -108,6 +109,8 @@ struct offsets_pen {
     uint64_t topic;
     uint64_t head; /* offset_row_hash_head() */
     uint32_t next; /* clients commit in the same order each time, so this row is tried first */
+    /* This partition and all higher ones have no row, so they need no search. */
+    uint32_t new_from;
     struct usage more;
 };
 
@@ -249,7 +252,19 @@ uint64_t topic_hash(const struct topic *topic);
 /* The part of that hash that no single partition adds. */
 uint64_t topic_head_hash(const struct topic *topic);
 /* The part of one partition's high offset in that hash. */
-uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset);
+static inline uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset)
+{
+    if (offset == 0) {
+        /* Partitions without an offset add nothing, so that a new topic costs nothing per
+         * partition. */
+        return 0;
+    }
+    uint64_t hash = hash_begin(5);
+    hash = hash_word(hash, topic);
+    hash = hash_word(hash, (uint32_t)partition);
+    hash = hash_word(hash, (uint64_t)offset);
+    return hash_end(hash);
+}
 uint64_t node_hash(const struct node *node);
 
 /* ---- kafka_cluster.c ---- */

@@ -5,6 +5,9 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/weight.h"
 
+/* A start writes millions of rows, and a call would cost as much as the work. */
+#define PER_ROW static inline __attribute__((always_inline))
+
 /* Rows of a deleted group. They count for nothing, and wait to be freed. */
 struct remains {
     struct remains *next;
@@ -24,10 +27,10 @@ struct offsets_sums state_sum_offsets(const struct group *group)
 }
 
 /* Adds a row to the hashes, or takes it away ([sign] -1). Returns the change in weight. */
-static inline int64_t count_row(struct state *state,
-                                const struct offsets_pen *pen,
-                                const struct offset_row *row,
-                                int sign)
+PER_ROW int64_t count_row(struct state *state,
+                          const struct offsets_pen *pen,
+                          const struct offset_row *row,
+                          int sign)
 {
     bool is_plain = offset_row_is_plain(row);
     uint64_t hash =
@@ -45,8 +48,10 @@ static inline int64_t count_row(struct state *state,
 
 struct offsets_pen state_open_pen(struct group *group, uint64_t topic)
 {
-    return (struct offsets_pen){
-        .group = group, .topic = topic, .head = offset_row_hash_head(group->id, topic)};
+    return (struct offsets_pen){.group = group,
+                                .topic = topic,
+                                .head = offset_row_hash_head(group->id, topic),
+                                .new_from = group->offsets.count == 0 ? 0 : UINT32_MAX};
 }
 
 void state_close_pen(struct state *state, const struct offsets_pen *pen)
@@ -54,10 +59,10 @@ void state_close_pen(struct state *state, const struct offsets_pen *pen)
     state_count_usage(state, pen->group->creator, pen->more, 1);
 }
 
-static inline void fill_row(struct state *state,
-                            struct offsets_pen *pen,
-                            struct offset_row *row,
-                            const struct offset_value *value)
+PER_ROW void fill_row(struct state *state,
+                      struct offsets_pen *pen,
+                      struct offset_row *row,
+                      const struct offset_value *value)
 {
     if (offset_row_fits_plainly(value)) {
         offset_row_set_plainly(row, value);
@@ -67,17 +72,34 @@ static inline void fill_row(struct state *state,
     pen->more.stored_weight += count_row(state, pen, row, 1);
 }
 
+/* The call keeps state_add_offset() short. */
+static __attribute__((noinline)) void add_slowly(struct state *state,
+                                                 struct offsets_pen *pen,
+                                                 int32_t partition,
+                                                 const struct offset_value *value)
+{
+    struct offsets *offsets = &pen->group->offsets;
+    const struct offsets_many *many = offsets->many;
+    fill_row(state, pen, offsets_add(&state->editions, offsets, pen->topic, partition), value);
+    if (offsets->many != many) {
+        offsets->many->sums = state_sum_offsets(pen->group);
+    }
+}
+
 void state_add_offset(struct state *state,
                       struct offsets_pen *pen,
                       int32_t partition,
                       const struct offset_value *value)
 {
     struct offsets *offsets = &pen->group->offsets;
-    const struct offsets_many *many = offsets->many;
-    fill_row(state, pen, offsets_add(&state->editions, offsets, pen->topic, partition), value);
     pen->more.offsets++;
-    if (offsets->many != many) {
-        offsets->many->sums = state_sum_offsets(pen->group);
+    if ((uint32_t)partition >= pen->new_from) {
+        pen->new_from = (uint32_t)partition + 1;
+    }
+    if (offsets_has_room(offsets)) {
+        fill_row(state, pen, offsets_add_in_room(offsets, pen->topic, partition), value);
+    } else {
+        add_slowly(state, pen, partition, value);
     }
 }
 
@@ -88,8 +110,10 @@ struct offset_before state_put_offset(struct state *state,
 {
     struct offsets *offsets = &pen->group->offsets;
     uint32_t at = pen->next;
-    if (at >= offsets->count || at >= OFFSETS_FIRST_ROWS ||
-        !offsets_is_row(&offsets->rows[at], pen->topic, partition)) {
+    if ((uint32_t)partition >= pen->new_from) {
+        at = offsets->count;
+    } else if (at >= offsets->count || at >= OFFSETS_FIRST_ROWS ||
+               !offsets_is_row(&offsets->rows[at], pen->topic, partition)) {
         at = offsets_number_of(offsets, pen->topic, partition);
     }
     if (at == offsets->count) {

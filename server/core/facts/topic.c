@@ -87,20 +87,6 @@ void topic_grow(const struct editions *editions, struct topic *topic, int32_t pa
     }
 }
 
-uint64_t topic_high_hash(uint64_t topic, int32_t partition, int64_t offset)
-{
-    if (offset == 0) {
-        /* Partitions without an offset add nothing, so that a new topic costs nothing per
-         * partition. */
-        return 0;
-    }
-    uint64_t hash = hash_begin(5);
-    hash = hash_word(hash, topic);
-    hash = hash_word(hash, (uint32_t)partition);
-    hash = hash_word(hash, (uint64_t)offset);
-    return hash_end(hash);
-}
-
 uint64_t topic_head_hash(const struct topic *topic)
 {
     uint64_t hash = hash_begin(topic->is_kafkas ? 121 : 6);

@@ -34,7 +34,7 @@ static void read_offset(struct reader *reader, void *out)
 {
     struct record_offset *offset = out;
     offset->partition = reader_uvarint(reader);
-    offset->offset = reader_varint(reader);
+    offset->offset = reader_signed(reader_large_uvarint(reader));
     offset->leader_epoch = reader_varint(reader);
     offset->commit_ms = reader_varint(reader);
     offset->metadata = codec_read_string(reader);

@@ -263,10 +263,10 @@ static void read_offset(struct reader *reader, void *out)
     struct snapshot_offset *offset = out;
     offset->partition = reader_uvarint(reader);
     offset->leader_epoch = reader_varint(reader);
-    offset->offset = reader_varint(reader);
-    offset->commit_ms = reader_varint(reader);
+    offset->offset = reader_signed(reader_large_uvarint(reader));
+    offset->commit_ms = reader_signed(reader_large_uvarint(reader));
     offset->expire_ms = reader_varint(reader);
-    offset->version = reader_uvarint(reader);
+    offset->version = reader_large_uvarint(reader);
     offset->metadata = codec_read_string(reader);
 }
 

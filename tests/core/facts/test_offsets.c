@@ -226,6 +226,24 @@ Test(offsets, a_row_keeps_numbers_of_any_size)
     }
 }
 
+Test(offsets, a_pen_finds_what_it_or_an_earlier_one_has_written)
+{
+    static const int32_t partitions[] = {4, 4, 2, 5, 2, 5};
+    struct state *state = state_new();
+    struct group *group = group_new(&state->editions, 1, SPAN_LITERAL("g"));
+    struct offset_value value = {.expire_ms = -1};
+    state_add_group(state, group);
+    for (int round = 0; round < 2; round++) {
+        struct offsets_pen pen = state_open_pen(group, 2);
+        for (size_t i = 0; i < sizeof partitions / sizeof *partitions; i++) {
+            state_put_offset(state, &pen, partitions[i], &value);
+        }
+        state_close_pen(state, &pen);
+        cr_assert_eq(group->offsets.count, 3);
+    }
+    state_free(state);
+}
+
 Test(offsets, a_deleted_group_is_freed_by_and_by)
 {
     struct state *state = state_new();
