@@ -1,11 +1,13 @@
 /* The least that it costs to carry bytes from socket to socket: a thread for each direction of each
  * connection, which waits in splice() and looks at no byte. The gateway's costs are compared with
- * this.
+ * this. With GATHER_BYTES above 0 it reads the length of each frame, and sleeps until so many bytes
+ * have come or the frame is whole. That is slower, and takes less processor time.
  *
- *     floor_relay ADDRESS PORT TO_ADDRESS TO_PORT */
+ *     floor_relay ADDRESS PORT TO_ADDRESS TO_PORT GATHER_BYTES */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -13,7 +15,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { PIPE_BYTES = 1 << 20 };
+enum { PIPE_BYTES = 1 << 20, PACKET_BYTES = 1 << 16 };
+
+static size_t gather_bytes;
 
 struct way {
     int from, to; /* its own descriptors */
@@ -27,17 +31,50 @@ static void require(bool holds, const char *what)
     }
 }
 
+/* Returns how many bytes have passed. With 0, a connection has ended. */
+static size_t pass(const struct way *way, const int ends[2], size_t most)
+{
+    ssize_t got = splice(way->from, NULL, ends[1], NULL, most, 0);
+    for (ssize_t held = got, sent; held > 0; held -= sent) {
+        if ((sent = splice(ends[0], NULL, way->to, NULL, (size_t)held, 0)) <= 0) {
+            return 0;
+        }
+    }
+    return got < 0 ? 0 : (size_t)got;
+}
+
+static void gather(int fd, size_t len)
+{
+    setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &(int){(int)len}, sizeof(int));
+    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1);
+    setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &(int){1}, sizeof(int));
+}
+
+static bool pass_frame(const struct way *way, const int ends[2])
+{
+    uint32_t len;
+    if (recv(way->from, &len, sizeof len, MSG_PEEK | MSG_WAITALL) != sizeof len) {
+        return false;
+    }
+    for (size_t left = sizeof len + ntohl(len), passed; left > 0; left -= passed) {
+        if (left > PACKET_BYTES) {
+            gather(way->from, left < gather_bytes ? left : gather_bytes);
+        }
+        if ((passed = pass(way, ends, left)) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void *carry(void *ctx)
 {
     struct way *way = ctx;
     int ends[2];
     require(pipe(ends) == 0, "pipe");
     fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES);
-    ssize_t moved;
-    while ((moved = splice(way->from, NULL, ends[1], NULL, PIPE_BYTES, 0)) > 0) {
-        for (ssize_t held = moved; held > 0 && moved > 0; held -= moved) {
-            moved = splice(ends[0], NULL, way->to, NULL, (size_t)held, 0);
-        }
+    for (bool is_open = true; is_open;) {
+        is_open = gather_bytes > 0 ? pass_frame(way, ends) : pass(way, ends, PIPE_BYTES) > 0;
     }
     shutdown(way->to, SHUT_WR);
     close(ends[0]);
@@ -68,10 +105,11 @@ static struct sockaddr_in address_of(const char *host, const char *port)
 
 int main(int argc, char **argv)
 {
-    if (argc != 5) {
-        fprintf(stderr, "usage: floor_relay ADDRESS PORT TO_ADDRESS TO_PORT\n");
+    if (argc != 6) {
+        fprintf(stderr, "usage: floor_relay ADDRESS PORT TO_ADDRESS TO_PORT GATHER_BYTES\n");
         return 2;
     }
+    gather_bytes = strtoul(argv[5], NULL, 10);
     struct sockaddr_in own = address_of(argv[1], argv[2]);
     struct sockaddr_in other = address_of(argv[3], argv[4]);
     int listener = socket(AF_INET, SOCK_STREAM, 0);
