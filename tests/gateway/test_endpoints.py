@@ -2,6 +2,7 @@
 connection ends."""
 
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -30,7 +31,7 @@ from stand_in_logins import token
 
 # server/gateway/endpoint/limits.h
 AWAITED, FETCH_HELD, PRODUCE_HELD, TAIL_MAX, PIPES = 64, 1 << 16, 1 << 20, 1 << 20, 24
-GATHER_S = 0.1
+GATHER_S, PIPES_LARGE = 0.1, 2
 DELETE_RECORDS = 21  # passes unread
 FLOOD = 96 << 20  # more than the kernel's buffers take
 NOISE = os.urandom(5 << 20)
@@ -178,6 +179,17 @@ class Plain(Case):
                 found.add(os.readlink(fd))
         return {name for name in found if name.startswith("pipe:")}
 
+    def large_pipes(self):
+        found = set()
+        for fd in pathlib.Path(f"/proc/{self.node.pid(1)}/fd").iterdir():
+            with contextlib.suppress(OSError):  # it is closed, or no pipe
+                if os.readlink(fd).startswith("pipe:"):
+                    end = os.open(fd, os.O_RDONLY | os.O_NONBLOCK)
+                    if fcntl.fcntl(end, fcntl.F_GETPIPE_SZ) == 1 << 20:
+                        found.add(os.fstat(end).st_ino)
+                    os.close(end)
+        return len(found)
+
     def test_records_pass_unchanged_and_through_pipes(self):
         self.assert_carries(self.connect())
         readers = [self.connect() for _ in range(PIPES + 2)]
@@ -188,11 +200,14 @@ class Plain(Case):
             call.socket.sendall(wire.int32(1 << 30) + wire.int32(call.correlation_id))
         self.assertLess(max(fill([call.socket for call in calls], FLOOD, self.connect())), FLOOD)
         self.assertEqual(len(self.pipes() - self.other_pipes), PIPES)
+        self.assertEqual(self.large_pipes(), PIPES_LARGE)
         self.assert_carries(self.connect(), [1 << 20])
         for reader in readers:
             reader.socket.close()
         wait(lambda: len(self.pipes() - self.other_pipes) < PIPES, "full pipes are kept")
+        wait(lambda: self.large_pipes() == 0, "large pipes are kept")
         self.assert_carries(self.connect(), [1 << 20])  # and nobody gets what was left in a pipe
+        self.assertGreater(self.large_pipes(), 0)
 
     def test_a_long_frame_is_gathered_but_not_for_ever(self):
         def sleeps():

@@ -15,14 +15,23 @@ enum {
     RELAY_PRODUCE_HELD_BYTES = 1 << 20,
     RELAY_TAIL_BYTES_MAX = 1 << 20,
 
-    /* A connection moves at most the larger amount each way, and then the next one has its turn. */
+    /* A connection reads once each way, and then the next one has its turn. Within a frame without
+     * TLS it may read several times. */
     RELAY_READ_BYTES_MIN = 8 << 10,
     RELAY_READ_BYTES_MAX = 256 << 10,
+    RELAY_READS_PER_TURN = 4,
+    /* The read after a splice. It is less than a packet, so it can wait for the bytes behind it. */
+    RELAY_READ_BYTES_HEAD = 512,
     /* For fewer bytes, one read() and one write() with the head are quicker than a pipe. */
     RELAY_SPLICE_BYTES_MIN = 64 << 10,
     /* Of one thread. A connection keeps one only while its reader is behind. If all are taken, the
      * others copy. */
     RELAY_PIPES = 24,
+    /* A large pipe takes all gathered bytes at once. Only a few are large, so that the pipes of
+     * eight threads stay within the 64 MiB that Linux gives a user (fs.pipe-user-pages-soft). */
+    RELAY_PIPES_LARGE = 2,
+    RELAY_PIPE_BYTES = 256 << 10,
+    RELAY_PIPE_LARGE_BYTES = 1 << 20,
 
     /* To wake a thread for each packet costs more than to move it. So the kernel gathers the bytes
      * of a long frame: between these amounts, and until nothing has moved in either direction for

@@ -207,15 +207,24 @@ static int64_t idle_due_ms(const struct pair *pair)
 
 /* ---- Events ---- */
 
-static void move(struct pair *pair)
+/* Reads once each way. Returns whether it must be called again: more of a frame has come already,
+ * and the last packet waits to be filled with it. */
+static bool move(struct pair *pair, bool may_go_on)
 {
     size_t replied = replies_move(pair);
-    size_t sent = pair->phase == PAIR_OPEN ? side_flush(&pair->client) : 0;
-    size_t asked = pair->phase == PAIR_OPEN ? requests_move(pair) : 0;
     if (pair->phase != PAIR_OPEN) {
-        return;
+        return false;
     }
-    sent += side_flush(&pair->broker);
+    bool reply_goes_on =
+        may_go_on && replied > 0 && pair->reply_left > 0 && side_has_more(&pair->broker);
+    size_t sent = side_send(&pair->client, reply_goes_on);
+    size_t asked = requests_move(pair);
+    if (pair->phase != PAIR_OPEN) {
+        return false;
+    }
+    bool request_goes_on =
+        may_go_on && asked > 0 && pair->request_left > 0 && side_has_more(&pair->client);
+    sent += side_send(&pair->broker, request_goes_on);
     if (replied + sent + asked > 0) {
         pair->stirred_ms = now_of(pair);
     }
@@ -226,6 +235,7 @@ static void move(struct pair *pair)
         atomic_fetch_add_explicit(&pair->terms.traffic->reply_bytes, replied, memory_order_relaxed);
     }
     end_if_over(pair);
+    return pair->phase == PAIR_OPEN && (reply_goes_on || request_goes_on);
 }
 
 /* When the time is over, the bytes of a slow sender pass. That must be well before it would count
@@ -251,8 +261,9 @@ static void stir(void *ctx)
     } else if (pair->phase == PAIR_CALLING) {
         await_broker(pair);
     }
-    if (pair->phase == PAIR_OPEN) {
-        move(pair);
+    bool goes_on = pair->phase == PAIR_OPEN;
+    for (int reads = 1; goes_on; reads++) {
+        goes_on = move(pair, reads < RELAY_READS_PER_TURN);
     }
     if (pair->phase == PAIR_ENDED) {
         return;

@@ -10,13 +10,14 @@
 
 struct pipe {
     int read_end, write_end;
+    size_t size; /* put no more into it */
     size_t held; /* the bytes in it; its borrower counts them */
 };
 
 /* Zeroed, it is ready. */
 struct pipes {
     struct pipe idle[RELAY_PIPES];
-    int idle_count, lent_count;
+    int idle_count, lent_count, large_count;
 };
 
 /* Give all pipes back first. */

@@ -150,7 +150,7 @@ size_t side_receive(struct side *side)
         decrypt(side, got);
     }
     if (got == side->room && side->room < RELAY_READ_BYTES_MAX) {
-        side->room *= 2;
+        side->room = side->room < RELAY_READ_BYTES_MIN ? RELAY_READ_BYTES_MIN : 2 * side->room;
     }
     return got;
 }
@@ -171,19 +171,34 @@ void side_consume(struct side *side, size_t len)
 
 bool side_splice(struct side *from, struct side *to, size_t *len)
 {
-    if (*len < RELAY_SPLICE_BYTES_MIN || !from->is_readable || from->in.len > 0 ||
+    bool has_spliced = from->room == RELAY_READ_BYTES_HEAD; /* a short rest then goes that way */
+    size_t least = has_spliced ? RELAY_READ_BYTES_HEAD : RELAY_SPLICE_BYTES_MIN;
+    if (*len < least || !from->is_readable || from->in.len > 0 ||
         from->tls != NULL || to->tls != NULL || to->is_deaf ||
         !pipes_take(&to->sides->pipes, &to->pipe)) {
         return false;
     }
-    size_t most = *len < RELAY_READ_BYTES_MAX ? *len : RELAY_READ_BYTES_MAX;
+    size_t most = *len < to->pipe.size ? *len : to->pipe.size;
     *len = to->pipe.held =
         note_read(from, splice(from->fd, NULL, to->pipe.write_end, NULL, most, SPLICE_F_NONBLOCK));
     if (*len == 0) {
         pipes_give(&to->sides->pipes, &to->pipe);
     }
-    from->room = RELAY_READ_BYTES_MIN; /* what follows is likely another head */
+    from->room = RELAY_READ_BYTES_HEAD;
     return true;
+}
+
+static int unread_bytes(const struct side *side)
+{
+    int unread = 0;
+    ioctl(side->fd, FIONREAD, &unread);
+    return unread;
+}
+
+bool side_has_more(struct side *side)
+{
+    side->is_readable = side->tls == NULL && unread_bytes(side) > 0;
+    return side->is_readable;
 }
 
 void side_expect(struct side *side, size_t len, bool is_alone)
@@ -198,11 +213,10 @@ static int bytes_to_gather(const struct side *side, size_t left)
     size_t here = side->in.len + (side->tls == NULL ? 0 : TLS_READ_BYTES);
     size_t coming = left > here ? left - here : 0;
     size_t len = coming < side->part ? coming : side->part;
-    int unread = 0;
-    if (len < RELAY_GATHER_BYTES_MIN || ioctl(side->fd, FIONREAD, &unread) != 0) {
+    if (len < RELAY_GATHER_BYTES_MIN) {
         return 0;
     }
-    return unread < RELAY_GATHER_BYTES_MIN ? (int)len : 0; /* a part takes several reads */
+    return unread_bytes(side) < RELAY_GATHER_BYTES_MIN ? (int)len : 0; /* a part may take turns */
 }
 
 void side_gather(struct side *side, size_t left)
@@ -223,9 +237,10 @@ static size_t note_write(struct side *side, ssize_t sent, size_t len)
     return side->is_deaf ? len : sent < 0 ? 0 : (size_t)sent;
 }
 
-static size_t send_bytes(struct side *side, const uint8_t *bytes, size_t len)
+static size_t send_bytes(struct side *side, const uint8_t *bytes, size_t len, bool has_more)
 {
-    return note_write(side, send(side->fd, bytes, len, MSG_NOSIGNAL), len);
+    int flags = MSG_NOSIGNAL | (has_more ? MSG_MORE : 0);
+    return note_write(side, send(side->fd, bytes, len, flags), len);
 }
 
 void side_put(struct side *side, struct span plain)
@@ -238,16 +253,17 @@ void side_put(struct side *side, struct span plain)
         return;
     }
     bool goes_first = plain.len >= RELAY_SPLICE_BYTES_MIN && !side_is_behind(side);
-    size_t sent = goes_first ? send_bytes(side, plain.data, plain.len) : 0;
+    size_t sent = goes_first ? send_bytes(side, plain.data, plain.len, false) : 0;
     if (sent < plain.len) {
         buf_append(&side->out, plain.data + sent, plain.len - sent);
     }
 }
 
-static size_t flush_pipe(struct side *side)
+static size_t flush_pipe(struct side *side, bool has_more)
 {
     struct pipe *pipe = &side->pipe;
-    ssize_t result = splice(pipe->read_end, NULL, side->fd, NULL, pipe->held, SPLICE_F_NONBLOCK);
+    unsigned flags = SPLICE_F_NONBLOCK | (has_more ? SPLICE_F_MORE : 0);
+    ssize_t result = splice(pipe->read_end, NULL, side->fd, NULL, pipe->held, flags);
     size_t sent = note_write(side, result, 0);
     pipe->held -= sent;
     if (pipe->held == 0 || side->is_deaf) {
@@ -256,22 +272,28 @@ static size_t flush_pipe(struct side *side)
     return sent;
 }
 
-size_t side_flush(struct side *side)
+size_t side_send(struct side *side, bool has_more)
 {
     if (side->tls != NULL) {
         tls_session_write(side->tls, SPAN_EMPTY, &side->out);
     }
-    size_t piped = side->pipe.held > 0 ? flush_pipe(side) : 0;
+    size_t piped = side->pipe.held > 0 ? flush_pipe(side, has_more) : 0;
     if (side->pipe.held > 0 || side->out.len == 0) {
         return piped;
     }
-    size_t sent = send_bytes(side, side->out.data + side->sent, side->out.len - side->sent);
+    size_t sent =
+        send_bytes(side, side->out.data + side->sent, side->out.len - side->sent, has_more);
     side->sent += sent;
     if (side->sent == side->out.len) {
         buf_close(&side->out);
         side->sent = 0;
     }
     return piped + sent;
+}
+
+size_t side_flush(struct side *side)
+{
+    return side_send(side, false);
 }
 
 void side_shut(struct side *side)

@@ -62,6 +62,8 @@ void side_consume(struct side *side, size_t len);
 /* Moves up to [*len] bytes that nobody needs to see, and sets [*len] to their number. Returns false
  * if they have to be read instead. [to] must not be behind. */
 bool side_splice(struct side *from, struct side *to, size_t *len);
+/* Returns whether plain bytes wait in the socket, and lets the next read take them. */
+bool side_has_more(struct side *side);
 /* A frame of [len] bytes begins. [is_alone]: the client has no other request under way. */
 void side_expect(struct side *side, size_t len, bool is_alone);
 /* Lets the socket become readable only when a part of the frame has come, or the other side has
@@ -71,6 +73,9 @@ void side_gather(struct side *side, size_t left);
 void side_put(struct side *side, struct span plain);
 /* Sends as much as the socket takes, and returns how much that was. */
 size_t side_flush(struct side *side);
+/* With [has_more], the kernel keeps a packet that is not full for up to 200 ms. So the owner must
+ * send again in this turn. */
+size_t side_send(struct side *side, bool has_more);
 /* Tells the other end that no more will come. The side must not be behind. */
 void side_shut(struct side *side);
 /* Says which events the owner wants. A hang-up is always told, and room to write when behind. */
