@@ -1,5 +1,6 @@
 #include "raftlog/peer/peer_socket.h"
 
+#include <linux/pkt_sched.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -106,4 +107,5 @@ void peer_socket_tune(struct peer_socket *socket)
     uv_tcp_nodelay(tcp, 1);
     uv_tcp_keepalive(tcp, 1, PEER_SOCKET_KEEPALIVE_IDLE_S);
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
+    setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &(int){TC_PRIO_INTERACTIVE}, sizeof(int));
 }

@@ -40,8 +40,9 @@ bool peer_socket_decrypt(struct peer_socket *socket, struct span *bytes);
 /* Takes over [plain], and returns the bytes that are to be written for it. */
 struct buf peer_socket_encrypt(struct peer_socket *socket, struct buf plain);
 
-/* Makes the kernel send small messages at once, and notice within seconds that the other machine is
- * gone. The library would not notice, since it never reads from connections that it has dialed. */
+/* Makes the kernel send small messages at once and before ordinary packets, and notice within
+ * seconds that the other machine is gone. The library would not notice, since it never reads from
+ * connections that it has dialed. */
 void peer_socket_tune(struct peer_socket *socket);
 
 /* Writes [bytes] as they are, and frees them. [written] hears the outcome, 0 or a libuv error; it

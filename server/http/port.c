@@ -12,6 +12,7 @@
 #include "server/http/silence.h"
 #include "server/server.h"
 #include "server/system/clock.h"
+#include "server/system/urgent.h"
 
 enum {
     /* After this time a turn lets no further caller work. Short turns let a Kafka heartbeat pass
@@ -79,6 +80,7 @@ static void accept_some(struct port_source *source, uint32_t events)
             port_note_limit(port, &port->counters.limit_connections_per_ip,
                             "max.connections.per.ip", port->options.connections_per_ip_max);
         } else if (fd >= 0) {
+            urgent_set(fd);
             caller_open(port, fd, address_of((struct sockaddr *)&from));
         } else if (errno == EAGAIN || errno == ECONNABORTED) {
             return;

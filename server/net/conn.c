@@ -13,6 +13,7 @@
 #include "server/net/conn_strangers.h"
 #include "server/net/conn_tls.h"
 #include "server/net/conn_user.h"
+#include "server/system/urgent.h"
 #include "server/tls/tls_record.h"
 
 enum { KEEPALIVE_SECONDS = 60 };
@@ -204,6 +205,10 @@ static void refuse_tls(struct conn *conn)
 void conn_start(struct conn *conn)
 {
     /* The connection works even if one of these options cannot be set. */
+    uv_os_fd_t fd;
+    if (uv_fileno((const uv_handle_t *)&conn->socket.tcp, &fd) == 0) {
+        urgent_set(fd);
+    }
     uv_tcp_nodelay(&conn->socket.tcp, 1);
     uv_tcp_keepalive(&conn->socket.tcp, 1, KEEPALIVE_SECONDS);
     if (conn->door->has_tls) {

@@ -13,6 +13,7 @@ import signal
 import socket
 import ssl
 import struct
+import subprocess
 import sys
 import tempfile
 import threading
@@ -32,6 +33,7 @@ from stand_in_logins import token
 # server/gateway/endpoint/limits.h
 AWAITED, FETCH_HELD, PRODUCE_HELD, TAIL_MAX, PIPES = 64, 1 << 16, 1 << 20, 1 << 20, 24
 GATHER_S, PIPES_LARGE = 0.1, 2
+URGENT = 6  # TC_PRIO_INTERACTIVE
 DELETE_RECORDS = 21  # passes unread
 FLOOD = 96 << 20  # more than the kernel's buffers take
 NOISE = os.urandom(5 << 20)
@@ -764,6 +766,29 @@ class Hurried(Case):
 
 
 class ThreeNodes(unittest.TestCase):
+    def test_all_but_records_go_first_in_the_queue_of_the_host(self):
+        def priorities(end, port):
+            listed = subprocess.check_output(
+                ["ss", "-tn", "--tos", "state", "established", end, f"127.0.0.1:{port}"], text=True)
+            return {int(found, 0) for found in re.findall(r"class_id:(\w+)", listed)}
+
+        kafka = self.enterContext(StandIn(1, 31200))
+        cluster = self.enterContext(InFront(kafka, 3, os.environ["ROSTERD"], 31270))
+        cluster.wait_logged(1, "endpoint_opened broker=1 ")
+        for port in cluster.ports[1], cluster.admin_ports[1]:
+            def is_urgent():  # the node closes a connection that is silent for long
+                self.enterContext(socket.create_connection(("127.0.0.1", port)))
+                return URGENT in priorities("src", port)
+
+            wait(is_urgent, f"the connections of port {port} are not urgent")
+        for end in "src", "dst":
+            wait(lambda: priorities(end, 31270 + 50 + 1) == {URGENT}, "peers are not urgent")
+        with wire.Connection("127.0.0.1", cluster.first_ports[1]) as client:
+            apis.call(client, "Produce", 7, acks=1)
+            self.assertEqual(priorities("src", cluster.first_ports[1]), {0})
+        for i in cluster.ids:
+            cluster.kill(i)
+
     def test_another_node_is_named_when_a_port_is_taken_or_a_node_stops(self):
         def hosts(asked):
             """The nodes that [asked] names for the new brokers; None: it does not name all yet."""

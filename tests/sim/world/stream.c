@@ -619,13 +619,16 @@ uv_buf_t uv_buf_init(char *base, unsigned len)
     return (uv_buf_t){.base = base, .len = len};
 }
 
-/* The only option that rosterd sets by itself. */
+/* Simulated networks have no priorities, and rosterd sets only one other option by itself. */
 int __wrap_setsockopt(int fd, int level, int option, const void *value, unsigned len);
 int __wrap_setsockopt(int fd, int level, int option, const void *value, unsigned len)
 {
     struct descriptor *descriptor = descriptor_get(fd);
     unsigned timeout_ms;
     ensure(descriptor != NULL && descriptor->kind == DESCRIPTOR_SOCKET);
+    if (level == SOL_SOCKET && option == SO_PRIORITY) {
+        return 0;
+    }
     ensure(level == IPPROTO_TCP && option == 18 && len == sizeof timeout_ms); /* TCP_USER_TIMEOUT */
     memcpy(&timeout_ms, value, sizeof timeout_ms);
     struct socket *socket = descriptor->socket;
