@@ -26,10 +26,10 @@ struct shed {
     bool is_due; /* the owner sets it now and then, since old entries may become free to go */
 };
 
-/* Call this right after raft_start(). It sheds all that may go, and gives each other entry memory
- * of its own, as later ones have. L11 (shared memory): the entries of one loaded file share their
- * memory, and the library frees it when the last of them leaves the log, though a message may still
- * hold some. */
+/* Call this right after raft_start(). It sheds all that may go, and copies every remaining entry
+ * into memory of its own. L11 (shared memory): the entries of one loaded file share their memory,
+ * and the library frees it when the last of them leaves the log, though a message may still hold
+ * some. */
 void shed_begin(struct shed *shed, struct raft *raft);
 
 /* Sheds some of what may go. */

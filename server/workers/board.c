@@ -19,8 +19,8 @@ uint64_t board_end(const struct board *board)
     return board->first_place + board->changes.len;
 }
 
-/* A change is its version, its topic's name and a count. The first of so many numbers follows. If
- * the count is 0, the name of one shard follows instead. */
+/* A change begins with its version, its topic's name and a count of numbered shards. The number of
+ * the first shard follows. If the count is 0, the name of one shard follows instead. */
 struct span board_read(const struct board *board,
                        struct board_place *place,
                        uint64_t since,

@@ -77,7 +77,7 @@ uint64_t board_end(const struct board *board);
 
 struct board_place {
     uint64_t change; /* from first_place to before the end */
-    int32_t shard;   /* so many of its shards have been read */
+    int32_t shard;   /* how many of its shards have been read */
 };
 /* Returns the id of the shard at [*place], in the arena, and moves on. If the change is not later
  * than the version [since], it returns null and passes all of it. */

@@ -301,7 +301,7 @@ static void seat_put(struct coordinator *c,
     if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {
         seat_unflag(seat); /* its join has given up everything in time; only the record was late */
     }
-    c->live.named += member->consumer->topics_count; /* so many has this input just stored */
+    c->live.named += member->consumer->topics_count; /* this input has just stored these names */
     bearer_set(c, seat, claim->bearer);
     seat->member = member->id;
     seat->share->born = c->next_sequence;

@@ -11,7 +11,8 @@
 /* About how many bytes a share and a run take in a record. */
 enum { SHARE_BYTES = 16, RUN_BYTES = 16 };
 
-/* The turn that applies the last chunk also ends the waits of all members. */
+/* A chunk gets half of what a record may hold, since the turn that applies the last one also ends
+ * the waits of all members. */
 enum { CHUNK_SHARES = (LIMIT_TARGET_SHARES + 1) / 2 };
 
 static bool is_same(const struct assignor_member *member, const struct assignor_share *share)

@@ -72,7 +72,7 @@ PER_ROW void fill_row(struct state *state,
     pen->more.stored_weight += count_row(state, pen, row, 1);
 }
 
-/* The call keeps state_add_offset() short. */
+/* This is not inlined, so that state_add_offset() stays short. */
 static __attribute__((noinline)) void add_slowly(struct state *state,
                                                  struct offsets_pen *pen,
                                                  int32_t partition,

@@ -61,7 +61,8 @@ void editions_drop(struct editions *editions, void *memory, uint32_t made)
     }
     if (editions_holds(editions, made)) {
         push(&editions->held, memory);
-        free_some(&editions->spent, 1); /* so snapshots cannot fill that faster than it is swept */
+        /* One block goes for each that comes, so a row of snapshots cannot outrun the sweep. */
+        free_some(&editions->spent, 1);
     } else if (editions->is_deferring) {
         push(&editions->spent, memory);
     } else {

@@ -34,7 +34,8 @@ struct editions {
 void editions_close(struct editions *editions);
 
 void editions_freeze(struct editions *editions);
-/* If it was the last one, all that was held is spent, and up to [most] blocks are freed at once. */
+/* Ends a freeze. After the last one, the held blocks count as spent. Up to [most] spent blocks are
+ * then freed at once. */
 void editions_release(struct editions *editions, size_t most);
 
 /* Whether a snapshot needs what was made in edition [made]. */

@@ -28,7 +28,7 @@ static void resize(struct pipe *pipe, int size)
     pipe->size = (size_t)size;
 }
 
-/* A large one, if there is one. */
+/* Takes a large pipe if one is idle. */
 static struct pipe take_idle(struct pipes *pipes)
 {
     struct pipe *best = pipes->idle;

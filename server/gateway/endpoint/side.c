@@ -171,7 +171,8 @@ void side_consume(struct side *side, size_t len)
 
 bool side_splice(struct side *from, struct side *to, size_t *len)
 {
-    bool has_spliced = from->room == RELAY_READ_BYTES_HEAD; /* a short rest then goes that way */
+    /* After a splice the next read would be small, so even a short rest is spliced. */
+    bool has_spliced = from->room == RELAY_READ_BYTES_HEAD;
     size_t least = has_spliced ? RELAY_READ_BYTES_HEAD : RELAY_SPLICE_BYTES_MIN;
     if (*len < least || !from->is_readable || from->in.len > 0 ||
         from->tls != NULL || to->tls != NULL || to->is_deaf ||
