@@ -99,8 +99,9 @@ class ClusterTest(unittest.TestCase):
         return member.open()
 
     def tearDown(self):
-        outcome = getattr(self, "_outcome", None)
-        failed = outcome is not None and not outcome.success
+        result = self._outcome.result
+        failed = any(getattr(test, "test_case", test) is self
+                     for test, _ in result.failures + result.errors)
         complaints = []
         for cluster in self.clusters:
             running = cluster.alive()
