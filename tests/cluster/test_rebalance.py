@@ -95,7 +95,10 @@ class Rebalance(base.ClusterTest):
             member.client.socket.shutdown(socket.SHUT_RDWR)
             thread.join()
         # Each churner has ten rebalances, and then at most one a second. A slow machine has fewer.
-        self.assertLessEqual(churners[0].generation, 3 + 2 * (10 + time.monotonic() - began))
+        # The brake does not count the second round that may follow an assignment, since cooperative
+        # members need it.
+        counted = churners[0].generation - len(worker.generations)
+        self.assertLessEqual(counted, 3 + 2 * (10 + time.monotonic() - began))
 
     def test_twenty_joins_cost_two_generations(self):
         """Behaviour 6: twenty members start within two seconds, in an empty group and in a group
