@@ -11,7 +11,7 @@ import time
 import sasl  # sets the path
 import logins
 import tokens
-from certificates import Authority
+from certificates import Authority, write
 from logins import OAUTHBEARER
 from sasl import FAILED
 
@@ -96,8 +96,9 @@ class Tokens(sasl.SaslTest):
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):  # pylint: disable=invalid-name
+                body = path.read_bytes()
                 self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" %
-                                 (path.stat().st_size, path.read_bytes()))
+                                 (len(body), body))
 
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate.settings()["ssl.keystore.location"])
@@ -116,7 +117,7 @@ class Tokens(sasl.SaslTest):
                                        "sasl.oauthbearer.jwks.endpoint.refresh.ms": 1000})
         old = self.rsa.token("alice", {"kid": None})
         self.assertEqual(self.tries(old), 0)
-        self.path.write_text('{"keys": []}'.ljust((1 << 20) + 1))
+        write(self.path, '{"keys": []}'.ljust((1 << 20) + 1))
         self.wait_log(self.cluster, 1, "more than 1048576 bytes")
         self.assertEqual(self.tries(old), 0)
         tokens.publish(self.path, self.curve)
