@@ -79,7 +79,8 @@ class Tokens(sasl.SaslTest):
 
     def test_the_end_of_a_token_ends_the_session(self):
         self.serve(self.curve)
-        brief = self.curve.token("alice", exp=time.time() + 2)
+        end = time.time() + 2
+        brief = self.curve.token("alice", exp=end)
         renewed = self.logged_in(None, brief, OAUTHBEARER)
         bare = self.logged_in(None, brief, OAUTHBEARER, version=0)
         self.assertTrue(0 < renewed.lifetime_ms <= 2000)
@@ -88,6 +89,8 @@ class Tokens(sasl.SaslTest):
         self.assertEqual(self.logged_in(None, long, OAUTHBEARER, listener="BRIEF").lifetime_ms,
                          sasl.BRIEF_MS)
         self.wait(lambda: self.outcome_of(lambda: bare.metadata([])) == "closed", 10, "no end")
+        # A session counts from the beginning of its login's turn, so it may end before its token.
+        self.wait(lambda: time.time() > end, 10, "the token does not end")
         renewed.metadata([])
         self.assertEqual(self.tries(brief), FAILED)
 
