@@ -1,6 +1,7 @@
 """TLS and logins on the admin port and the workers' port."""
 
 import os
+import pathlib
 import select
 import signal
 import socket
@@ -144,8 +145,9 @@ class Connections(doors.Case):
             ("127.0.0.1", self.port()), timing.REPLY_S, (source, 0)))
 
     def descriptors(self):
-        return sum(os.readlink(path).startswith("socket:") for path in
-                   os.scandir(f"/proc/{self.cluster.pid(1)}/fd") if os.path.exists(path))
+        """Counts the node's sockets. One that it closes meanwhile does not count."""
+        folder = pathlib.Path(f"/proc/{self.cluster.pid(1)}/fd")
+        return sum(path.is_socket() for path in folder.iterdir())
 
     def test_a_client_without_tls(self):
         self.begin()
