@@ -96,12 +96,13 @@ class Nodes(sasl.SaslTest):
         self.assertEqual(len(set(base.settled(cluster).values())), 1)
         salted = hashlib.pbkdf2_hmac("sha256", b"the-password", salt, 4096)
         backup = ask.get(cluster, leader, "/v1/backup", follow=True).body
+        self.without_a_leader_nobody_is_refused(cluster.wait_leader())
+        cluster.kill(leader)  # A node that runs may rename or remove a file that is listed.
         files = [each.read_bytes() for each in cluster.node_dir(leader).rglob("*")
                  if each.is_file()]
         for data in (backup, *files):
             self.assertFalse(salted in data or b"the-password" in data)
         self.assertIn(b"carol", backup)
-        self.without_a_leader_nobody_is_refused(cluster.wait_leader())
 
     def a_deletion_closes_connections(self):
         doomed = [self.logged_in("bob", "next", node=i) for i in self.cluster.ids]
