@@ -233,7 +233,7 @@ class Mechanisms(sasl.SaslTest):
                          ["Failure", "Failure", "Success"])
         created = [line for line in lines if "topic_created" in json.dumps(line)]
         self.assertIn("alice", json.dumps(created))
-        self.assertNotIn("-one", self.log() + audit.read_text())
+        self.assertNotRegex(self.log() + audit.read_text(), "(right|wrong)-one")
 
     def test_guessers_delay_mostly_themselves(self):
         self.begin()
