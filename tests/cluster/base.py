@@ -98,6 +98,18 @@ class ClusterTest(unittest.TestCase):
         self.addCleanup(member.close)
         return member.open()
 
+    def form_static(self, members, partitions):
+        """Makes a new group of static members, and returns its generation. These ask for no ids,
+        so the node does not know that more of them will come. It waits for an id that it has handed
+        out, which is given back when all JoinGroups are sent."""
+        awaited = self.member(members[0].cluster, members[0].group, "awaited")
+        awaited.obtain_id()
+        groups.rejoin(members)
+        self.assertEqual(awaited.leave(), (0, [0]))
+        for member in members:
+            self.assertEqual(member.join_end(), 0)
+        return groups.assign(members, partitions)
+
     def tearDown(self):
         result = self._outcome.result
         failed = any(getattr(test, "test_case", test) is self

@@ -233,7 +233,7 @@ class Rounds(base.ClusterTest):
         cluster = self.start(3)
         cluster.create_topic("jobs", 3)
         members = [self.member(cluster, "g", f"m{n}", instance=f"i{n}") for n in range(3)]
-        groups.rebalance(members, [("jobs", n) for n in range(3)])
+        self.form_static(members, [("jobs", n) for n in range(3)])
         old = members[1].id
         members[1].id = ""  # a client that restarts joins without a member id
         members[1].join_begin()

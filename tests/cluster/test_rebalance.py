@@ -196,7 +196,7 @@ class Rebalance(base.ClusterTest):
         members = [self.member(self.cluster, "g", f"s{n}", instance=f"i{n}", session_ms=30_000)
                    for n in range(10)]
         partitions = [("jobs", n) for n in range(20)]
-        self.assertEqual(groups.rebalance(members, partitions), 1)
+        self.assertEqual(self.form_static(members, partitions), 1)
         owned = {m.instance: m.owned for m in members}
         for member in members:
             member.open()
