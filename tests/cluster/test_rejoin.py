@@ -2,6 +2,7 @@
 before that, and never founds a second cluster: R18 (lost disks) and promise 1.
 """
 
+import os
 import time
 import unittest
 
@@ -29,6 +30,15 @@ class Rejoin(base.ClusterTest):
         member = self.member(cluster, "members", "m")
         groups.rebalance([member], [("jobs", 0)])
 
+    def shorten_logs(self, cluster):
+        """Commits more, and returns whether every log has lost its beginning. That takes two
+        snapshots. Any node may be the leader when an emptied one returns."""
+        rows = {("jobs", 0): (1, -1, os.urandom(2000).hex())}
+        with groups.Coordinator(cluster) as coordinator:
+            self.assertEqual(coordinator.ask(lambda c: c.commit("filler", rows)), {("jobs", 0): 0})
+        return all(base.log_text(cluster, i).count("raftlog_snapshot_taken") >= 2
+                   for i in cluster.ids)
+
     def assert_no_leader(self, cluster, for_s):
         until = time.monotonic() + for_s
         while time.monotonic() < until:
@@ -50,6 +60,8 @@ class Rejoin(base.ClusterTest):
                 cluster = self.start(3, {"raft.snapshot.threshold.bytes": threshold,
                                          "raft.snapshot.trailing.bytes": 4096})
                 self.fill(cluster, 20 + 150 * installed)
+                if installed:
+                    self.wait(lambda c=cluster: self.shorten_logs(c), 20, "a log is still whole")
                 leader = cluster.wait_leader()
                 emptied = next(i for i in cluster.ids if i != leader)
                 cluster.kill(emptied)
