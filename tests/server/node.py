@@ -66,7 +66,9 @@ class Node:
         return self
 
     def text(self):
-        return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
+        """The whole lines of the log. A reader may see a part of a write that is under way."""
+        text = self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
+        return text[:text.rfind("\n") + 1]
 
     def wait_for(self, text, count=1):
         """Waits until the log has [text] this many times."""
