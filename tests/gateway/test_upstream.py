@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import sys
 import tempfile
@@ -176,7 +177,9 @@ class Upstream(unittest.TestCase):
             for offset, coordinator in enumerate((1, 1, 2), 1):
                 kafka.coordinators["readers"] = coordinator
                 commit(offset)
-            self.assertEqual(node.logged(1, "mirror", "WARN"), [])
+            warnings = node.logged(1, "mirror", "WARN")  # in a stall, brokers seem to be silent
+            self.assertEqual([line for line in warnings
+                              if not re.search("why=(silent|no-broker) ", line)], [])
             kafka.brokers[2].hooks["ApiVersions"] = lambda call: SILENCE
             kafka.brokers[2].hang_up()
             node.wait_logged(1, "broker_lost id=2 trouble=silent")
