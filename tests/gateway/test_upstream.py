@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import sys
 import tempfile
 import unittest
@@ -169,6 +170,16 @@ class Upstream(unittest.TestCase):
             wait(lambda: kafka.offsets.get("readers", {}).get(("jobs", 0), [0])[0] == offset,
                  node.tails)
 
+        def is_lost():
+            """Ends the connections that are past their greeting. If another one ended, the trouble
+            would not be silence."""
+            used = [call.socket for call in list(kafka.seen) if call.broker.id == 2]
+            for sock in {sock for sock in used if used.count(sock) > 1}:
+                with contextlib.suppress(OSError):
+                    sock.shutdown(socket.SHUT_RDWR)
+            return "broker_lost id=2 trouble=silent" in "".join(
+                node.logged(1, " broker_", " id=2 ")[-1:])
+
         with StandIn(2, KAFKA_PORT) as kafka, node_before(kafka, {
                 "gateway.offsets.mirror.interval.ms": 50,
                 "gateway.socket.connection.setup.timeout.ms": 200}) as node:
@@ -181,8 +192,7 @@ class Upstream(unittest.TestCase):
             self.assertEqual([line for line in warnings
                               if not re.search("why=(silent|no-broker) ", line)], [])
             kafka.brokers[2].hooks["ApiVersions"] = lambda call: SILENCE
-            kafka.brokers[2].hang_up()
-            node.wait_logged(1, "broker_lost id=2 trouble=silent")
+            wait(is_lost, node.tails)
             kafka.coordinators["readers"] = 1
             commit(4)
             reached = len(node.logged(1, "broker_reached id=2"))
