@@ -27,6 +27,7 @@ import apis
 import logins
 import wire
 from certificates import Authority, read, write
+from figures import Figures
 from stand_in import HANG_UP, HOST, NOT_COORDINATOR, SILENCE, InFront, StandIn, wait
 from stand_in_logins import token
 
@@ -436,6 +437,7 @@ class Limited(Case):
         wait(lambda: self.is_served_from("127.0.0.5"), "closed connections still count")
 
     def test_the_connection_that_holds_most_memory_is_closed(self):
+        wait(lambda: not Figures(self.node, 1)("roster_endpoint_connections"), self.node.tails)
         small, large = self.connect(), self.connect()  # buffers grow to the next power of two
         frame = small.frame(3, 1, wire.int32(0) + bytes(1000))
         small.socket.sendall(frame[:-1])
