@@ -478,8 +478,8 @@ class Hasty(Case):
 
     def test_a_sender_whose_bytes_are_gathered_is_not_idle(self):
         def stays_open():  # a stall may let the connection idle
-            client = self.connect()
             with contextlib.suppress(ConnectionError):
+                client = self.connect()
                 head = client.frame(0, 7, b"\xff\xff\0\0")[4:]  # with acks=0 it awaits no reply
                 client.socket.sendall(wire.int32(32 << 20) + head)
                 began = time.monotonic()
