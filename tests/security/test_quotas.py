@@ -82,7 +82,9 @@ class Facts(ask.AdminTest):
         wanted = [(alice[0], {"consumer_byte_rate": 1000}), address, *many]
         cluster._wait(lambda: Figures(cluster, follower)("roster_snapshots_taken_total"), 30,
                       "no snapshot")
+        cluster.kill(follower)
         cluster.restart(follower)
+        self.wait_log(cluster, follower, "raftlog_snapshot_restored")
 
         def has_all():
             with groups.connect(cluster, follower) as other:
