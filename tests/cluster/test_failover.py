@@ -107,10 +107,8 @@ class Beating(base.ClusterTest):
             # longer than a session: a member whose session was not renewed is gone by now
             time.sleep(SESSION_S + 0.5)
             cluster.restart(leader)
-        for thread in (beater, committer):
-            thread.stopping.set()
-            thread.join()
-        self.assertEqual(beater.wrong + committer.wrong, [])
+        committer.stopping.set()
+        committer.join()
         timing.at_most(self, f"slowest of {committer.count} commits", committer.slowest_s, 5)
         for name, members in crowd.items():
             error, state, _, found = describe(cluster, name)
@@ -121,6 +119,9 @@ class Beating(base.ClusterTest):
             for member in everybody[:10]:
                 errors = coordinator.ask(lambda c, m=member: m.commit({("jobs", 0): 1}, c))
                 self.assertEqual(errors, {("jobs", 0): 0})
+        beater.stopping.set()
+        beater.join()
+        self.assertEqual(beater.wrong + committer.wrong, [])
 
     def test_who_is_silent_is_evicted_a_session_after_the_takeover(self):
         """Behaviour 1, row 37: the new leader gives silent members one full session, and no
