@@ -14,6 +14,12 @@ static bool must_wait(void)
     return errno == EAGAIN || errno == EINTR;
 }
 
+/* This also sends a packet that the kernel has kept for more bytes (tcp(7)). */
+static void send_at_once(const struct side *side)
+{
+    setsockopt(side->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+}
+
 /* ---- Events ---- */
 
 static void on_poll(uv_poll_t *poll, int status, int events)
@@ -48,7 +54,7 @@ void side_open(struct side *side, int fd)
                           .ctx = side->ctx,
                           .fd = fd,
                           .room = RELAY_READ_BYTES_MIN};
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    send_at_once(side);
     ensure(uv_poll_init(&side->sides->loop, &side->poll, fd) == 0);
     side->poll.data = side;
 }
@@ -273,7 +279,7 @@ static size_t flush_pipe(struct side *side, bool has_more)
     return sent;
 }
 
-size_t side_send(struct side *side, bool has_more)
+static size_t send_waiting(struct side *side, bool has_more)
 {
     if (side->tls != NULL) {
         tls_session_write(side->tls, SPAN_EMPTY, &side->out);
@@ -290,6 +296,16 @@ size_t side_send(struct side *side, bool has_more)
         side->sent = 0;
     }
     return piped + sent;
+}
+
+size_t side_send(struct side *side, bool has_more)
+{
+    size_t sent = send_waiting(side, has_more);
+    if (side->is_corked && !has_more && sent == 0) {
+        send_at_once(side);
+    }
+    side->is_corked = has_more;
+    return sent;
 }
 
 size_t side_flush(struct side *side)

@@ -41,6 +41,7 @@ struct side {
     bool has_hung_up;              /* the other end sends no more, but bytes may wait to be read */
     bool has_ended;                /* no byte will come */
     bool is_deaf;                  /* a write has failed, and all further ones are dropped */
+    bool is_corked;                /* the kernel may keep the last packet: see side_send() */
     bool is_shut;
 };
 
@@ -74,7 +75,7 @@ void side_put(struct side *side, struct span plain);
 /* Sends as much as the socket takes, and returns how much that was. */
 size_t side_flush(struct side *side);
 /* With [has_more], the kernel keeps a packet that is not full for up to 200 ms. So the owner must
- * send again in this turn. */
+ * send again in this turn, even if it has no further bytes by then. */
 size_t side_send(struct side *side, bool has_more);
 /* Tells the other end that no more will come. The side must not be behind. */
 void side_shut(struct side *side);
