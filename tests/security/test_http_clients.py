@@ -79,6 +79,7 @@ class Workers:
                       {"ROSTER_USER": "bob",
                        "ROSTER_PASSWORD_FILE": self.file("password", PASSWORDS["bob"] + "\n")},
                       {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bob.key},
+                      {"ROSTER_CERT_FILE": bob.pem},
                       {"ROSTER_TOKEN_FILE": self.file("token", token("bob") + "\nline 2\n")}):
             worker = self.run_worker(command, **login)
             self.assertRegex(worker.stdout.readline(), "t/a")

@@ -155,11 +155,18 @@ def silent(stage):
 
 @scene
 def removed(stage):
-    """A member whose work is slow to stop gets 410."""
+    """A member whose work is slow to stop gets 410. The first beat of the next one gets 401."""
+    def play(call):
+        if call.beat and call.member in old:
+            return refusal(410, "UNKNOWN_MEMBER_ID", 25)
+        if call.beat and not logins:
+            logins.append(call)
+            return refusal(401, "SASL_AUTHENTICATION_FAILED", 58)
+        return call.forward()
+
     a = stage.worker().start("slow").await_shards(4)
-    old = dict(stage.judge.members)
-    gone = refusal(410, "UNKNOWN_MEMBER_ID", 25)
-    a.proxy.play = lambda call: gone if call.beat and call.member in old else call.forward()
+    old, logins = dict(stage.judge.members), []
+    a.proxy.play = play
     stage.wait(lambda: all(m.is_deleted for m in old.values()), "gone", "A deletes its member")
     a.await_shards(4, "gone")
 

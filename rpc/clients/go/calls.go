@@ -1,5 +1,7 @@
 package roster
 
+// The calls of routers and operators. A worker needs none of them.
+
 import (
 	"context"
 	"fmt"
@@ -42,11 +44,12 @@ func (c *Client) Watch(ctx context.Context, group string, seen func(map[string]*
 	for ctx.Err() == nil {
 		var told ownersAnswer
 		query := fmt.Sprintf("owners?version=%d&wait_ms=%d", last.Version, holdTime.Milliseconds())
-		err := c.attempt(ctx, "GET", pathOf("groups", group, query), nil, &told, holdTime+answerTime)
-		if err != nil && err.Status != 503 {
-			return err
+		path := pathOf("groups", group, query)
+		outcome := c.attempt(ctx, "GET", path, nil, &told, holdTime+answerTime)
+		if outcome.Status != 200 && outcome.Status != 503 {
+			return outcome
 		}
-		if err != nil || (told.Version == last.Version && last.Owners != nil) {
+		if outcome.Status == 503 || (told.Version == last.Version && last.Owners != nil) {
 			continue
 		}
 		for shard, owner := range last.Owners {
@@ -63,4 +66,8 @@ func (c *Client) Watch(ctx context.Context, group string, seen func(map[string]*
 		seen(told.Owners)
 	}
 	return ctx.Err()
+}
+
+func pathOf(kind, name, rest string) string {
+	return "/v1/" + kind + "/" + url.PathEscape(name) + "/" + rest
 }

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 )
 
-// now reads the clock of promises. All processes share it, and it runs while the machine sleeps.
+// All processes share this clock, which runs while the machine sleeps.
 func now() time.Duration {
 	const clockBoottime = 7
 	var t syscall.Timespec

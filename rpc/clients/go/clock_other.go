@@ -4,7 +4,5 @@ package roster
 
 import "time"
 
-// now reads the time of day, which somebody may set back. That is good enough for development.
-func now() time.Duration {
-	return time.Duration(time.Now().UnixNano())
-}
+// The time of day will do for development.
+func now() time.Duration { return time.Duration(time.Now().UnixNano()) }

@@ -5,8 +5,11 @@ package roster_test
 import (
 	"context"
 	"errors"
+	"math"
 	"reflect"
+	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,7 +32,8 @@ func expect(t *testing.T, got, want any) {
 func start(t *testing.T) (*rostertest.Throwaway, roster.Worker) {
 	node := rostertest.Start(t)
 	expect(t, node.Client.CreateShards(background, "bots", "alice", "bob"), nil)
-	return node, roster.Worker{Client: node.Client, Group: group, Topics: []string{"bots"}}
+	return node, roster.Worker{Client: node.Client, Group: group, Topics: []string{"bots"},
+		Options: map[string]any{"address": "here:80", "session_ms": 300000}}
 }
 
 func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
@@ -37,13 +41,14 @@ func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
 	ctx, stop := context.WithCancel(background)
 	saved := roster.Position{Offset: 7, Text: "page \"4\"\n\\ é", TimeMs: 1700}
 	starts, ended := make(chan roster.Position), make(chan error)
-	worker.Address, worker.Session = "here:80", 5*time.Minute
 	worker.Work = func(ctx context.Context, shard *roster.Shard) error {
 		if first := shard.Position(); shard.Name == "alice" {
-			shard.ReportLoad(1.5)
-			expect(t, shard.Save(roster.Position{Offset: 7, Text: strings.Repeat("x", 5000)}), nil)
+			expect(t, shard.Flush(), nil)
+			shard.ReportLoad(math.NaN())
+			shard.Save(roster.Position{Offset: 7, Text: strings.Repeat("x", 5000)})
 			expect(t, shard.Flush() != nil, true)
-			expect(t, shard.Save(saved), nil)
+			shard.ReportLoad(math.Inf(1))
+			shard.Save(saved)
 			expect(t, shard.Flush(), nil)
 			starts <- first
 		}
@@ -78,8 +83,8 @@ func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 	_, worker := start(t)
 	ctx, stop := context.WithCancel(background)
 	calls := map[string]*atomic.Int32{"alice": {}, "bob": {}}
+	var times sync.Map
 	expect(t, worker.Client.CreateShards(ctx, "bots", "carol"), nil)
-	worker.Session = 5 * time.Minute
 	worker.Work = func(_ context.Context, shard *roster.Shard) error {
 		if shard.Name == "carol" { // Work is called again with an answer, which must not be held.
 			for ; shard.IsMine(); time.Sleep(100 * time.Millisecond) {
@@ -87,17 +92,33 @@ func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 			}
 			return nil
 		}
+		if last, ok := times.Load(shard); ok {
+			expect(t, time.Since(last.(time.Time)) > 900*time.Millisecond, true)
+		}
+		times.Store(shard, time.Now())
 		if calls[shard.Name].Add(1); calls["alice"].Load() > 1 && calls["bob"].Load() > 1 {
 			stop()
 		}
 		if shard.Name == "bob" {
 			shard.Finish()
+			runtime.Goexit() // as t.Fatal does
 		}
-		err := shard.Save(roster.Position{Offset: -1})
-		expect(t, err != nil, true)
-		return err
+		return errors.New("a test")
 	}
 	expect(t, worker.Run(ctx), nil)
+}
+
+func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
+	node, worker := start(t)
+	ctx, stop := context.WithCancel(background)
+	worker.Options["name"], worker.Back = "a", 5*time.Minute
+	worker.Work = func(context.Context, *roster.Shard) error { stop(); return nil }
+	expect(t, worker.Run(ctx), nil)
+	var told struct{ Shards map[string]any }
+	path := "/v1/groups/night%20crew/members/00000000-0000-4000-8000-000000000000"
+	stranger := map[string]any{"version": 0, "topics": worker.Topics}
+	expect(t, node.Client.Call(background, "PUT", path, stranger, &told), nil)
+	expect(t, len(told.Shards) < 2, true)
 }
 
 func TestAKeeperThatDoesNotStartIsAnError(t *testing.T) {
@@ -108,7 +129,7 @@ func TestAKeeperThatDoesNotStartIsAnError(t *testing.T) {
 
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
-	worker.Session = time.Millisecond
+	worker.Options["session_ms"] = 1
 	var refused *roster.Error
 	expect(t, errors.As(worker.Run(background), &refused) && refused.Status == 400, true)
 }

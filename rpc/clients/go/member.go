@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
 )
 
-const restTime = time.Second // after a refusal, and before work that has ended by itself runs again
+const restTime = time.Second
 
 type object = map[string]any
 
@@ -28,39 +29,39 @@ type answer struct {
 	Refused map[string]string
 }
 
-// member is one membership in a group. It keeps the rules of a client, which docs/WORKERS.md names.
-// Its methods hold the lock, and give it up only while they wait.
+// member keeps the rules of a client in docs/WORKERS.md. It unlocks only to wait.
 type member struct {
 	Worker
 	sync.Mutex
-	changed     sync.Cond
-	path        string
-	keeper      keeper
-	told        answer        // what the cluster has said
-	stopAt, end time.Duration // the promise
-	pauseTimer  *time.Timer
-	shards      map[string]*Shard
-	running     map[string]context.CancelFunc
-	ctx         context.Context // The member is leaving when it has ended.
-	urgent      chan struct{}
+	changed         sync.Cond
+	ctx             context.Context // It ends for leaving.
+	hasJoined       bool
+	path            string
+	keeper          keeper
+	told            answer
+	beats, answered int
+	stopAt, end     time.Duration // the promise
+	pauseTimer      *time.Timer
+	shards          map[string]*Shard
+	running         map[string]context.CancelFunc
+	urgent          chan *Error
 }
 
-// live returns when the member has left or was removed, and none of its work runs.
+// live returns when the membership and all its work have ended.
 func (m *member) live(ctx context.Context) error {
 	var id [16]byte
 	if _, err := rand.Read(id[:]); err != nil {
 		return err
 	}
-	m.path = pathOf("groups", m.Group,
-		fmt.Sprintf("members/%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]))
+	m.path = fmt.Sprintf("/v1/groups/%s/members/%x-%x-%x-%x-%x", url.PathEscape(m.Group),
+		id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 	if err := m.keeper.start(fmt.Sprint(m.path, "?back_ms=", m.Back.Milliseconds())); err != nil {
 		return fmt.Errorf("the keeper did not start: %w", err)
 	}
 	ctx, leave := context.WithCancel(ctx)
-	m.ctx, m.changed.L, m.urgent = ctx, m, make(chan struct{}, 1)
+	m.ctx, m.changed.L, m.urgent = ctx, m, make(chan *Error, 1)
 	m.shards, m.running = map[string]*Shard{}, map[string]context.CancelFunc{}
-	m.pauseTimer = time.AfterFunc(0, m.pauseIfDue)
-	defer m.pauseTimer.Stop()
+	m.pauseTimer = time.AfterFunc(never, m.pause)
 	go func() {
 		<-ctx.Done()
 		m.hurry()
@@ -75,25 +76,25 @@ func (m *member) live(ctx context.Context) error {
 	for len(m.running) > 0 {
 		m.changed.Wait()
 	}
-	if m.hasToTell() {
-		m.beat() // Progress counts even if the answer is 410.
+	if !m.isDone() {
+		m.beat() // Progress counts even after 410.
 	}
 	m.keeper.dismiss(within(restTime, m.end-now(), never))
 	return err
 }
 
 func (m *member) keepBeating() error {
-	for m.ctx.Err() == nil || m.hasToTell() {
-		err := m.beat()
-		if err == nil || err.Status == 503 {
+	for !m.isDone() {
+		told := m.beat()
+		if told.Status == 200 || told.Status == 503 {
 			continue
 		}
-		mayBeRenewed := err.Status == 401 && m.told.Version > 0
-		if s := err.Status; s != 404 && s != 409 && s != 410 && s != 429 && !mayBeRenewed {
-			return err
+		mayPass := map[int]bool{401: m.hasJoined, 404: true, 409: true, 410: true, 429: true}
+		if !mayPass[told.Status] {
+			return told
 		}
-		log.Print("roster: a beat was refused: ", err.Message)
-		if err.Status == 410 {
+		log.Print("roster: a beat was refused: ", told)
+		if told.Status == 410 {
 			break
 		}
 		m.Unlock()
@@ -103,40 +104,59 @@ func (m *member) keepBeating() error {
 	return nil
 }
 
-func (m *member) hasToTell() bool {
-	return len(m.shards)+len(m.told.Release) > 0 && now() < m.end
+func (m *member) isDone() bool {
+	return m.ctx.Err() != nil && (len(m.shards) == 0 || now() >= m.end)
 }
 
 // hurry lets the next beat go now, and the held one count as lost.
 func (m *member) hurry() {
 	select {
-	case m.urgent <- struct{}{}:
+	case m.urgent <- &Error{Status: 503}:
 	default:
 	}
 }
 
-func (m *member) beat() *Error {
+func (m *member) beat() (outcome *Error) {
 	sent := now()
-	wait, timeout := time.Duration(0), answerTime
-	if left := m.stopAt - sent; left > 0 {
-		wait, timeout = within(0, left/2, holdTime), within(time.Second, left/4, never)
+	left := within(0, m.stopAt-sent, 2*holdTime)
+	wait, timeout, lost := left/2, within(time.Second, left/4, never), m.urgent
+	if left == 0 {
+		timeout = answerTime
+		m.hurry()
 	}
+	if len(m.urgent) > 0 {
+		<-m.urgent
+		wait, lost = 0, nil
+	}
+	beat, told, done := m.report(wait), new(answer), make(chan *Error, 1)
+	m.Unlock()
+	go func() {
+		done <- m.Client.attempt(context.Background(), "PUT", m.path, beat, told, wait+timeout)
+	}()
 	select {
-	case <-m.urgent:
-		wait = 0
-	default:
+	case outcome = <-done:
+	case outcome = <-lost:
 	}
-	said, finished, released, load := object{}, object{}, object{}, object{}
-	saves := map[*Shard]int{}
+	m.Lock()
+	if outcome.Status == 200 {
+		m.follow(*told, sent)
+	} else {
+		m.hurry()
+	}
+	return outcome
+}
+
+func (m *member) report(wait time.Duration) object {
+	saved, finished, released, load := object{}, object{}, object{}, object{}
 	for id, s := range m.shards {
-		if s.load != nil {
-			load[id] = *s.load
-		}
-		if s.saves > s.answered {
-			said[id], saves[s] = progress{s.OwnerEpoch, s.position}, s.saves
+		if s.savedIn > m.answered {
+			saved[id] = progress{s.OwnerEpoch, s.position}
 		}
 		if s.isFinished && m.running[id] == nil {
 			finished[id] = s.OwnerEpoch
+		}
+		if s.load >= 0 {
+			load[id] = s.load
 		}
 	}
 	for id, epoch := range m.told.Release {
@@ -144,51 +164,17 @@ func (m *member) beat() *Error {
 			released[id] = epoch
 		}
 	}
-	beat := object{"topics": m.Topics, "address": orNull(m.Address), "name": orNull(m.Name),
-		"session_ms": orNull(m.Session.Milliseconds()), "capacity": orNull(m.Capacity),
-		"version": m.told.Version, "wait_ms": wait.Milliseconds(),
+	if now() >= m.end {
+		m.told.Version = 0
+	}
+	beat := object{"topics": m.Topics, "version": m.told.Version, "wait_ms": wait.Milliseconds(),
 		"leaving":  m.ctx.Err() != nil && m.Back == 0,
-		"progress": said, "released": released, "finished": finished, "load": load}
-	if sent >= m.end {
-		beat["version"] = 0
+		"progress": saved, "released": released, "finished": finished, "load": load}
+	for name, value := range m.Options {
+		beat[name] = value
 	}
-	told, err := m.ask(beat, wait, timeout)
-	if err != nil {
-		m.hurry()
-		return err
-	}
-	for id, reason := range told.Refused {
-		log.Printf("roster: the progress of %s did not count: %s", id, reason)
-	}
-	for s, count := range saves {
-		s.answered, s.isRefused = count, told.Refused[s.ID] != ""
-	}
-	m.follow(*told, sent)
-	for id := range finished { // If that was refused, the next answer starts the work.
-		if s := m.shards[id]; s != nil && told.Refused[id] != "" {
-			s.isFinished = false
-		}
-	}
-	m.changed.Broadcast()
-	return nil
-}
-
-func (m *member) ask(beat object, wait, timeout time.Duration) (*answer, *Error) {
-	m.Unlock()
-	defer m.Lock()
-	told, done, urgent := new(answer), make(chan *Error, 1), m.urgent
-	go func() {
-		done <- m.Client.attempt(context.Background(), "PUT", m.path, beat, told, wait+timeout)
-	}()
-	if wait == 0 {
-		urgent = nil
-	}
-	select {
-	case err := <-done:
-		return told, err
-	case <-urgent:
-		return nil, &Error{Status: 503}
-	}
+	m.beats++
+	return beat
 }
 
 // follow takes the promise, stops the work that the share does not name, and starts the rest.
@@ -201,13 +187,17 @@ func (m *member) follow(told answer, sent time.Duration) {
 	} else if told.Shards == nil {
 		told.Shards = m.told.Shards
 	}
-	m.told = told
+	m.told, m.answered, m.hasJoined = told, m.beats, true
 	for id, s := range m.shards {
+		if reason := told.Refused[id]; reason != "" {
+			log.Printf("roster: the progress of %s did not count: %s", id, reason)
+			s.refusedIn, s.isFinished = m.beats, false
+		}
 		if told.Shards[id].OwnerEpoch == s.OwnerEpoch {
 			continue
-		} else if stop := m.running[id]; stop != nil {
-			stop()
-		} else if s.answered == s.saves {
+		} else if m.running[id] != nil {
+			m.running[id]()
+		} else if s.savedIn <= m.answered {
 			delete(m.shards, id)
 		}
 	}
@@ -215,50 +205,50 @@ func (m *member) follow(told answer, sent time.Duration) {
 		if m.shards[id] == nil {
 			topic, name, _ := strings.Cut(id, "/")
 			m.shards[id] = &Shard{ID: id, Topic: topic, Name: name, OwnerEpoch: start.OwnerEpoch,
-				member: m, position: start.Position}
+				member: m, position: start.Position, refusedIn: -1, load: -1}
 		}
 		s := m.shards[id]
-		if s.OwnerEpoch == start.OwnerEpoch && !s.isFinished && m.running[id] == nil && now() < m.stopAt {
+		isIdle := m.running[id] == nil && !s.isFinished && now() >= s.restsUntil
+		if isIdle && s.OwnerEpoch == start.OwnerEpoch && now() < m.stopAt {
 			s.ctx, m.running[id] = context.WithCancel(m.ctx)
-			go m.run(s.ctx, s) // It waits for the lock, so the keeper is told first.
+			go m.run(s) // It waits for the lock, so the keeper is told first.
 		}
 	}
 	m.tellKeeper()
+	m.changed.Broadcast()
 }
 
-func (m *member) run(ctx context.Context, s *Shard) {
-	defer func() {
-		m.Lock()
-		defer m.Unlock()
-		m.running[s.ID]()
-		delete(m.running, s.ID)
-		if len(m.running) == 0 {
-			m.tellKeeper()
-		}
-		if s.isFinished || m.ctx.Err() != nil {
-			m.hurry()
-		}
-		m.changed.Broadcast()
-	}()
+func (m *member) run(s *Shard) {
+	defer m.noteEnd(s)
 	if s.IsMine() {
-		if err := m.Work(ctx, s); err != nil && !errors.Is(err, ctx.Err()) {
+		if err := m.Work(s.ctx, s); err != nil && !errors.Is(err, s.ctx.Err()) {
 			log.Printf("roster: the work on %s has failed: %v", s.ID, err)
 		}
 	}
-	if s.IsMine() {
-		sleep(ctx.Done(), restTime)
-	}
 }
 
-func (m *member) pauseIfDue() {
+func (m *member) noteEnd(s *Shard) {
 	m.Lock()
 	defer m.Unlock()
-	if now() >= m.stopAt {
-		for _, stop := range m.running {
-			stop()
-		}
-		m.changed.Broadcast()
+	if s.ctx.Err() == nil {
+		s.restsUntil = now() + restTime
 	}
+	if s.ctx.Err() != nil || s.isFinished {
+		m.hurry()
+	}
+	m.running[s.ID]()
+	delete(m.running, s.ID)
+	m.tellKeeper()
+	m.changed.Broadcast()
+}
+
+func (m *member) pause() {
+	m.Lock()
+	defer m.Unlock()
+	for _, stop := range m.running {
+		stop()
+	}
+	m.changed.Broadcast()
 }
 
 func (m *member) tellKeeper() {
@@ -267,12 +257,4 @@ func (m *member) tellKeeper() {
 		end = never
 	}
 	m.keeper.tell(end, *m.Client.nodes.Load())
-}
-
-func orNull[T comparable](value T) any {
-	var zero T
-	if value == zero {
-		return nil
-	}
-	return value
 }

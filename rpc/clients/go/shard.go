@@ -2,11 +2,12 @@ package roster
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"math"
+	"time"
 )
 
-// Position says where the work on a shard stands.
+// Position says where the work stands.
 type Position struct {
 	Offset int64  `json:"offset"`
 	Text   string `json:"text"`
@@ -19,16 +20,17 @@ type Shard struct {
 	Topic, Name string
 	OwnerEpoch  int64 // Send it along with each write to a store that can compare it.
 
-	member                *member // Its lock guards the rest.
-	ctx                   context.Context
-	position              Position
-	saves, answered       int // how many saves there were, and the cluster has heard
-	load                  *float64
-	isRefused, isFinished bool
+	member             *member // Its lock guards the rest.
+	ctx                context.Context
+	position           Position
+	savedIn, refusedIn int // numbers of beats
+	load               float64
+	isFinished         bool
+	restsUntil         time.Duration
 }
 
-// IsMine is asked before each piece of work. If it is false, save and return. Unlike the work's
-// context it looks at the clock, so it is right at once after the machine has slept.
+// IsMine is asked before each piece of work. If it is false, save and return. Unlike the context,
+// it notices a machine's sleep at once.
 func (s *Shard) IsMine() bool {
 	s.member.Lock()
 	defer s.member.Unlock()
@@ -42,29 +44,24 @@ func (s *Shard) Position() Position {
 	return s.position
 }
 
-// Save notes where the next owner begins. The next beat stores it, before any handover. It fails
-// only if the offset falls.
-func (s *Shard) Save(p Position) error {
+// Save notes where the next owner begins. The next beat stores it, before any handover.
+func (s *Shard) Save(p Position) {
 	s.member.Lock()
 	defer s.member.Unlock()
-	if p.Offset < s.position.Offset {
-		return fmt.Errorf("the offset of %s must not fall below %d", s.ID, s.position.Offset)
-	}
-	s.position, s.saves = p, s.saves+1
-	return nil
+	s.position, s.savedIn = p, s.member.beats+1
 }
 
 // Flush waits until the cluster has what was saved. It fails if that is not certain.
 func (s *Shard) Flush() error {
 	s.member.Lock()
 	defer s.member.Unlock()
-	saves := s.saves
+	beat := s.savedIn
 	s.member.hurry()
-	for s.answered < saves && now() < s.member.stopAt {
+	for s.member.answered < beat && now() < s.member.stopAt {
 		s.member.changed.Wait()
 	}
-	if s.answered < saves || s.isRefused {
-		return fmt.Errorf("the cluster has not confirmed the progress of %s", s.ID)
+	if s.member.answered < beat || s.refusedIn >= beat {
+		return errors.New("the progress is not confirmed")
 	}
 	return nil
 }
@@ -76,11 +73,9 @@ func (s *Shard) Finish() {
 	s.isFinished = true
 }
 
-// ReportLoad says how much work the shard is, in a unit that the whole group uses.
+// ReportLoad says how much work the shard is, in the group's common unit.
 func (s *Shard) ReportLoad(load float64) {
 	s.member.Lock()
 	defer s.member.Unlock()
-	if !math.IsNaN(load) && !math.IsInf(load, 0) {
-		s.load = &load
-	}
+	s.load = math.Min(load, math.MaxFloat64)
 }

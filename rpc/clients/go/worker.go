@@ -3,32 +3,29 @@ package roster
 
 import (
 	"context"
+	"math"
 	"time"
 )
 
-// Worker keeps a process in a group. The fields after Work are optional.
+// Worker keeps a process in a group.
 type Worker struct {
 	Client *Client
 	Group  string
 	Topics []string
 
-	// Work runs in a goroutine of its own for each shard that this process owns. It must return
-	// soon after its context has ended. If it still runs when the cluster's promise ends, THE
-	// PROCESS IS KILLED. If it returns while the shard stays here, it is called again.
+	// Work runs in a goroutine for each shard that this process owns. It must return soon after
+	// its context has ended. If it outlasts the cluster's promise, THE PROCESS IS KILLED. If it
+	// returns while the shard stays here, it is called again.
 	Work func(context.Context, *Shard) error
 
-	Address  string        // what those who look up an owner are told
-	Session  time.Duration // how long the shards of a silent machine wait for it
-	Capacity int           // how much load this worker takes, compared with the others
-	Name     string        // a name that outlasts restarts
-	Back     time.Duration // how long the shards wait for the next worker of that name
+	Options map[string]any // fields for joining (docs/WORKERS.md), such as "session_ms" and "name"
+	Back    time.Duration  // how long the shards wait for the name's next worker
 }
 
-// Run works until ctx ends, hands all shards over, and returns nil. It outlasts any outage, and
-// fails only on what no repetition would mend.
+// Run works until ctx ends, hands all shards over, and returns nil. It outlasts any outage.
 func (w Worker) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		if err := (&member{Worker: w}).live(ctx); err != nil {
+	for hasJoined := false; ctx.Err() == nil; hasJoined = true {
+		if err := (&member{Worker: w, hasJoined: hasJoined}).live(ctx); err != nil {
 			return err
 		}
 		sleep(ctx.Done(), restTime)
@@ -36,18 +33,13 @@ func (w Worker) Run(ctx context.Context) error {
 	return nil
 }
 
-func within(least, value, most time.Duration) time.Duration {
-	if value < least {
-		return least
-	} else if value > most {
-		return most
-	}
-	return value
-}
-
 func sleep(done <-chan struct{}, longest time.Duration) {
 	select {
 	case <-done:
 	case <-time.After(longest):
 	}
+}
+
+func within(least, value, most time.Duration) time.Duration {
+	return time.Duration(math.Max(float64(least), math.Min(float64(value), float64(most))))
 }

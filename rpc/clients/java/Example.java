@@ -1,4 +1,5 @@
 import java.util.List;
+import java.util.Map;
 import roster.Client;
 import roster.Shard;
 import roster.Worker;
@@ -16,6 +17,6 @@ public class Example {
     public static void main(String[] nodes) throws Exception {
         var client = new Client(nodes.length > 0 ? List.of(nodes) : List.of("127.0.0.1:9095"));
         client.createShards("bots", List.of("alice", "bob", "carol", "dave"));
-        new Worker(client, "crew", List.of("bots"), Example::work).run();
+        new Worker(client, "crew", List.of("bots"), Map.of(), Example::work).run();
     }
 }

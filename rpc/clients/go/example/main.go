@@ -16,9 +16,7 @@ import (
 func work(ctx context.Context, shard *roster.Shard) error {
 	for offset := shard.Position().Offset; shard.IsMine(); offset++ {
 		fmt.Println(shard.Name, "is at", offset)
-		if err := shard.Save(roster.Position{Offset: offset + 1}); err != nil {
-			return err
-		}
+		shard.Save(roster.Position{Offset: offset + 1})
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):

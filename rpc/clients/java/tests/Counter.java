@@ -1,5 +1,6 @@
 import java.util.List;
-import roster.Client;
+import java.util.Map;
+import roster.Nodes;
 import roster.Shard;
 import roster.Worker;
 
@@ -13,12 +14,14 @@ public class Counter {
 
     public static void main(String[] args) throws Exception {
         String mode = args[4];
-        new Worker(new Client(List.of(args[0].split(","))), args[1], List.of(args[2]), shard -> {
+        var nodes = new Nodes(List.of(args[0].split(",")));
+        Map<String, Object> options = Map.of("session_ms", Integer.valueOf(args[3]));
+        new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
             while (shard.isMine() || mode.equals("stubborn")) {
                 step(shard);
                 if (mode.equals("finish") && shard.name().equals("0")) shard.finish();
             }
             for (int i = 0; mode.equals("slow") && i < 20; i++) step(shard);
-        }).sessionMs(Integer.parseInt(args[3])).run();
+        }).run();
     }
 }

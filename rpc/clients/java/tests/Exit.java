@@ -1,4 +1,5 @@
 import java.util.List;
+import java.util.Map;
 import roster.Throwaway;
 import roster.Worker;
 
@@ -7,9 +8,9 @@ public class Exit {
     public static void main(String[] args) throws Exception {
         var node = new Throwaway();
         node.client().createShards("bots", List.of("alice"));
-        new Worker(node.client(), "crew", List.of("bots"), shard -> {
+        new Worker(node.client(), "crew", List.of("bots"), Map.of("session_ms", 300000), shard -> {
             node.close();
             System.exit(0);
-        }).sessionMs(300000).run();
+        }).run();
     }
 }

@@ -1,85 +1,146 @@
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import roster.Client;
 import roster.RosterException;
-import roster.Shard.Position;
 import roster.Throwaway;
 import roster.Worker;
 
 /** What the conformance suite does not reach. */
 public class Library {
-    static final String GROUP = "night crew";
+    static final String GROUP = "night crew", TEXT = "page \"4\"\n\\u0041 \\/ $1 \u0001\u00e9";
     static final List<String> TOPICS = List.of("bots");
 
     static void expect(Object got, Object wanted) {
         if (!wanted.equals(got)) throw new AssertionError("got " + got + ", wanted " + wanted);
     }
 
+    static FutureTask<?> spawn(Callable<?> call) {
+        var task = new FutureTask<>(call);
+        var thread = new Thread(task);
+        thread.setDaemon(true);
+        thread.start();
+        return task;
+    }
+
+    /** Starts a worker, and returns what ends it. */
+    static Callable<?> start(Client client, Worker.Work work) {
+        var stop = new CompletableFuture<Void>();
+        var ended = spawn(() -> {
+            Map<String, Object> options = Map.of("address", "here:80", "session_ms", 300000);
+            new Worker(client, GROUP, TOPICS, options, work).runUntil(stop);
+            return null;
+        });
+        return () -> {
+            stop.complete(null);
+            return ended.get();
+        };
+    }
+
     static void ownersAreSeenAndFlushedProgressOutlastsASession(Throwaway node) throws Exception {
         var client = node.client();
-        var saved = new Position(7, "page \"4\"\n\\ \u00e9", 1700L);
         var starts = new LinkedBlockingQueue<>();
         var views = new LinkedBlockingQueue<Map<String, Client.Owner>>();
-        try (var worker = new Worker(client, GROUP, TOPICS, shard -> {
+        var end = start(client, shard -> {
             if (shard.name().equals("alice")) {
-                var first = shard.position();
-                shard.save(new Position(7, "x".repeat(5000), null));
-                boolean isRefused = !shard.flush();
-                shard.save(saved);
+                var first = List.of(shard.offset(), shard.text(), shard.timeMs());
+                boolean isRight = shard.flush();
+                shard.save(7, "x".repeat(5000), -1);
+                isRight &= !shard.flush();
+                shard.save(7, TEXT, 1700);
                 shard.reportLoad(1.5);
-                starts.add(isRefused && shard.flush() ? first : "not flushed");
+                starts.add(isRight && shard.flush() ? first : "not flushed");
             }
-            shard.sleep(Long.MAX_VALUE);
-        })) {
-            worker.address("here:80").sessionMs(300000).start();
-            expect(starts.take(), new Position(0, "", null));
-            var watcher = Executors.newSingleThreadExecutor();
-            watcher.submit(() -> {
-                client.watch(GROUP, owners -> views.add(owners) && owners.size() == 2);
-                return null;
-            });
-            watcher.shutdown();
-            expect(views.take().get("bots/bob"), client.owner(GROUP, "bots/bob").orElseThrow());
-            client.deleteShards("bots", List.of("bob"));
-            var owner = client.owner(GROUP, "bots/alice").orElseThrow();
-            expect(owner.address(), "here:80");
-            var view = views.take();
-            while (view.size() == 2) view = views.take();
-            expect(view, Map.of("bots/alice", owner));
-            node.expire(owner.member());
-            expect(starts.take(), saved);
-        }
+            shard.sleep(Integer.MAX_VALUE);
+        });
+        expect(starts.take(), List.of(0L, "", -1L));
+        spawn(() -> {
+            client.watch(GROUP, owners -> views.add(owners) && owners.size() == 2);
+            return null;
+        });
+        expect(views.take().get("bots/bob"), client.owner(GROUP, "bots/bob").orElseThrow());
+        client.deleteShards("bots", List.of("bob"));
+        var owner = client.owner(GROUP, "bots/alice").orElseThrow();
+        expect(owner.address(), "here:80");
+        var view = views.take();
+        while (view.size() == 2) view = views.take();
+        expect(view, Map.of("bots/alice", owner));
+        node.expire(owner.member());
+        expect(starts.take(), List.of(7L, TEXT, 1700L));
+        end.call();
         expect(client.owner(GROUP, "bots/alice"), Optional.empty());
     }
 
     static void workThatFailsOrFinishesAnOpenShardIsCalledAgain(Client client) throws Exception {
         client.createShards("bots", List.of("carol", "dave"));
-        var calls = Map.of("alice", new CountDownLatch(2), "carol", new CountDownLatch(2));
-        try (var worker = new Worker(client, GROUP, TOPICS, shard -> {
-            if (shard.name().equals("dave")) { // Work is called again with an answer, which must not be held.
+        var calls = Map.of("alice", new LinkedBlockingQueue<Long>(),
+                "carol", new LinkedBlockingQueue<Long>());
+        var end = start(client, shard -> {
+            if (shard.name().equals("dave")) {
+                // Work is called again with an answer, which must not be held.
                 while (shard.sleep(100)) shard.flush();
                 return;
             }
-            calls.get(shard.name()).countDown();
-            if (shard.name().equals("alice")) shard.save(-1);
+            calls.get(shard.name()).add(System.nanoTime());
+            if (shard.name().equals("alice")) throw new IOException("a test");
             shard.finish();
-        })) {
-            worker.sessionMs(300000).start();
-            for (var one : calls.values()) one.await();
+        });
+        for (var times : calls.values()) {
+            long first = times.take(), second = times.take();
+            expect(second - first > 900_000_000, true);
+        }
+        end.call();
+    }
+
+    /** The second worker is interrupted, which ends it, too. */
+    static void shardsWaitForTheNextWorkerOfAName(Client client) throws Exception {
+        client.createShards("pets", List.of("rex"));
+        var times = new LinkedBlockingQueue<Long>();
+        var runner = Thread.currentThread();
+        Map<String, Object> options = Map.of("name", "a", "back_ms", 300000, "session_ms", 300000);
+        var stop = new CompletableFuture<Void>();
+        new Worker(client, "keepers", List.of("pets"), options, shard -> {
+            shard.save(1);
+            stop.complete(null);
+        }).runUntil(stop);
+        var stranger = Map.of("version", 0, "topics", List.of("pets"), "session_ms", 300000);
+        var path = "/v1/groups/keepers/members/00000000-0000-4000-8000-000000000000";
+        expect(client.call("PUT", path, stranger).get("shards"), Map.of());
+        try {
+            new Worker(client, "keepers", List.of("pets"), options, shard -> {
+                times.add(shard.timeMs());
+                if (times.size() == 1) runner.interrupt();
+            }).runUntil(new CompletableFuture<>());
+        } catch (InterruptedException stopped) {
+            expect(times.take(), -1L);
         }
     }
 
-    static void aMistakeEndsTheWorker(Client client) {
+    static void aMistakeEndsTheWorker(Client client) throws Exception {
         try {
-            new Worker(client, GROUP, TOPICS, shard -> {}).sessionMs(1).run();
+            new Worker(client, GROUP, TOPICS, Map.of("session_ms", 1), shard -> {}).run();
             throw new AssertionError("a session of 1 ms was accepted");
-        } catch (CompletionException error) {
-            expect(((RosterException) error.getCause()).status, 400);
+        } catch (IOException error) {
+            expect(error.getMessage().matches(".*400.*session.*"), true);
+        }
+    }
+
+    static void anyCallIsAnsweredOrRefused(Client client) throws Exception {
+        var beat = Map.of("group", "g", "member", "00000000-0000-4000-8000-000000000001",
+                "version", 0, "topics", List.of("none"));
+        var answers = client.call("PUT", "/v1/beats", Map.of("beats", List.of(beat, beat)));
+        expect(((List<?>) answers.get("answers")).stream()
+                .map(one -> ((Map<?, ?>) one).get("status")).toList(), List.of(404L, 404L));
+        try {
+            client.createShards("bots", List.of("no name"));
+            throw new AssertionError("a name with a blank was accepted");
+        } catch (RosterException error) {
+            expect(error.status, 400);
         }
     }
 
@@ -88,7 +149,9 @@ public class Library {
             node.client().createShards("bots", List.of("alice", "bob"));
             ownersAreSeenAndFlushedProgressOutlastsASession(node);
             workThatFailsOrFinishesAnOpenShardIsCalledAgain(node.client());
+            shardsWaitForTheNextWorkerOfAName(node.client());
             aMistakeEndsTheWorker(node.client());
+            anyCallIsAnsweredOrRefused(node.client());
         }
     }
 }

@@ -49,7 +49,7 @@ export interface Shard {
   flush(): Promise<boolean>;
   /** Says that this sealed shard has been read to its end. Return afterwards. */
   finish(): void;
-  /** Says how much work the shard is, in a unit that the whole group uses. */
+  /** Says how much work the shard is, in the group's common unit. */
   reportLoad(load: number): void;
 }
 

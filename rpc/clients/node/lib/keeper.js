@@ -10,7 +10,8 @@ const { writeSync } = require('node:fs');
 const os = require('node:os');
 const { Client } = require('./client');
 
-const LOOK_MS = 100; // Timers stand still while the machine sleeps, so the keeper looks at the clock.
+// Timers stand still while the machine sleeps, so the keeper looks at the clock.
+const LOOK_MS = 100;
 
 // All processes share this clock, and it runs while the machine sleeps.
 const now = process.platform === 'linux'
@@ -28,8 +29,9 @@ class Keeper {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     await new Promise((resolve, reject) => {
-      this.child.once('message', () => resolve(this.child.on('exit', endWorker))).on('error', reject);
-      this.child.on('exit', () => reject(new Error(`the keeper did not start under ${process.execPath}`)));
+      const failure = new Error(`the keeper did not start under ${process.execPath}`);
+      this.child.on('error', reject).on('exit', () => reject(failure));
+      this.child.once('message', () => resolve(this.child.on('exit', endWorker)));
     });
   }
 

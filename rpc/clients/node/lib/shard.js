@@ -5,10 +5,13 @@ const { once } = require('node:events');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { now } = require('./keeper');
 
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 exports.Shard = class Shard {
   #member;
-  saves = 0;
-  answered = 0; // how many of the saves the cluster has heard
+  savedIn = 0; // numbers of beats
+  refusedIn = -1;
+  restsUntil = 0;
 
   constructor(member, id, { owner_epoch: ownerEpoch, offset, text, time: timeMs }) {
     const [topic, name] = id.split('/');
@@ -21,22 +24,22 @@ exports.Shard = class Shard {
   }
 
   async sleep(ms) {
-    if (this.isMine()) await sleep(ms, undefined, { signal: this.signal }).catch(() => {});
+    const { signal } = this;
+    if (this.isMine()) await sleep(Math.min(ms, TIMER_MS_MAX), null, { signal }).catch(() => {});
     return this.isMine();
   }
 
   save(offset, text = '', timeMs = undefined) {
-    if (!Number.isSafeInteger(offset) || offset < this.offset) {
-      throw new RangeError(`the offset of ${this.id} must be an integer from ${this.offset} on`);
-    }
-    Object.assign(this, { offset, text, timeMs, saves: this.saves + 1 });
+    if (!Number.isSafeInteger(offset)) throw new TypeError('an offset must be an integer');
+    const progress = { owner_epoch: this.ownerEpoch, offset, text, time: timeMs };
+    Object.assign(this, { offset, text, timeMs, progress, savedIn: this.#member.beats + 1 });
   }
 
   async flush() {
-    const { saves } = this;
-    this.#member.hurry();
-    while (this.answered < saves && now() < this.#member.stopAt) await once(this.#member, 'change');
-    return this.answered >= saves && !this.isRefused;
+    const member = this.#member, beat = this.savedIn;
+    member.hurry();
+    while (member.answered < beat && now() < member.stopAt) await once(member, 'change');
+    return member.answered >= beat && this.refusedIn < beat;
   }
 
   finish() {

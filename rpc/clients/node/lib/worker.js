@@ -15,8 +15,8 @@ exports.Worker = class Worker {
   }
 
   async run() {
-    while (!this.#isStopping) {
-      await this.#member.live();
+    for (let hasJoined = false; !this.#isStopping; hasJoined = true) {
+      await this.#member.live(hasJoined);
       if (!this.#isStopping) await sleep(REST_MS);
       this.#member = this.#newMember();
     }

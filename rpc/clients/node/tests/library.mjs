@@ -26,11 +26,12 @@ test('owners are seen, and flushed progress outlasts a session', async (t) => {
   const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
     if (shard.name === 'alice') {
       const { offset, text, timeMs } = shard;
+      let isRight = await shard.flush();
       shard.save(offset, 'x'.repeat(5000));
-      const isRefused = !await shard.flush();
+      isRight &&= !await shard.flush();
       shard.save(7, TEXT, 1700);
       shard.reportLoad(1.5);
-      events.emit('start', offset, text, timeMs, isRefused && await shard.flush());
+      events.emit('start', offset, text, timeMs, isRight && await shard.flush());
     }
     await shard.sleep(3600000);
   }, { address: 'here:80', sessionMs: 300000 });
@@ -52,19 +53,20 @@ test('owners are seen, and flushed progress outlasts a session', async (t) => {
 });
 
 test('work that fails, or finishes an open shard, is called again', async (t) => {
-  const calls = { alice: 0, bob: 0 }, { client } = await start(t);
+  const calls = { alice: [], bob: [] }, { client } = await start(t);
   await client.createShards('bots', ['carol']);
   const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
     if (shard.name === 'carol') { // Work is called again with an answer, which must not be held.
       while (await shard.sleep(100)) await shard.flush();
       return;
     }
-    calls[shard.name]++;
-    if (calls.alice > 1 && calls.bob > 1) worker.stop();
-    if (shard.name === 'alice') shard.save(-1);
+    calls[shard.name].push(performance.now());
+    if (calls.alice.length > 1 && calls.bob.length > 1) worker.stop();
+    if (shard.name === 'alice') throw new Error('a test');
     shard.finish();
   }, { sessionMs: 300000 });
   await worker.run();
+  for (const [first, second] of Object.values(calls)) assert.ok(second - first > 900);
 });
 
 test('a worker leaves although its progress is no JSON', async (t) => {
@@ -75,6 +77,16 @@ test('a worker leaves although its progress is no JSON', async (t) => {
   }, { sessionMs: 300000 });
   await assert.rejects(worker.run(), TypeError);
   assert.deepEqual(await next(client.watch(GROUP)), {});
+});
+
+test('work that sleeps for ever wakes when it must stop', async (t) => {
+  const { client } = await start(t), slept = [];
+  const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
+    if (shard.name === 'alice') slept.push(await shard.sleep(Infinity));
+    else await shard.sleep(50).then(() => worker.stop());
+  }, { sessionMs: 300000 });
+  await worker.run();
+  assert.deepEqual(slept, [false]);
 });
 
 test('a keeper that does not start is an error, and the process lives on', async (t) => {

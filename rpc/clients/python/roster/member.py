@@ -1,4 +1,4 @@
-"""One membership in a group. It keeps the rules of a client, which docs/WORKERS.md names."""
+"""One membership, which keeps the rules of a client in docs/WORKERS.md."""
 
 import json
 import queue
@@ -20,19 +20,21 @@ class Member:
         self.path = f"/v1/groups/{quote(group, '')}/members/{uuid.uuid4()}"
         self.changed = threading.Condition()  # guards all that follows, and the shards
         self.version, self.share, self.release = 0, {}, {}  # what the cluster has said
+        self.beats = self.answered = 0  # the numbers of the last beat, and the last answered one
         self.stop_at = self.end = 0  # the promise
         self.shards, self.running = {}, set()
         self.is_leaving = self.is_urgent = False
         self.held = None  # takes the answer to a beat that the node may hold
 
-    def live(self):
-        """Returns when the member has left or was removed, and none of its work runs."""
+    def live(self, has_joined):
+        """Returns when the membership and all its work have ended."""
         self.keeper = Keeper(f"{self.path}?back_ms={self.back_ms}")
         try:
             self.tell_keeper()
-            while not self.is_leaving or self.has_to_tell():
+            while not self.is_done():
                 status, told = self.beat()
-                if status in (404, 409, 410, 429) or (status == 401 and self.version):
+                has_joined |= status == 200
+                if status in (404, 409, 410, 429) or (status == 401 and has_joined):
                     log.warning("a beat was refused: %s", told.get("message"))
                     if status == 410:
                         break
@@ -45,13 +47,13 @@ class Member:
                 self.leave()
                 self.changed.wait_for(lambda: not self.running)
             try:
-                if self.has_to_tell():
-                    self.beat()  # Progress counts even if the answer is 410.
+                if not self.is_done():
+                    self.beat()  # Progress counts even after 410.
             finally:
                 self.keeper.dismiss(max(self.end - now(), REST_S))
 
-    def has_to_tell(self):
-        return (self.shards or self.release) and now() < self.end
+    def is_done(self):
+        return self.is_leaving and (not self.shards or now() >= self.end)
 
     def leave(self):
         with self.changed:
@@ -70,37 +72,31 @@ class Member:
     def beat(self):
         with self.changed:
             sent, answers, shards = now(), queue.SimpleQueue(), self.shards.values()
-            left_s = max(self.stop_at - sent, 0)
-            wait_s = 0 if self.is_urgent else min(left_s / 2, HOLD_S)
+            left_s = min(max(self.stop_at - sent, 0), 2 * HOLD_S)
+            wait_s = 0 if self.is_urgent else left_s / 2
             self.is_urgent, self.held = False, answers if wait_s else None
-            saves = {s: s._saves for s in shards if s._saves > s._answered}
-            finished = [s for s in shards if s._is_finished and s.id not in self.running]
+            self.beats += 1
             beat = json.dumps({
                 **self.about,
                 "version": self.version if sent < self.end else 0,
                 "wait_ms": int(wait_s * 1000),
                 "leaving": self.is_leaving and not self.back_ms,
                 "progress": {s.id: {"owner_epoch": s.owner_epoch, "offset": s.offset,
-                                    "text": s.text, "time": s.time_ms} for s in saves},
+                                    "text": s.text, "time": s.time_ms}
+                             for s in shards if s._saved_in > self.answered},
                 "released": {i: e for i, e in self.release.items() if i not in self.running},
-                "finished": {s.id: s.owner_epoch for s in finished},
+                "finished": {s.id: s.owner_epoch for s in shards
+                             if s._is_finished and s.id not in self.running},
                 "load": {s.id: s._load for s in shards if s._load is not None},
             })
         timeout_s = wait_s + (max(left_s / 4, 1) if left_s else ANSWER_S)
         spawn(lambda: answers.put(self.client._attempt("PUT", self.path, beat, timeout_s)))
         status, told = answers.get()
         with self.changed:
-            self.is_urgent |= status != 200
             if status == 200:
-                refused = told.get("refused", {})
-                for shard_id, reason in refused.items():
-                    log.warning("the progress of %s did not count: %s", shard_id, reason)
-                for shard, count in saves.items():
-                    shard._answered, shard._is_refused = count, shard.id in refused
                 self.follow(told, sent)
-                for shard in finished:  # If that was refused, the next answer starts the work.
-                    shard._is_finished = shard.id not in refused
-                self.changed.notify_all()
+            else:
+                self.hurry()
         return status, told
 
     def follow(self, told, sent):
@@ -109,18 +105,24 @@ class Member:
         self.stop_at, self.end = sent + valid_s * 2 / 3, sent + valid_s
         self.version, self.release = told["version"], told.get("release", {})
         self.share = {} if self.is_leaving else told.get("shards", self.share)
+        self.answered = self.beats
         for shard in list(self.shards.values()):
+            if reason := told.get("refused", {}).get(shard.id):
+                log.warning("the progress of %s did not count: %s", shard.id, reason)
+                shard._refused_in, shard._is_finished = self.beats, False
             if self.share.get(shard.id, {}).get("owner_epoch") != shard.owner_epoch:
                 shard._dropped.set()
-                if shard.id not in self.running and shard._answered == shard._saves:
+                if shard.id not in self.running and shard._saved_in <= self.answered:
                     del self.shards[shard.id]
         for shard_id in self.share.keys() - self.shards.keys():
             self.shards[shard_id] = Shard(self, shard_id, self.share[shard_id])
-        starts = [s for s in self.shards.values() if s.id not in self.running and s.is_mine()]
+        starts = [s for s in self.shards.values()
+                  if s.id not in self.running and s.is_mine() and now() >= s._rests_until]
         self.tell_keeper(starts)
         for shard in starts:
             spawn(self.run, shard)
             self.running.add(shard.id)
+        self.changed.notify_all()
 
     def run(self, shard):
         try:
@@ -129,12 +131,13 @@ class Member:
         except Exception:
             log.exception("the work on %s has failed", shard.id)
         finally:
-            shard.sleep(REST_S)
             with self.changed:
                 self.running.remove(shard.id)
                 if not self.running:
                     self.tell_keeper()
-                if shard._is_finished or self.is_leaving:
+                if shard.is_mine() or shard._is_finished:
+                    shard._rests_until = now() + REST_S
+                if not shard.is_mine():
                     self.hurry()
                 self.changed.notify_all()
 

@@ -1,5 +1,3 @@
-"""What the function that works on a shard gets."""
-
 import math
 import operator
 import threading
@@ -19,8 +17,8 @@ class Shard:
         self.topic, self.name = shard_id.split("/")
         self.offset, self.text, self.time_ms = start["offset"], start["text"], start.get("time")
         self._member, self._dropped, self._load = member, threading.Event(), None
-        self._saves = self._answered = 0  # how many saves there were, and the cluster has heard
-        self._is_refused = self._is_finished = False
+        self._saved_in, self._refused_in = 0, -1  # numbers of beats
+        self._is_finished, self._rests_until = False, 0
 
     def is_mine(self):
         """Ask before each piece of work. If it is false, save and return."""
@@ -36,24 +34,22 @@ class Shard:
     def save(self, offset, text="", time_ms=None):
         """Notes where the next owner begins. The next beat stores it, before any handover."""
         with self._member.changed:
-            if offset < self.offset:
-                raise ValueError(f"the offset of {self.id} must not fall below {self.offset}")
             self.offset, self.text, self.time_ms = operator.index(offset), text, time_ms
-            self._saves += 1
+            self._saved_in = self._member.beats + 1
 
     def flush(self):
         """Waits until the cluster has what was saved. Returns False if that is not certain."""
-        with self._member.changed:
-            saves = self._saves
-            self._member.hurry()
-            while self._answered < saves and now() < self._member.stop_at:
-                self._member.changed.wait(self._member.stop_at - now())
-            return self._answered >= saves and not self._is_refused
+        member, beat = self._member, self._saved_in
+        with member.changed:
+            member.hurry()
+            while member.answered < beat and now() < member.stop_at:
+                member.changed.wait(member.stop_at - now())
+            return self._refused_in < beat <= member.answered
 
     def finish(self):
         """Says that this sealed shard has been read to its end. Return afterwards."""
         self._is_finished = True
 
     def report_load(self, load):
-        """Says how much work the shard is, in a unit that the whole group uses."""
+        """Says how much work the shard is, in the group's common unit."""
         self._load = float(load) if math.isfinite(load) else None

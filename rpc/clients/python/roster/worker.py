@@ -1,5 +1,3 @@
-"""Keeps a process in a group."""
-
 import signal
 import threading
 
@@ -14,17 +12,12 @@ class Worker:
     cluster's promise ends, THE PROCESS IS KILLED. If it returns or raises while the shard stays
     here, it is called again.
 
-    address     what those who look up an owner are told
-    session_ms  how long the shards of a silent machine wait for it
-    capacity    how much load this worker takes, compared with the others
-    name        a name that outlasts restarts
-    back_ms     how long the shards wait for the next worker of that name, once this one has ended
+    The options are the fields for joining (docs/WORKERS.md), such as `address`, `session_ms` and
+    `name`. The shards wait `back_ms` for the next worker of that name.
     """
 
-    def __init__(self, client, group, topics, work, *, address=None, session_ms=None,
-                 capacity=None, name=None, back_ms=0):
-        about = {"topics": topics, "address": address, "session_ms": session_ms,
-                 "capacity": capacity, "name": name}
+    def __init__(self, client, group, topics, work, *, back_ms=0, **options):
+        about = {"topics": topics, **options}
         self._new_member = lambda: Member(client, group, about, work, back_ms)
         self._member, self._stopping, self._error = self._new_member(), threading.Event(), None
         self._thread = threading.Thread(target=self._live, name="roster", daemon=True)
@@ -56,9 +49,10 @@ class Worker:
 
     def _live(self):
         try:
+            has_joined = False
             while not self._stopping.is_set():
-                self._member.live()
-                self._member = self._new_member()
+                self._member.live(has_joined)
+                self._member, has_joined = self._new_member(), True
                 self._stopping.wait(REST_S)
         except Exception as error:
             log.error("the worker has ended: %s", error)

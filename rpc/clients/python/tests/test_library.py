@@ -5,6 +5,7 @@ import queue
 import signal
 import subprocess
 import sys
+import time
 import unittest
 from unittest import mock
 
@@ -26,11 +27,12 @@ class Library(unittest.TestCase):
         def work(shard):
             if shard.name == "alice":
                 start = shard.offset, shard.text, shard.time_ms
+                is_right = shard.flush()
                 shard.save(shard.offset, "x" * 5000)
-                is_refused = not shard.flush()
+                is_right &= not shard.flush()
                 shard.save(7, TEXT, 1700)
                 shard.report_load(1.5)
-                starts.put((*start, is_refused and shard.flush()))
+                starts.put((*start, is_right and shard.flush()))
             shard.sleep(3600)
 
         watch = client.watch(GROUP)
@@ -71,16 +73,17 @@ class Library(unittest.TestCase):
                 while shard.sleep(0.1):
                     shard.flush()  # Work is called again with an answer, which must not be held.
                 return
-            calls[shard.name].put(None)
+            calls[shard.name].put(time.monotonic())
             if shard.name == "alice":
-                shard.save(-1)
+                shard.save("no number")
             shard.finish()
 
         self.client.create_shards("bots", ["carol"])
         worker = roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000)
         with self.assertLogs("roster"), worker:
-            for name in [*calls] * 2:
-                calls[name].get()
+            for times in calls.values():
+                first, second = times.get(), times.get()
+                self.assertGreater(second - first, 0.9)
 
     def test_a_worker_leaves_although_a_fork_has_the_keepers_pipe(self):
         starts = queue.Queue()
@@ -97,7 +100,7 @@ class Library(unittest.TestCase):
         ended = subprocess.run([sys.executable, "-c", program], capture_output=True)
         self.assertEqual((ended.returncode, ended.stderr), (1, b""))
 
-    def test_a_beat_names_only_loads_that_were_reported(self):
+    def test_a_beat_names_no_empty_load_and_times_out_before_a_release_is_overdue(self):
         def work(shard):
             shard.save(1)
             shard.flush()
@@ -108,6 +111,23 @@ class Library(unittest.TestCase):
             worker.run()
         for call in attempt.call_args_list:
             self.assertIn('"load": {}', call.args[2])
+            self.assertLess(call.args[3], 38)
+
+    def test_the_end_of_stopped_work_is_told_at_once(self):
+        starts = queue.Queue()
+
+        def work(shard):
+            starts.put(None)
+            shard.sleep(3600)
+
+        with mock.patch.object(self.client, "_attempt", wraps=self.client._attempt) as attempt:
+            with roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000):
+                starts.get()
+                starts.get()
+                self.client.call("DELETE", "/v1/topics/bots/shards/bob?wait_ms=0")
+                next(o for o in self.client.watch(GROUP) if "bots/bob" not in o)
+        beats = [call.args[2] for call in attempt.call_args_list if call.args[0] == "PUT"]
+        self.assertIn('"wait_ms": 0,', next(b for b in beats if '"released": {"bots/bob"' in b))
 
     def test_a_worker_leaves_although_its_progress_is_no_json(self):
         def work(shard):

@@ -7,6 +7,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -23,7 +24,7 @@ func must(err error) {
 func step(shard *roster.Shard) {
 	offset := shard.Position().Offset + 1
 	fmt.Println(shard.ID, shard.OwnerEpoch, offset)
-	must(shard.Save(roster.Position{Offset: offset}))
+	shard.Save(roster.Position{Offset: offset})
 	time.Sleep(10 * time.Millisecond)
 }
 
@@ -45,8 +46,9 @@ func work(ctx context.Context, shard *roster.Shard) error {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	session, err := time.ParseDuration(os.Args[4] + "ms")
+	session, err := strconv.Atoi(os.Args[4])
 	must(err)
 	must(roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
-		Group: os.Args[2], Topics: os.Args[3:4], Session: session, Work: work}.Run(ctx))
+		Group: os.Args[2], Topics: os.Args[3:4], Work: work,
+		Options: map[string]any{"session_ms": session}}.Run(ctx))
 }

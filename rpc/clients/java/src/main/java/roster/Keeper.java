@@ -1,124 +1,108 @@
 package roster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import java.io.*;
+import java.util.*;
+import java.util.concurrent.*;
 
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
-import java.io.EOFException;
-import java.io.FileDescriptor;
-import java.io.FileInputStream;
-import java.io.IOException;
-import java.net.URLDecoder;
-import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-
-/**
- * The keeper, a second process. It kills a worker that works beyond its promise, and it deletes the
- * member when the worker is gone or has left. An instance is the worker's end of the pipe.
- *
- * <p>Each order in the pipe has the time at which to kill, and the nodes.
- */
+/** This second process kills a worker that outlasts its promise, and deletes the member. */
 final class Keeper {
-    static final long NEVER = Long.MAX_VALUE;
-    // Timeouts stand still while the machine sleeps, so the keeper looks at the clock.
-    private static final int LOOK_MS = 50;
-    // Java can neither ignore a signal nor leave its process group, but a shell can.
-    private static final String DETACH = "trap '' HUP INT TERM TSTP; exec $(command -v setsid) \"$@\"";
-    private static volatile long end = NEVER;
+    // Only a shell can ignore signals and leave the process group.
+    private static final String DETACH = """
+            trap '' HUP INT TERM TSTP
+            unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
+            exec $(command -v setsid) "$0" -Xint -Xmx16m -Xrs -XX:+UseSerialGC -XX:-UsePerfData "$@"
+            """;
+    private static volatile long killAt = Long.MAX_VALUE;
+    private static RandomAccessFile uptime;
 
     private final Process process;
     private volatile boolean isDismissed;
 
-    Keeper(String farewell, String node) throws IOException {
-        var jar = Keeper.class.getProtectionDomain().getCodeSource().getLocation();
-        if (!jar.getProtocol().equals("file")) throw new IOException("the keeper needs a plain jar: " + jar);
-        var command = new ProcessBuilder("/bin/sh", "-c", DETACH, "sh",
-                System.getProperty("java.home") + "/bin/java", "-Xint", "-Xmx16m", "-Xrs",
-                "-XX:+UseSerialGC", "-XX:-UsePerfData",
-                "-cp", URLDecoder.decode(jar.getPath().replace("+", "%2B"), UTF_8),
-                Keeper.class.getName(), farewell, node);
-        command.environment().keySet()
-                .removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
-        process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    /** Makes the worker's end of the pipe. */
+    Keeper(String farewell, String node) throws Exception {
+        var jar = Keeper.class.getProtectionDomain().getCodeSource().getLocation().toURI();
+        process = new ProcessBuilder("/bin/sh", "-c", DETACH,
+                System.getProperty("java.home") + "/bin/java", "-cp", new File(jar).getPath(),
+                Keeper.class.getName(), farewell, node)
+                .redirectError(ProcessBuilder.Redirect.INHERIT).start();
         if (process.inputReader().lines().noneMatch("ready"::equals)) {
-            throw new IOException("the keeper did not start: " + command.command());
+            throw new IOException("the keeper did not start");
         }
-        Member.spawn("roster-keeper", this::watch); // onExit() needs a pool, which the work may fill.
+        spawn(() -> {
+            try {
+                process.inputReader().lines().count();
+                if (isDismissed) return;
+                spawn(() -> System.err.println("roster: the keeper is gone, so the worker ends"));
+                rest(20); // A log may block.
+            } finally {
+                if (!isDismissed) Runtime.getRuntime().halt(1);
+            }
+        });
     }
 
-    private void watch() {
-        try {
-            process.inputReader().lines().count(); // It returns when the keeper has ended.
-            if (isDismissed) return;
-            Member.spawn("roster-log", () -> say("the keeper is gone, so the worker ends"));
-            LockSupport.parkNanos(20_000_000); // A log that nobody reads must not hold us longer.
-        } finally {
-            if (!isDismissed) Runtime.getRuntime().halt(1);
-        }
-    }
-
-    void tell(long end, List<String> nodes) {
+    void tell(long killAt, List<String> nodes) {
         try {
             var pipe = new DataOutputStream(process.getOutputStream());
-            pipe.writeLong(end);
-            pipe.writeUTF(String.join(" ", nodes));
+            pipe.writeLong(killAt);
+            pipe.writeUTF(String.join(",", nodes));
             pipe.flush();
-        } catch (IOException gone) {
-            // The worker ends with its keeper.
-        }
+        } catch (IOException leftToTheWatcher) {}
     }
 
-    void dismiss(long waitMs) throws IOException, InterruptedException {
+    void dismiss(long waitMs) throws Exception {
         isDismissed = true;
         process.getOutputStream().close();
         process.waitFor(waitMs, TimeUnit.MILLISECONDS);
     }
 
-    public static void main(String[] args) throws IOException {
+    public static void main(String[] args) throws Exception {
         var worker = ProcessHandle.current().parent().orElseThrow();
         var orders = new DataInputStream(new FileInputStream(FileDescriptor.in));
-        Member.spawn("clock", () -> killWhenDue(worker, orders));
-        // A JVM's first request loads hundreds of classes. The takeover should not wait for that.
-        Member.spawn("warm-up", () -> new Client(List.of(args[1])).attempt("GET", "/leaderz", null, 3000));
+        var nodes = new Nodes(List.of(args[1]));
+        var reader = spawn(() -> {
+            try {
+                while (true) {
+                    killAt = orders.readLong();
+                    nodes.urls = List.of(orders.readUTF().split(","));
+                }
+            } catch (IOException ended) {}
+        });
+        // A JVM's first request is slow.
+        spawn(() -> nodes.attempt("GET", "/leaderz", null, Nodes.ANSWER_MS));
         System.out.println("ready");
-        String nodes = null;
-        try {
-            while (true) {
-                end = orders.readLong(); // isDue() relies on the nodes still being in the pipe.
-                nodes = orders.readUTF();
+        while (reader.isAlive()) {
+            long now = now(); // The clock comes before the pipe, where a later time may wait.
+            if (orders.available() == 0 && now >= killAt) {
+                worker.destroyForcibly();
+                System.out.close(); // A container's first process cannot be killed. It ends now.
+                System.err.println("roster: the worker was killed, since it outlasted its promise");
+                reader.join();
             }
-        } catch (EOFException ended) {
-            end = NEVER;
+            reader.join(Math.max(1, Math.min(killAt - now, 50))); // The machine may sleep.
         }
+        var answer = nodes.ask("DELETE", args[0], null);
+        if (answer.status() != 204) System.err.println("roster: could not leave: " + answer);
+    }
+
+    /** All processes share this clock, which runs while the machine sleeps. */
+    static synchronized long now() {
         try {
-            if (nodes != null) new Client(List.of(nodes.split(" "))).call("DELETE", args[0], null);
-        } catch (RosterException error) {
-            say("could not leave, so the shards wait for the session's end: " + error.getMessage());
+            if (uptime == null) uptime = new RandomAccessFile("/proc/uptime", "r");
+            var line = new byte[32];
+            uptime.seek(0);
+            uptime.read(line);
+            return (long) (Double.parseDouble(new String(line).split(" ")[0]) * 1000);
+        } catch (IOException notLinux) {
+            return System.nanoTime() / 1_000_000;
         }
     }
 
-    private static void killWhenDue(ProcessHandle worker, DataInputStream orders) {
-        while (!isDue(orders)) {
-            LockSupport.parkNanos(Math.max(1, Math.min(end - Clock.now(), LOOK_MS)) * 1_000_000);
-        }
-        // Nobody in a container can kill its first process. It ends when we do.
-        if (worker.pid() == 1) Runtime.getRuntime().halt(1);
-        worker.destroyForcibly();
-        say("the worker was killed, since it worked beyond its promise");
-    }
+    static void rest(long ms) { java.util.concurrent.locks.LockSupport.parkNanos(ms * 1_000_000); }
 
-    /** The clock comes before the pipe, where a later time may wait, and the time comes last. */
-    private static boolean isDue(DataInputStream orders) {
-        long now = Clock.now();
-        try {
-            return orders.available() == 0 && now >= end;
-        } catch (IOException broken) {
-            return now >= end;
-        }
-    }
-
-    private static void say(String message) {
-        System.err.println("roster: " + message);
+    static Thread spawn(Runnable task) {
+        var thread = new Thread(task, "roster");
+        thread.setDaemon(true);
+        thread.start();
+        return thread;
     }
 }

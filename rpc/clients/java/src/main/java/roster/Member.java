@@ -1,55 +1,49 @@
 package roster;
 
-import static roster.Client.warn;
-import static roster.Clock.now;
+import static roster.Keeper.*;
+import static roster.Nodes.*;
 
-import java.io.IOException;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.Map;
-import java.util.Set;
-import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
-import roster.Client.Answer;
+import java.util.*;
+import java.util.concurrent.*;
 
-/**
- * One membership in a group. It keeps the rules of a client, which docs/WORKERS.md names. Its
- * monitor guards its state.
- */
+/** One membership, which keeps the rules of a client in docs/WORKERS.md. */
 final class Member {
-    static final int REST_MS = 1000; // after a refusal, and before work that has ended runs again
+    static final int REST_MS = 1000;
 
     private final Worker worker;
     private final String path;
+    private final Keeper keeper;
     private final Map<String, Shard> shards = new HashMap<>();
     private final Set<String> running = new HashSet<>();
-    private Keeper keeper;
-    private long version; // what the cluster has said
-    private Map<String, Object> share = Map.of(), release = Map.of();
-    volatile long stopAt, end; // the promise
+    private Map<String, Object> told = Map.of(), share = Map.of();
     private boolean isLeaving, isUrgent;
-    private CompletableFuture<Answer> held; // takes the answer to a beat that the node may hold
+    private CompletableFuture<Answer> held;
+    long beats, answered;
+    volatile long stopAt, end; // the promise
 
-    Member(Worker worker) {
+    Member(Worker worker) throws Exception {
         this.worker = worker;
-        path = "/v1/groups/" + Client.quote(worker.group) + "/members/" + UUID.randomUUID();
+        path = "/v1/groups/%s/members/%s".formatted(quote(worker.group()), UUID.randomUUID());
+        keeper = new Keeper(path + "?back_ms=" + worker.options().getOrDefault("back_ms", 0),
+                worker.nodes().urls.get(0));
     }
 
-    /** Returns when the member has left or was removed, and none of its work runs. */
-    void live() throws IOException, InterruptedException {
-        keeper = new Keeper(path + "?back_ms=" + worker.backMs, worker.client.nodes.get(0));
+    /** Returns when the membership and all its work have ended. */
+    void live(CompletableFuture<?> stop, boolean hasJoined) throws Exception {
+        stop.thenRun(this::leave);
         try {
             tellKeeper();
             while (!isDone()) {
                 var answer = beat();
                 int status = answer.status();
-                if (Set.of(404, 409, 410, 429).contains(status) || (status == 401 && version > 0)) {
-                    warn("a beat was refused: " + answer.told().get("message"), null);
-                    if (status == 410) break;
-                    Thread.sleep(REST_MS);
-                } else if (status != 200 && status != 503) {
-                    throw new RosterException(answer);
-                }
+                if (status == 200 || status == 503) continue;
+                var message = "a beat was refused: " + answer;
+                boolean mayPass = Set.of(404, 409, 410, 429).contains(status)
+                        || status == 401 && (hasJoined || answered > 0);
+                if (!mayPass) throw new java.io.IOException(message);
+                warn(message, null);
+                if (status == 410) break;
+                Thread.sleep(REST_MS);
             }
         } finally {
             synchronized (this) {
@@ -58,7 +52,7 @@ final class Member {
                 while (!running.isEmpty()) wait();
             }
             try {
-                if (!isDone()) beat(); // Progress counts even if the answer is 410.
+                if (!isDone()) beat(); // Progress counts even after 410.
             } finally {
                 keeper.dismiss(Math.max(end - now(), REST_MS));
             }
@@ -66,10 +60,10 @@ final class Member {
     }
 
     private synchronized boolean isDone() {
-        return isLeaving && (shards.size() + release.size() == 0 || now() >= end);
+        return isLeaving && (shards.isEmpty() || now() >= end);
     }
 
-    synchronized void leave() {
+    private synchronized void leave() {
         isLeaving = true;
         shards.values().forEach(shard -> shard.dropped.countDown());
         hurry();
@@ -82,103 +76,85 @@ final class Member {
         if (held != null) held.complete(new Answer(503, Map.of()));
     }
 
-    private Answer beat() {
-        var saves = new HashMap<Shard, Long>();
-        var finished = new HashMap<String, Long>();
-        var future = new CompletableFuture<Answer>();
-        long sent = now(), leftMs = Math.max(stopAt - sent, 0);
-        synchronized (this) {
-            long waitMs = isUrgent ? 0 : Math.min(leftMs / 2, Client.HOLD_MS);
-            long timeoutMs = waitMs + (leftMs > 0 ? Math.max(leftMs / 4, 1000) : Client.ANSWER_MS);
-            isUrgent = false;
-            held = waitMs > 0 ? future : null;
-            Map<String, Object> progress = new HashMap<>(), load = new HashMap<>();
-            shards.forEach((id, shard) -> {
-                if (shard.load != null) load.put(id, shard.load);
-                if (shard.isFinished && !running.contains(id)) finished.put(id, shard.ownerEpoch());
-                if (shard.saves == shard.answered) return;
-                progress.put(id, shard.progress());
-                saves.put(shard, shard.saves);
-            });
-            var released = new HashMap<>(release);
-            released.keySet().removeAll(running);
-            var beat = new HashMap<>(worker.about);
-            beat.putAll(Map.of("version", sent < end ? version : 0, "wait_ms", waitMs,
-                    "leaving", isLeaving && worker.backMs == 0,
-                    "progress", progress, "released", released, "finished", finished, "load", load));
-            future.completeAsync(() -> worker.client.attempt("PUT", path, beat, (int) timeoutMs),
-                    task -> spawn("roster-beat", task));
-        }
-        var answer = future.join();
-        synchronized (this) {
-            isUrgent |= answer.status() != 200;
-            if (answer.status() != 200) return answer;
-            var refused = Json.object(answer.told().get("refused"));
-            refused.forEach((id, why) -> warn("the progress of " + id + " did not count: " + why, null));
-            saves.forEach((shard, count) -> {
-                shard.answered = count;
-                shard.isRefused = refused.containsKey(shard.id());
-            });
-            follow(answer.told(), sent);
-            shards.forEach((id, shard) -> { // The next answer starts such work again.
-                if (finished.containsKey(id) && refused.containsKey(id)) shard.isFinished = false;
-            });
-            notifyAll();
-            return answer;
-        }
+    private Answer beat() throws Exception {
+        long sent = now();
+        var answer = send(sent).get();
+        if (answer.status() == 200) follow(answer, sent);
+        else hurry();
+        return answer;
+    }
+
+    private synchronized CompletableFuture<Answer> send(long sent) {
+        Map<String, Object> progress = new HashMap<>(), finished = new HashMap<>(),
+                load = new HashMap<>(), beat = new HashMap<>(worker.options()),
+                released = new HashMap<>(Json.object(told.get("release")));
+        shards.forEach((id, shard) -> {
+            if (shard.savedIn > answered) progress.put(id, shard.progress);
+            if (shard.isFinished && !running.contains(id)) finished.put(id, shard.ownerEpoch());
+            if (shard.load != null) load.put(id, shard.load);
+        });
+        released.keySet().removeAll(running);
+        long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * HOLD_MS);
+        long waitMs = isUrgent ? 0 : leftMs / 2;
+        long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : ANSWER_MS;
+        beat.putAll(Map.of("version", sent < end ? told.get("version") : 0, "wait_ms", waitMs,
+                "topics", worker.topics(), "leaving", beat.remove("back_ms") == null && isLeaving,
+                "progress", progress, "released", released, "finished", finished, "load", load));
+        var answer = CompletableFuture.supplyAsync(
+                () -> worker.nodes().attempt("PUT", path, beat, (int) timeoutMs), Keeper::spawn);
+        held = waitMs > 0 ? answer : null;
+        isUrgent = false;
+        beats++;
+        return answer;
     }
 
     /** Takes the promise, stops the work that the share does not name, and starts the rest. */
-    private void follow(Map<String, Object> told, long sent) {
-        long validMs = (Long) told.get("valid_ms");
-        stopAt = sent + validMs * 2 / 3;
-        end = sent + validMs;
+    private synchronized void follow(Answer answer, long sent) {
+        told = answer.told();
+        end = sent + (Long) told.get("valid_ms");
+        stopAt = end - (end - sent) / 3;
         tellKeeper();
-        version = (Long) told.get("version");
-        release = Json.object(told.get("release"));
+        answered = beats;
         share = isLeaving ? Map.of() : Json.object(told.getOrDefault("shards", share));
+        Json.object(told.get("refused")).forEach((id, why) -> {
+            warn("the progress of %s did not count: %s".formatted(id, why), null);
+            shards.get(id).refusedIn = beats;
+            shards.get(id).isFinished = false;
+        });
         shards.values().removeIf(shard -> {
-            var start = Json.object(share.get(shard.id()));
-            if (Long.valueOf(shard.ownerEpoch()).equals(start.get("owner_epoch"))) return false;
+            var epoch = Json.object(share.get(shard.id())).get("owner_epoch");
+            if (Objects.equals(epoch, shard.ownerEpoch())) return false;
             shard.dropped.countDown();
-            return !running.contains(shard.id()) && shard.answered == shard.saves;
+            return !running.contains(shard.id()) && shard.savedIn <= answered;
         });
         share.forEach((id, start) -> {
-            var shard = shards.computeIfAbsent(id, key -> new Shard(this, id, Json.object(start)));
-            if (running.contains(id) || !shard.isMine()) return;
-            spawn(id, () -> run(shard));
-            running.add(id);
+            var shard = shards.computeIfAbsent(id, key -> new Shard(this, id, start));
+            if (!running.contains(id) && shard.isMine() && now() >= shard.restsUntil) {
+                spawn(() -> run(shard));
+                running.add(id);
+            }
         });
+        notifyAll();
     }
 
     private void run(Shard shard) {
         try {
-            try {
-                tellKeeper();
-                if (shard.isMine()) worker.work.on(shard);
-            } catch (Exception error) {
-                warn("the work on " + shard.id() + " has failed", error);
-            }
-            shard.sleep(REST_MS);
-        } catch (InterruptedException ignored) {
-            // The rest is over.
+            tellKeeper();
+            if (shard.isMine()) worker.work().on(shard);
+        } catch (Throwable error) {
+            warn("the work on %s has failed".formatted(shard.id()), error);
         } finally {
             synchronized (this) {
                 running.remove(shard.id());
-                if (running.isEmpty()) tellKeeper();
-                if (shard.isFinished || isLeaving) hurry();
+                tellKeeper();
+                if (shard.isMine() || shard.isFinished) shard.restsUntil = now() + REST_MS;
+                if (!shard.isMine()) hurry();
                 notifyAll();
             }
         }
     }
 
     private synchronized void tellKeeper() {
-        keeper.tell(running.isEmpty() ? Keeper.NEVER : end, worker.client.nodes);
-    }
-
-    static void spawn(String name, Runnable task) {
-        var thread = new Thread(task, name);
-        thread.setDaemon(true);
-        thread.start();
+        keeper.tell(running.isEmpty() ? Long.MAX_VALUE : end, worker.nodes().urls);
     }
 }

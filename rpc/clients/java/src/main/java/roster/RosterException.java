@@ -2,14 +2,14 @@ package roster;
 
 import java.io.IOException;
 
-/** A call has failed. */
+/** A call of a Client has failed. */
 public final class RosterException extends IOException {
     private static final long serialVersionUID = 1;
 
     /** That of HTTP. With 503 no leader has answered, and the call may have had its effect. */
     public final int status;
 
-    RosterException(Client.Answer answer) {
+    RosterException(Nodes.Answer answer) {
         super(answer.status() + ": " + answer.told().get("message"));
         status = answer.status();
     }

@@ -1,105 +1,81 @@
 package roster;
 
-import java.util.HashMap;
-import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
+import static roster.Keeper.now;
+
+import java.util.*;
+import java.util.concurrent.*;
 
 /** A shard under one owner epoch. */
 public final class Shard {
-    /** Where the work on a shard stands. The time may be null. */
-    public record Position(long offset, String text, Long timeMs) {
-        public Position {
-            Objects.requireNonNull(text);
-        }
-    }
-
     private final Member member;
     private final String id;
-    private final long ownerEpoch;
     final CountDownLatch dropped = new CountDownLatch(1);
-    private volatile Position position;
+    volatile Map<String, Object> progress;
     volatile boolean isFinished;
     volatile Double load;
-    // The member's lock guards the rest.
-    long saves, answered; // how many saves there were, and the cluster has heard
-    boolean isRefused;
+    long savedIn, refusedIn = -1; // numbers of beats
+    long restsUntil;
 
-    Shard(Member member, String id, Map<String, Object> start) {
+    Shard(Member member, String id, Object start) {
         this.member = member;
         this.id = id;
-        ownerEpoch = (Long) start.get("owner_epoch");
-        position = new Position(
-                (Long) start.get("offset"), (String) start.get("text"), (Long) start.get("time"));
+        progress = Json.object(start);
     }
 
     /** "topic/name" */
     public String id() { return id; }
 
-    public String topic() { return id.split("/")[0]; }
-
     public String name() { return id.split("/")[1]; }
 
     /** Send it along with each write to a store that can compare it. */
-    public long ownerEpoch() { return ownerEpoch; }
+    public long ownerEpoch() { return (Long) progress.get("owner_epoch"); }
 
     /** What was saved last, here or by an earlier owner. */
-    public Position position() { return position; }
+    public long offset() { return (Long) progress.get("offset"); }
 
-    public long offset() { return position.offset(); }
+    public String text() { return (String) progress.get("text"); }
+
+    public long timeMs() { return (Long) progress.getOrDefault("time", -1L); }
 
     /** Ask before each piece of work. If it is false, save and return. */
     public boolean isMine() {
-        return dropped.getCount() > 0 && !isFinished && Clock.now() < member.stopAt;
+        return dropped.getCount() > 0 && !isFinished && now() < member.stopAt;
     }
 
     /** Sleeps, but no longer than the shard is mine. Returns isMine(). */
-    public boolean sleep(long ms) throws InterruptedException {
-        long began = Clock.now();
-        for (long now = began; isMine() && now - began < ms; now = Clock.now()) {
-            dropped.await(Math.min(ms - (now - began), member.stopAt - now), TimeUnit.MILLISECONDS);
+    public boolean sleep(int ms) throws InterruptedException {
+        for (long until = now() + ms; isMine() && now() < until; ) {
+            dropped.await(Math.min(until, member.stopAt) - now(), TimeUnit.MILLISECONDS);
         }
         return isMine();
     }
 
-    public void save(long offset) {
-        save(new Position(offset, "", null));
-    }
+    public void save(long offset) { save(offset, "", -1); }
 
     /** Notes where the next owner begins. The next beat stores it, before any handover. */
-    public void save(Position next) {
+    public void save(long offset, String text, long timeMs) {
         synchronized (member) {
-            if (next.offset() < offset()) {
-                throw new IllegalArgumentException("the offset of " + id + " must not fall");
-            }
-            position = next;
-            saves++;
+            progress = Map.of("owner_epoch", ownerEpoch(), "offset", offset, "text", text,
+                    "time", timeMs);
+            savedIn = member.beats + 1;
         }
     }
 
     /** Waits until the cluster has what was saved. Returns false if that is not certain. */
     public boolean flush() throws InterruptedException {
         synchronized (member) {
-            long wanted = saves;
+            long beat = savedIn;
             member.hurry();
-            while (answered < wanted && Clock.now() < member.stopAt) {
-                TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - Clock.now());
+            while (member.answered < beat && now() < member.stopAt) {
+                TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - now());
             }
-            return answered >= wanted && !isRefused;
+            return member.answered >= beat && refusedIn < beat;
         }
     }
 
-    /** Says that this sealed shard has been read to its end. Return afterwards. */
+    /** Says that this sealed shard was read to its end. Return afterwards. */
     public void finish() { isFinished = true; }
 
-    /** Says how much work the shard is, in a unit that the whole group uses. */
+    /** Says how much work the shard is, in the group's common unit. */
     public void reportLoad(double load) { this.load = Double.isFinite(load) ? load : null; }
-
-    Map<String, Object> progress() {
-        var progress = new HashMap<String, Object>(
-                Map.of("owner_epoch", ownerEpoch, "offset", offset(), "text", position.text()));
-        progress.put("time", position.timeMs());
-        return progress;
-    }
 }
