@@ -16,6 +16,7 @@ struct brake_client {
     int64_t drained_ms; /* when the bucket will be empty; it is full if that is a minute away */
     int64_t free_ms;    /* when its last hold ends */
     int32_t hold_ms;    /* how long that hold is; 0: it was within its limit when it was counted */
+    uint32_t held_s;    /* when it began */
     bool is_logged;     /* the log has named it during this hold */
 };
 
@@ -128,14 +129,21 @@ static struct brake *brake_of(struct live_group *live)
 
 /* ---- Counting ---- */
 
+static uint32_t now_s(const struct coordinator *c)
+{
+    return (uint32_t)(c->now_ms / 1000);
+}
+
 static void hold(const struct coordinator *c, struct brake_client *client, int32_t hold_ms)
 {
     client->hold_ms = hold_ms < LIMIT_BRAKE_LONGEST_MS ? hold_ms : LIMIT_BRAKE_LONGEST_MS;
     client->free_ms = c->now_ms + client->hold_ms;
+    client->held_s = now_s(c);
     client->is_logged = false;
 }
 
-static void count(struct coordinator *c, struct live_group *live, uint32_t key)
+/* [deed_s]: when the client has done what is counted now. */
+static void count(struct coordinator *c, struct live_group *live, uint32_t key, uint32_t deed_s)
 {
     if (c->limits.rebalances_per_minute_max == 0) {
         return;
@@ -151,7 +159,10 @@ static void count(struct coordinator *c, struct live_group *live, uint32_t key)
     client->key = key;
     live->brake->generation = generation;
     client->drained_ms = c->now_ms + (level_ms < MINUTE_MS ? level_ms : MINUTE_MS);
-    if (is_known && was_held_lately(c, client)) {
+    if (client->hold_ms > 0 && deed_s <= client->held_s) {
+        /* The last hold was for this, too. But the client has not calmed down meanwhile. */
+        client->free_ms = was_held_lately(c, client) ? c->now_ms : client->free_ms;
+    } else if (is_known && was_held_lately(c, client)) {
         hold(c, client, 2 * client->hold_ms);
     } else if (level_ms + leak_ms(c) > MINUTE_MS) {
         hold(c, client, LIMIT_BRAKE_FIRST_MS);
@@ -164,12 +175,7 @@ static void count(struct coordinator *c, struct live_group *live, uint32_t key)
 
 void brake_count_change(struct coordinator *c, struct live_group *live, const struct member *member)
 {
-    count(c, live, key_of_member(member));
-}
-
-static uint32_t now_s(const struct coordinator *c)
-{
-    return (uint32_t)(c->now_ms / 1000);
+    count(c, live, key_of_member(member), now_s(c));
 }
 
 void brake_note_join(const struct coordinator *c, struct seat *seat, struct span host)
@@ -181,7 +187,7 @@ void brake_note_join(const struct coordinator *c, struct seat *seat, struct span
 void brake_count_leave(struct coordinator *c, const struct seat *seat)
 {
     if (seat->joined_from != 0 && !seat->is_replaced && now_s(c) - seat->joined_s < MINUTE_S) {
-        count(c, seat->live, seat->joined_from);
+        count(c, seat->live, seat->joined_from, seat->joined_s);
     }
 }
 

@@ -11,6 +11,8 @@
  *
  * A client may do so group.max.rebalances.per.minute times. Then it is held back for
  * LIMIT_BRAKE_FIRST_MS, and twice as long each time that it goes on, up to LIMIT_BRAKE_LONGEST_MS.
+ * An address goes on only if a member goes that has joined after its last hold. So thousands that
+ * have joined together, and go over many generations, keep their successors out only once.
  * The brake knows LIMIT_BRAKE_CLIENTS clients of a group. A further one takes over the count of the
  * calmest, so many clients that take turns are held back, too.
  *
