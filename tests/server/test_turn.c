@@ -92,6 +92,26 @@ Test(turn, the_least_work_is_measured_in_time_too)
     cr_assert(turn_has_time(&turn, TURN_WRITE), "one at least");
 }
 
+Test(turn, connections_keep_a_turn_short_for_work_that_waits)
+{
+    struct turn_wait wait = {0};
+    turn_init(&turn, clocks);
+    for (int i = 0; i < TURN_WORKS; i++) {
+        now_us += TURN_FRESH_US;
+        cr_assert(turn_puts_off(&turn, &wait));
+        turn_begin(&turn);
+        now_us += TURN_FRESH_US - 1;
+        work_off(bounds[i].work, TURN_LEAST + 1);
+        now_us++;
+        turn_count(&turn, bounds[i].work);
+        cr_assert_not(turn_has_time(&turn, bounds[i].work));
+        cr_assert_not(turn_puts_off(&turn, &wait));
+        turn_begin(&turn);
+        now_us += TURN_FRESH_US;
+        work_off(bounds[i].work, TURN_LEAST + 1);
+    }
+}
+
 Test(turn, work_that_cannot_be_divided_waits_out_long_turns)
 {
     struct turn_wait wait = {0};
