@@ -5,10 +5,6 @@
 #include "raftlog/batch.h"
 #include "raftlog/bytes.h"
 
-/* The proposals that wait are moved to the front only when the room there is this much larger than
- * they are. */
-enum { KEEP_TAKEN_BYTES_MAX = 1 << 20 };
-
 void proposal_queue_close(struct proposal_queue *queue)
 {
     buf_close(&queue->bytes);
@@ -37,8 +33,8 @@ static void drop_taken(struct proposal_queue *queue)
 
 void proposal_queue_push(struct proposal_queue *queue, uint64_t number, struct span data)
 {
-    if (queue->taken == queue->bytes.len ||
-        queue->taken > KEEP_TAKEN_BYTES_MAX + proposal_queue_bytes(queue)) {
+    /* The room at the front is used again early, since fresh pages cost more than the move. */
+    if (queue->taken >= proposal_queue_bytes(queue)) {
         drop_taken(queue);
     }
     batch_put(&queue->bytes, number, data);

@@ -10,7 +10,7 @@
 #include "rpc/buf.h"
 
 /* Every node applies a batch in one turn, so a batch holds only so many costly proposals. */
-enum { PROPOSAL_QUEUE_COSTLY_MAX = 200 };
+enum { PROPOSAL_QUEUE_COSTLY_MAX = 100 };
 
 struct proposal_queue {
     bool (*is_costly)(struct span data); /* NULL: no proposal is */

@@ -122,10 +122,14 @@ void raftlog_submission_open(struct raftlog *log)
     log->submission.queue.is_costly = log->options.is_costly;
 }
 
-/* Whether more proposals have come since the last look and there is time for another. */
+/* Whether more proposals have come since the last look and there is time for another. The first
+ * look never submits, so no turn both makes a large proposal and compresses it. */
 static bool is_worth_waiting(const struct raftlog *log)
 {
     const struct submission *submission = &log->submission;
+    if (submission->gathered == 0) {
+        return true;
+    }
     return submission->queue.count > submission->gathered &&
            proposal_queue_bytes(&submission->queue) < log->options.batch_bytes_max &&
            uv_now(log->loop) - submission->gather_ms <= GATHER_MS;

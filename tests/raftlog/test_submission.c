@@ -138,13 +138,16 @@ Test(submission, a_batch_holds_few_costly_proposals_and_any_number_of_others)
     cr_assert_eq(log_.submission.queue.count, 2);
 }
 
-/* The loop is about to wait for events. A batch that is full waits for no further proposals. */
-Test(submission, what_a_timer_proposes_is_submitted_at_once)
+/* The loop is about to wait for events. The turn that has filled a batch does not submit it. */
+Test(submission, a_full_batch_waits_for_the_next_turn_and_for_nothing_else)
 {
     log_.options.batch_bytes_max = BATCH_ITEM_LEN + 1;
     propose(1);
     raftlog_submission_prepare(&log_);
-    cr_assert_eq(leader_seen.submitted, 1);
+    cr_assert_eq(leader_seen.submitted, 0);
+    cr_assert_not(loop_sleeps());
+    propose(1);
+    cr_assert_eq(turn(), 1);
 }
 
 Test(submission, a_node_that_stops_submits_no_more)
