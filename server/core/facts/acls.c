@@ -89,10 +89,37 @@ static struct acl_row row_of(const struct acl *acl)
     return row;
 }
 
+enum { NEAR_STEPS = 3, ROW_BYTES = sizeof(struct acl_row) + LIMIT_ACL_NAME_BYTES };
+
+/* The ACLs of a request mostly stand close together, and those of a snapshot in their order. So the
+ * search begins beside the last change. It asks for the rows of its next step ahead, since long
+ * names lie all over the heap. */
+static int32_t first_from(const struct acls *acls, const struct acl_row *key)
+{
+    struct acls_part part = {0, acls->count};
+    for (int step = 0; part.first < part.end; step++) {
+        int32_t half = (part.end - part.first) / 2;
+        int32_t at = part.first + half;
+        if (step < NEAR_STEPS) {
+            at = acls->gap < part.end ? acls->gap : part.end - 1;
+            at = at < part.first ? part.first : at;
+        } else {
+            memory_fetch(acls_row(acls, part.first + half / 2), ROW_BYTES);
+            memory_fetch(acls_row(acls, part.end - 1 - half / 2), ROW_BYTES);
+        }
+        if (compare(acls_row(acls, at), key, BY_ALL) < 0) {
+            part.first = at + 1;
+        } else {
+            part.end = at;
+        }
+    }
+    return part.first;
+}
+
 static struct acls_part place_of(const struct acls *acls, const struct acl *acl)
 {
     struct acl_row key = row_of(acl);
-    int32_t at = bound(acls, (struct acls_part){0, acls->count}, &key, BY_ALL, 0);
+    int32_t at = first_from(acls, &key);
     bool is_there = at < acls->count && compare(acls_row(acls, at), &key, BY_ALL) == 0;
     return (struct acls_part){at, at + is_there};
 }
@@ -295,16 +322,31 @@ static void account(struct state *state, const struct acl *acl, int sign)
     state->totals.stored_weight += sign * weight_of_acl(acl);
 }
 
-_Static_assert(LIMIT_ACLS <= UINT16_MAX, "acls.order has 16 bits for a slot");
-
-static uint16_t find_free_slot(struct acls *acls)
+static void move_gap(struct acls *acls, int32_t to)
 {
-    if (acls->count < acls->slots_count) {
-        return acls->order[acls->count];
+    uint16_t *before = acls->order;
+    uint16_t *behind = acls->order + acls->spare_count;
+    if (to < acls->gap) {
+        memmove(behind + to, before + to, (size_t)(acls->gap - to) * sizeof *before);
+    } else {
+        memmove(before + acls->gap, behind + acls->gap, (size_t)(to - acls->gap) * sizeof *before);
     }
-    acls->slots = memory_grow(acls->slots, acls->slots_count, sizeof *acls->slots);
-    acls->order = memory_grow(acls->order, acls->slots_count, sizeof *acls->order);
-    return (uint16_t)acls->slots_count++;
+    acls->gap = to;
+}
+
+_Static_assert(2 * LIMIT_ACLS <= UINT16_MAX, "acls.order has 16 bits for a slot");
+
+/* No slot is spare, so the gap is empty and may be anywhere. */
+static void add_slots(struct acls *acls)
+{
+    size_t slots = 2 * (size_t)acls->count + 1;
+    acls->slots = memory_resize(acls->slots, slots * sizeof *acls->slots);
+    acls->spare = memory_resize(acls->spare, slots * sizeof *acls->spare);
+    acls->order = memory_resize(acls->order, slots * sizeof *acls->order);
+    acls->gap = acls->count;
+    while (slots > (size_t)acls->count) {
+        acls->spare[acls->spare_count++] = (uint16_t)--slots;
+    }
 }
 
 bool acls_add(struct state *state, const struct acl *acl)
@@ -320,10 +362,12 @@ bool acls_add(struct state *state, const struct acl *acl)
     struct acl own = copy_to((uint8_t *)(row + 1), acl);
     *row = row_of(&own);
     row->made = state->editions.current;
-    uint16_t slot = find_free_slot(acls);
-    uint16_t *order = acls->order;
-    memmove(order + at + 1, order + at, (size_t)(acls->count - at) * sizeof *order);
-    order[at] = slot;
+    if (acls->spare_count == 0) {
+        add_slots(acls);
+    }
+    move_gap(acls, at);
+    uint16_t slot = acls->spare[--acls->spare_count];
+    acls->order[acls->gap++] = slot;
     acls->slots[slot] = row;
     account(state, acl, 1);
     return true;
@@ -343,11 +387,10 @@ void acls_remove(struct state *state, const struct acl *acl)
         return;
     }
     account(state, acl, -1);
-    uint16_t *order = acls->order;
-    uint16_t slot = order[at];
+    move_gap(acls, at + 1);
+    uint16_t slot = acls->order[--acls->gap];
+    acls->spare[acls->spare_count++] = slot;
     drop_row(&state->editions, acls->slots[slot]);
-    memmove(order + at, order + at + 1, (size_t)(acls->count - at) * sizeof *order);
-    order[acls->count] = slot;
 }
 
 const struct acl_row **acls_copy_rows(const struct acls *acls)
@@ -365,6 +408,7 @@ void acls_drop(struct editions *editions, struct acls *acls)
         drop_row(editions, acls_row(acls, i));
     }
     free(acls->slots);
+    free(acls->spare);
     free(acls->order);
 }
 

@@ -22,11 +22,13 @@ struct acl_row {
 
 struct acls {
     const struct acl_row **slots;
-    /* The slots of the rows in their order, and behind these the free ones. A change moves the rest
-     * of this array, which is why its numbers are short. */
+    uint16_t *spare; /* the slots without a row */
+    /* The slots of the rows in their order, with a gap for the spare ones. A change moves the gap
+     * to its place, which is why these numbers are short. */
     uint16_t *order;
+    int32_t gap; /* so many rows stand before it */
     int32_t count;
-    int32_t slots_count;
+    int32_t spare_count;
     /* The sum of the rows' hashes. It stands for the ACLs wherever something is remembered of them,
      * because it does not depend on whether they came from the log or from a snapshot. */
     uint64_t version;
@@ -36,7 +38,7 @@ const struct acls *acls_of(const struct state *state);
 
 static inline const struct acl_row *acls_row(const struct acls *acls, int32_t place)
 {
-    return acls->slots[acls->order[place]];
+    return acls->slots[acls->order[place < acls->gap ? place : place + acls->spare_count]];
 }
 
 /* ---- Questions ---- */

@@ -92,6 +92,32 @@ Test(acls, searches_find_what_a_loop_finds)
     }
 }
 
+/* Changes jump about, or stay beside the last one. */
+Test(acls, each_change_finds_its_place)
+{
+    enum { NAMES = 200 };
+    bool is_there[NAMES] = {0};
+    char name[8];
+    struct trial trial;
+    trial_init(&trial);
+    for (unsigned step = 0, at = 0; step < 3000; step++) {
+        at = below(2) == 0 ? below(NAMES) : (at + NAMES - 2 + below(5)) % NAMES;
+        is_there[at] = below(3) > 0;
+        snprintf(name, sizeof name, "%03u", at);
+        cr_assert_eq(trial_acl(&trial, reading(text(name)), !is_there[at]).error, KAFKA_NONE);
+        const struct acls *acls = acls_of(trial.state);
+        int32_t place = 0;
+        for (unsigned i = 0; i < NAMES; i++) {
+            snprintf(name, sizeof name, "%03u", i);
+            if (is_there[i] && !span_equal(acls_row(acls, place++)->acl.name, text(name))) {
+                cr_assert_fail("%s is not in its place", name);
+            }
+        }
+        cr_assert_eq(place, acls->count);
+    }
+    trial_close(&trial);
+}
+
 Test(acls, addresses_are_read_as_the_c_library_reads_them)
 {
     static const char *const parts[] = {":",     ":", "::",      "0:", "1:",  "ffff:", "Ab:",   "1",
