@@ -181,12 +181,19 @@ static uint8_t *decode_count(struct decoder *d,
     return items;
 }
 
+/* Among many numbers most have one byte, and the others are ids. */
+PER_FIELD uint64_t decode_number(struct reader *reader)
+{
+    return reader_left(reader) > 0 && *reader->at < 0x80 ? *reader->at++
+                                                         : reader_large_uvarint(reader);
+}
+
 /* Reads a struct that value_is_numbers(). */
 PER_FIELD void decode_numbers(struct decoder *d, const struct kafka_schema *schema, uint8_t *out)
 {
     struct reader *reader = d->reader;
     for (uint64_t *at = (void *)out, *end = at + schema->field_count; at < end; at++) {
-        *at = reader_uvarint(reader);
+        *at = decode_number(reader);
     }
     if (d->is_flexible && reader_left(reader) > 0 && *reader->at == 0) {
         reader->at++;
@@ -271,7 +278,13 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
         return;
     }
     for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
-        decode_simple(d, &item_field, kind, item);
+        if (kind == KIND_string) { /* lists of names and of ids may be long */
+            decode_span(d, &item_field, KIND_string, (void *)item);
+        } else if (kind == KIND_uvarint) {
+            *(uint64_t *)(void *)item = decode_number(d->reader);
+        } else {
+            decode_simple(d, &item_field, kind, item);
+        }
         item += size;
         pace_steps(d->pace, 1);
     }

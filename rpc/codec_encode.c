@@ -192,12 +192,30 @@ static void encode_array(struct encoder *e, const struct kafka_field *f, const u
     }
 }
 
+/* Writes the items of a list of strings in a flexible version. A member may name 40,000 topics. */
+static void encode_names(struct encoder *e, const struct span *name, int32_t count)
+{
+    for (const struct span *end = name + count; name < end; name++) {
+        ensure(name->len <= RPC_STRING_BYTES_MAX);
+        uint8_t *begin = buf_reserve(e->buf, BUF_VARINT_BYTES + name->len);
+        uint8_t *at = buf_set_uvarint(begin, name->len + 1);
+        span_copy(at, *name);
+        e->buf->len += (size_t)(at - begin) + name->len;
+        step(e, name->len);
+    }
+}
+
 static void encode_list(struct encoder *e, const struct kafka_field *f, const uint8_t *in)
 {
     static const struct kafka_field item_field = {.nullable_since = INT8_MAX};
     enum kafka_kind kind = f->item_kind;
     const uint8_t *item = value_pointer(f, in);
-    for (int32_t n = encode_count(e, f, in); n > 0; n--) {
+    int32_t count = encode_count(e, f, in);
+    if (count > 0 && kind == KIND_string && e->is_flexible) {
+        encode_names(e, (const void *)item, count);
+        return;
+    }
+    for (int32_t n = count; n > 0; n--) {
         encode_simple(e, &item_field, kind, item);
         item += value_size(kind);
         step(e, 0);

@@ -41,6 +41,24 @@ static inline bool span_is_empty(struct span s)
     return s.len == 0;
 }
 
+/* memcpy() for loops over many names, most of which are too short to be worth a call. */
+static inline void span_copy(uint8_t *to, struct span s)
+{
+    if (s.len > 16) {
+        memcpy(to, s.data, s.len);
+    } else if (s.len >= 8) {
+        memcpy(to, s.data, 8);
+        memcpy(to + s.len - 8, s.data + s.len - 8, 8);
+    } else if (s.len >= 4) {
+        memcpy(to, s.data, 4);
+        memcpy(to + s.len - 4, s.data + s.len - 4, 4);
+    } else {
+        for (size_t i = 0; i < s.len; i++) {
+            to[i] = s.data[i];
+        }
+    }
+}
+
 /* Null only equals null. */
 static inline bool span_equal(struct span a, struct span b)
 {

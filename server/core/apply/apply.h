@@ -20,7 +20,9 @@ struct apply {
     uint8_t version;       /* of the record at hand */
     struct span bytes;     /* its body */
     struct verdict verdict;
-    struct buf whole; /* the records that this one was the last part of; empty: it was none */
+    /* The records that this one was the last part of, on the heap; NULL: it was none. */
+    uint8_t *whole;
+    size_t whole_len;
 };
 
 typedef void apply_fn(struct apply *apply, const void *body);

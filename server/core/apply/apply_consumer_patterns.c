@@ -14,7 +14,7 @@ static void resolve(struct apply *apply,
         return;
     }
     size_t most = (size_t)pattern->topics_count + (size_t)record->topics_count;
-    uint64_t *topics = arena_alloc(&apply->state->arena, most * sizeof *topics);
+    uint64_t *topics = arena_alloc_raw(&apply->state->arena, most * sizeof *topics);
     int32_t count = 0;
     int32_t at = 0;
     while (at < pattern->topics_count && pattern->topics[at] < record->from) {

@@ -1,5 +1,7 @@
 /* Chunks of decisions that are too large for one entry, R8 (large decisions). They are kept as they
  * came until the record that closes them. */
+#include <stdlib.h>
+
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
@@ -128,6 +130,30 @@ void apply_assignments_staged(struct apply *apply, const void *body)
     }
 }
 
+/* The whole gets its memory at once. A buffer that grew would be copied, into fresh pages. */
+static void join_parts(struct apply *apply, uint64_t group)
+{
+    struct state *state = apply->state;
+    size_t most = 0;
+    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
+        most += staged->group == group ? staged->len : 0;
+    }
+    uint8_t *whole = memory_resize(NULL, most);
+    uint8_t *at = whole;
+    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
+        if (staged->group == group && is_of(staged, 0, RECORD_PART)) {
+            const struct record_part *part = apply_staged_body(staged, &state->arena);
+            memory_put(&at, part->bytes);
+        }
+    }
+    apply->whole_len = (size_t)(at - whole);
+    if (apply->whole_len > 0) {
+        apply->whole = whole;
+    } else {
+        free(whole);
+    }
+}
+
 void apply_part(struct apply *apply, const void *body)
 {
     const struct record_part *record = body;
@@ -144,11 +170,6 @@ void apply_part(struct apply *apply, const void *body)
     if (!record->is_last) {
         return;
     }
-    for (const struct staged *staged = state->staged; staged != NULL; staged = staged->next) {
-        if (staged->group == group && is_of(staged, 0, RECORD_PART)) {
-            const struct record_part *part = apply_staged_body(staged, &state->arena);
-            buf_append(&apply->whole, part->bytes.data, part->bytes.len);
-        }
-    }
+    join_parts(apply, group);
     state_drop_staged(state, group);
 }

@@ -1,4 +1,6 @@
 /* Applies the records of a proposal, one after the other. */
+#include <stdlib.h>
+
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
@@ -91,7 +93,7 @@ int state_apply(struct state *state,
     struct reader reader = reader_of(records);
     struct apply apply = {.state = state};
     struct record record;
-    struct buf whole = BUF_EMPTY;
+    uint8_t *whole = NULL;
     int count = 0;
     int result;
     begin(state, index, term, stamp_ms);
@@ -103,11 +105,11 @@ int state_apply(struct state *state,
         ensure(appliers[record.type] != NULL);
         appliers[record.type](&apply, record.body);
         arena_reset(&state->arena, ARENA_KEPT);
-        if (apply.whole.len > 0) { /* a part is the only record of its proposal */
-            buf_close(&whole);
+        if (apply.whole != NULL) { /* a part is the only record of its proposal */
+            free(whole);
             whole = apply.whole;
-            apply.whole = BUF_EMPTY;
-            reader = reader_of(buf_span(&whole));
+            apply.whole = NULL;
+            reader = reader_of(span_of(whole, apply.whole_len));
             continue;
         }
         if (count < verdicts_max) {
@@ -116,7 +118,7 @@ int state_apply(struct state *state,
         count++;
     }
     arena_reset(&state->arena, ARENA_KEPT);
-    buf_close(&whole);
+    free(whole);
     state_sweep_offsets(state, &state->editions, SWEPT_ROWS + (uint32_t)records.len);
     table_settle(&state->groups_by_name);
     draft_flush(state);

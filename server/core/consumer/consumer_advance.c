@@ -69,7 +69,7 @@ static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
 
 /* How many partitions the topic has; -1: it does not exist, or the member does not subscribe to it.
  */
-static int32_t subscribed(struct view *view, uint64_t id)
+static inline __attribute__((always_inline)) int32_t subscribed(struct view *view, uint64_t id)
 {
     const struct state *state = view->c->state;
     struct topic_outline topic = state_outline(state, id, &view->place);

@@ -118,7 +118,9 @@ enum consumer_member_change consumer_member_compare(struct call *call,
 {
     const struct consumer_member *consumer = member->consumer;
     if (record->topics != consumer->topics) {
-        record->topics = names_sort(call->arena, record->topics, &record->topics_count);
+        if (call->study == NULL || record->topics != call->study->names) {
+            record->topics = names_sort(call->arena, record->topics, &record->topics_count);
+        }
         if (!has_same_names(consumer, record)) {
             return MEMBER_SUBSCRIBES;
         }

@@ -104,12 +104,12 @@ void consumer_close_target(struct group *group, int32_t epoch);
 void consumer_use_pattern(struct editions *editions, struct group *group, struct span regex);
 void consumer_leave_pattern(struct editions *editions, struct group *group, struct span regex);
 /* Notes which topics match a pattern that the group has. The ids may come in any order and more
- * than once. */
+ * than once. It sorts them where they are. */
 void consumer_resolve(struct editions *editions,
                       struct group *group,
                       struct span regex,
                       uint64_t topics_version,
-                      const uint64_t *topics,
+                      uint64_t *topics,
                       int32_t count);
 uint64_t consumer_pattern_part(const struct group *group, const struct consumer_pattern *pattern);
 void consumer_drop_patterns(struct editions *editions, const struct consumer_group *consumer);

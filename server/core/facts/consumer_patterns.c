@@ -110,18 +110,16 @@ void consumer_resolve(struct editions *editions,
                       struct group *group,
                       struct span regex,
                       uint64_t topics_version,
-                      const uint64_t *topics,
+                      uint64_t *topics,
                       int32_t count)
 {
     struct consumer_pattern *pattern = find(group, regex);
     ensure(pattern != NULL);
-    uint64_t *sorted = memory_copy(topics, (size_t)count * sizeof *sorted);
-    int32_t kept = ids_sort(sorted, count);
+    int32_t kept = ids_sort(topics, count);
     group->consumer->pattern_parts -= consumer_pattern_part(group, pattern);
     blob_drop(editions, blob_of_topics(pattern));
     struct blob *blob =
-        kept == 0 ? NULL : blob_new(editions, span_of(sorted, (size_t)kept * sizeof *sorted));
-    free(sorted);
+        kept == 0 ? NULL : blob_new(editions, span_of(topics, (size_t)kept * sizeof *topics));
     pattern->is_resolved = true;
     pattern->topics_version = topics_version;
     pattern->topics = blob == NULL ? NULL : (const uint64_t *)(const void *)blob->bytes;

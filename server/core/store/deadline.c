@@ -7,7 +7,7 @@
 
 /* Beyond the first number of entries, the heap goes straight to the second. That has a mapping of
  * its own, so it grows without a copy, and only the pages that are used take memory. */
-enum { COPIED_MAX = 30000, MAPPED_MIN = 90000 };
+enum { COPIED_MAX = 10000, MAPPED_MIN = 90000 };
 
 /* The heap has the keys, so that a comparison need not fetch two scattered structs. */
 struct deadline_entry {

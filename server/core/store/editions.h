@@ -88,7 +88,7 @@ static inline struct span memory_put(uint8_t **at, struct span bytes)
 {
     struct span copy = span_is_null(bytes) ? SPAN_NULL : span_of(*at, bytes.len);
     if (bytes.len > 0) {
-        memcpy(*at, bytes.data, bytes.len);
+        span_copy(*at, bytes);
         *at += bytes.len;
     }
     return copy;

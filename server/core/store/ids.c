@@ -83,7 +83,7 @@ static int32_t place_of(const uint64_t *ids, int32_t low, int32_t high, uint64_t
     return low;
 }
 
-bool ids_pass(const uint64_t *ids, int32_t count, int32_t *place, uint64_t id)
+bool ids_search_from(const uint64_t *ids, int32_t count, int32_t *place, uint64_t id)
 {
     int32_t low = *place > 0 && ids[*place - 1] < id ? *place : 0;
     int32_t high = low;

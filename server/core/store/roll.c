@@ -89,16 +89,10 @@ void *roll_find(const struct roll *roll, uint64_t id)
     return entry == NULL ? NULL : entry->item;
 }
 
-void *roll_find_from(const struct roll *roll, uint64_t id, size_t *place)
+void *roll_search_from(const struct roll *roll, uint64_t id, size_t *place)
 {
     enum { NEAR = 32 };
     size_t at = *place;
-    /* Where no id between the two is missing, their distance tells the place. */
-    size_t guess = at < roll->used ? at + (size_t)(id - roll->entries[at].id) : at;
-    if (guess < roll->used && roll->entries[guess].id == id) {
-        *place = guess;
-        return roll->entries[guess].item;
-    }
     size_t end = at + NEAR < roll->used ? at + NEAR : roll->used;
     while (at < end && roll->entries[at].id < id) {
         at++;

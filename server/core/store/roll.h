@@ -27,9 +27,21 @@ void roll_remove(struct roll *roll, uint64_t id);
 
 /* NULL: none. O(log n). */
 void *roll_find(const struct roll *roll, uint64_t id);
-/* The same, but quick if ids are asked for in ascending order. The search begins at [*place], which
- * it moves on. Any value is right for that, also after the roll has changed. */
-void *roll_find_from(const struct roll *roll, uint64_t id, size_t *place);
+/* Only roll_find_from() calls this. */
+void *roll_search_from(const struct roll *roll, uint64_t id, size_t *place);
+/* Like roll_find(), but quick if ids are asked for in ascending order. The search begins at
+ * [*place], which it moves on. Any value is right for that, also after the roll has changed. */
+static inline void *roll_find_from(const struct roll *roll, uint64_t id, size_t *place)
+{
+    /* Where no id between the two is missing, their distance tells the place. */
+    size_t at = *place;
+    size_t guess = at < roll->used ? at + (size_t)(id - roll->entries[at].id) : at;
+    if (guess < roll->used && roll->entries[guess].id == id) {
+        *place = guess;
+        return roll->entries[guess].item;
+    }
+    return roll_search_from(roll, id, place);
+}
 /* Puts another item in the place of the one with this id. */
 void roll_replace(struct roll *roll, uint64_t id, void *item);
 
