@@ -87,7 +87,7 @@ static struct seat *give_seat(struct coordinator *c,
                               const struct seat *before,
                               const struct member *member)
 {
-    struct seat *seat = seat_find_behind(live, before, MEMBER_ID(member));
+    struct seat *seat = seat_find_behind(live, before, member);
     ensure(seat != NULL);
     if (seat->kind == SEAT_CANDIDATE || seat->join != NULL) {
         seat_become_member(c, seat, member);

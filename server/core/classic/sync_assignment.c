@@ -42,7 +42,7 @@ static void answer_all(struct coordinator *c, struct live_group *live)
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         expect_members(group, i);
-        seat = seat_find_behind(live, seat, MEMBER_ID(member));
+        seat = seat_find_behind(live, seat, member);
         ensure(seat != NULL);
         struct call *call = seat_take_sync(seat);
         if (call == NULL) {

@@ -49,7 +49,8 @@ void seat_expect(const struct seat *seat)
     if (seat->ahead == NULL) {
         return;
     }
-    memory_fetch(seat->ahead, sizeof *seat + seat->member_id_len + 64);
+    memory_fetch(seat->ahead, seat->kind == SEAT_MEMBER ? offsetof(struct seat, next_removal)
+                                                        : sizeof *seat + seat->member_id_len);
     for (int i = 0; i < AHEAD / 2 && seat->next != NULL; i++) {
         seat = seat->next;
     }
@@ -60,12 +61,16 @@ void seat_expect(const struct seat *seat)
 
 struct seat *seat_find_behind(const struct live_group *live,
                               const struct seat *before,
-                              struct span member_id)
+                              const struct member *member)
 {
     struct seat *next = before == NULL ? live->seats : before->next;
     if (next != NULL) {
         seat_expect(next);
     }
+    if (next != NULL && next->kind == SEAT_MEMBER && next->member == member->id) {
+        return next;
+    }
+    struct span member_id = MEMBER_ID(member);
     return next != NULL && has_id(next, &member_id) ? next : seat_find(live, member_id);
 }
 

@@ -33,7 +33,7 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
     struct seat *seat = NULL;
     for (int32_t i = 0; i < group->members_count; i++) {
         expect_members(group, i);
-        seat = seat_find_behind(live, seat, MEMBER_ID(group->members[i]));
+        seat = seat_find_behind(live, seat, group->members[i]);
         views[n++] = seat_view(seat, group->members[i]);
     }
     for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
