@@ -115,6 +115,7 @@ enum {
     LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
     LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
     LIMIT_BATCH_BYTES = 128 << 10,  /* of their records; a batch of this size is closed */
+    LIMIT_WHOLE_BYTES = 384 << 10,  /* a longer batch goes to the log in parts */
 
     /* How much one turn of the loop looks at, so that no turn takes long. */
     LIMIT_DEADLINES = 4000,
@@ -133,6 +134,9 @@ enum {
     LIMIT_SWEEP_MS = 1,          /* ... which waits so long between two slices */
     LIMIT_EXPIRE_ROWS = 1000,    /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass (topics/shard_pass.h) */
+
+    /* To apply a decision of this size is enough for one turn: its group goes on in the next. */
+    LIMIT_HEAVY_BYTES = 32 << 10,
 
     /* Costly calls of members take turns (live/throttle.h). */
     LIMIT_CHEAP_STEPS = 2000,

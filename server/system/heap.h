@@ -23,7 +23,7 @@ void *heap_take_spare(size_t bytes);
 /* The kernel needs a millisecond for each megabyte of fresh pages, or more. So a heap of at least
  * HEAP_LARGE_BYTES keeps about HEAP_RESERVE_BYTES free whose pages it has got already. Each call
  * gets a few of them; false: none was missing. It needs Linux 5.14. */
-enum { HEAP_LARGE_BYTES = 128 << 20, HEAP_RESERVE_BYTES = 6 << 20 };
+enum { HEAP_LARGE_BYTES = 96 << 20, HEAP_RESERVE_BYTES = 6 << 20 };
 bool heap_is_large(void);
 bool heap_fill_reserve(void);
 

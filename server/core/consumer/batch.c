@@ -361,5 +361,9 @@ static void given_up(struct coordinator *c,
 
 void batch_propose(struct coordinator *c, struct live_group *live)
 {
-    gate_propose(c, live, &live->consumer->batch.records, applied, given_up);
+    struct buf *records = &live->consumer->batch.records;
+    if (records->len > LIMIT_WHOLE_BYTES) { /* the log sums up each entry in one turn */
+        gate_propose_parts(c, live, records);
+    }
+    gate_propose(c, live, records, applied, given_up);
 }

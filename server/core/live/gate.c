@@ -63,6 +63,20 @@ static void open_gate(struct coordinator *c, struct live_group *live)
     live_mark(c, live);
 }
 
+static void pause_over(void *ctx, struct deadline *deadline)
+{
+    open_gate(ctx, container_of(deadline, struct live_group, pause));
+}
+
+static void pause_until(struct coordinator *c, struct live_group *live, int64_t at_ms)
+{
+    ensure(live->gates == 0);
+    live->gates++;
+    live->is_shared = false;
+    live->pause.fire = pause_over;
+    deadline_set(&c->deadlines, &live->pause, at_ms);
+}
+
 static void applied(struct coordinator *c,
                     struct proposal *proposal,
                     const struct verdict *verdicts,
@@ -80,6 +94,9 @@ static void applied(struct coordinator *c,
         open_gate(c, live);
         if (proposal->applied != NULL) {
             proposal->applied(c, live, &decision);
+        }
+        if (proposal->is_heavy && live->gates == 0) {
+            pause_until(c, live, c->now_ms); /* a tick waits for a turn that has time */
         }
     } else if (proposal->call != NULL) {
         call_decide(c, proposal->call);
@@ -104,9 +121,9 @@ static void given_up(struct coordinator *c, struct proposal *proposal, int16_t e
     }
 }
 
-/* Proposes all parts of the records but the last, which takes their place in the buffer. The first
- * part is the short one, because the length of the last decides how many verdicts have room. */
-static void propose_parts(struct coordinator *c, struct live_group *live, struct buf *records)
+/* The first part is the short one, because the length of the last decides how many verdicts have
+ * room. */
+void gate_propose_parts(struct coordinator *c, struct live_group *live, struct buf *records)
 {
     struct buf whole = *records;
     struct record_part part = {.group = live->slot->facts->id};
@@ -130,10 +147,12 @@ struct proposal *gate_propose(struct coordinator *c,
                               decision_fn *on_given_up)
 {
     if (records->len > LIMIT_PROPOSAL_BYTES) {
-        propose_parts(c, live, records);
+        gate_propose_parts(c, live, records);
     }
+    bool is_heavy = records->len > LIMIT_HEAVY_BYTES;
     struct proposal *proposal = proposal_make(c, NULL, records, applied);
     proposal->group = live->slot->facts->id;
+    proposal->is_heavy = is_heavy;
     proposal->give_up = given_up;
     proposal->applied = on_applied;
     proposal->given_up = on_given_up;
@@ -147,16 +166,7 @@ void gate_retry(struct coordinator *c, struct live_group *live)
     deadline_set(&c->deadlines, &live->retry, c->now_ms + LIMIT_RETRY_MS);
 }
 
-static void pause_over(void *ctx, struct deadline *deadline)
-{
-    open_gate(ctx, container_of(deadline, struct live_group, pause));
-}
-
 void gate_pause(struct coordinator *c, struct live_group *live)
 {
-    ensure(live->gates == 0);
-    live->gates++;
-    live->is_shared = false;
-    live->pause.fire = pause_over;
-    deadline_set(&c->deadlines, &live->pause, c->now_ms + 1);
+    pause_until(c, live, c->now_ms + 1);
 }

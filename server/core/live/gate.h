@@ -36,18 +36,24 @@ void gate_wait(struct coordinator *c, struct live_group *live, struct call *call
  * decided anew.
  *
  * The caller may set call, data and drop of the proposal. In the end [drop] frees [data]. Records
- * that are too long for one entry go in parts: R8 (large decisions). */
+ * that are too long for one entry go in parts: R8 (large decisions). After more than
+ * LIMIT_HEAVY_BYTES the gate opens with the next tick, so that one turn need not both apply them
+ * and decide what follows. */
 struct proposal *gate_propose(struct coordinator *c,
                               struct live_group *live,
                               struct buf *records,
                               decision_fn *on_applied,
                               decision_fn *on_given_up);
 
+/* Proposes all parts of the records but the last, which takes their place in the buffer and must go
+ * to gate_propose() at once. Each node drops the chunks that the group has staged before. */
+void gate_propose_parts(struct coordinator *c, struct live_group *live, struct buf *records);
+
 /* The log had no room for a decision of this group: tries again a little later. */
 void gate_retry(struct coordinator *c, struct live_group *live);
 
-/* Closes the open gate for a millisecond, because enough waiting calls were decided for one turn.
- * So calls that come meanwhile do not overtake the rest. */
+/* Closes the open gate for a millisecond, because the group has had enough of this turn. So calls
+ * that come meanwhile do not overtake those that wait. */
 void gate_pause(struct coordinator *c, struct live_group *live);
 
 /* The longest wait of a parked call is over. */

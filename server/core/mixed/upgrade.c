@@ -210,6 +210,11 @@ struct progress {
     int32_t steps; /* shares that the chunks have listed so far */
 };
 
+static size_t bytes_of(const struct group *group, const struct member *member)
+{
+    return group_member_metadata(group, member).len + member_assignment(member).len;
+}
+
 /* Where the chunk ends that begins with this member. */
 static int32_t end_of_chunk(const struct group *group, int32_t from)
 {
@@ -217,10 +222,17 @@ static int32_t end_of_chunk(const struct group *group, int32_t from)
     for (size_t bytes = 0; to < group->members_count && to - from < LIMIT_CHUNK_MEMBERS &&
                            bytes < LIMIT_UPGRADE_BYTES;
          to++) {
-        const struct member *member = group->members[to];
-        bytes += group_member_metadata(group, member).len + member_assignment(member).len;
+        bytes += bytes_of(group, group->members[to]);
     }
     return to;
+}
+
+/* One large member needs them, too. Then the leader looks its topics up in a turn of its own. */
+static bool needs_chunks(const struct group *group)
+{
+    int32_t count = group->members_count;
+    return end_of_chunk(group, 0) < count ||
+           (count > 0 && bytes_of(group, group->members[count - 1]) >= LIMIT_UPGRADE_BYTES);
 }
 
 /* Lets all nodes drop what they have done ahead. */
@@ -270,7 +282,7 @@ static void propose_chunk(struct coordinator *c,
     }
     struct seat *seat = NULL;
     for (int32_t i = from; progress.steps >= count && i < to; i++) {
-        seat = seat_find_behind(live, seat, MEMBER_ID(group->members[i]));
+        seat = seat_find_behind(live, seat, group->members[i]);
         seat_add_share(seat); /* the last turn has enough else to do */
     }
     struct buf records = BUF_EMPTY;
@@ -345,8 +357,7 @@ static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct
     const char *why = what_forbids(c, live);
     if (why != NULL) {
         refuse_upgrade(c, call, why);
-    } else if (end_of_chunk(group, 0) < group->members_count &&
-               totals->feature_level >= FEATURE_LEVEL_SLICES) {
+    } else if (needs_chunks(group) && totals->feature_level >= FEATURE_LEVEL_SLICES) {
         propose_chunk(c, live, call, (struct progress){.position = totals->index + 1});
     } else if (may_convert(c, group, call, 0, group->members_count)) {
         propose(c, live, call, upgraded);

@@ -2,6 +2,7 @@
  * the other, or into chores that pause. */
 #include "server/core/consumer/group_plan.h"
 #include "server/core/facts/consumer_protocol.h"
+#include "server/core/live/gate.h"
 #include "server/core/topics/reclaim.h"
 #include "tests/core/consumer/giants.h"
 
@@ -64,6 +65,43 @@ static void check_join_rests(int topics, int jobs_at_once)
         step();
     }
     ensure(jobs_count == jobs_at_once);
+    while (reply == NULL) {
+        step();
+    }
+    end();
+}
+
+/* Returns the length of the member's records. It has [extra] bytes more than its shortest. */
+static size_t join_with(size_t extra)
+{
+    enum { LONG = 120 };
+    static uint8_t texts[NAMES][LONG];
+    int count = (int)(extra / (LONG + 1));
+    struct consumer_group_heartbeat_request *request = first_beat(count);
+    for (int i = 0; i < count; i++) {
+        memcpy(memset(texts[i], 'x', LONG), names[i].data, names[i].len);
+        request->subscribed_topic_names[i] = span_of(texts[i], LONG);
+    }
+    request->rack_id = span_of(texts[0], extra % (LONG + 1));
+    begin(0);
+    add_group("g", false);
+    lead();
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+    while (group("g")->members_count == 0) {
+        step();
+    }
+    return committed_bytes;
+}
+
+/* After a heavy join the group goes on with the next tick. */
+static void check_heavy_join(size_t bytes, int parts, bool pauses)
+{
+    size_t others = join_with(LIMIT_HEAVY_BYTES) - LIMIT_HEAVY_BYTES;
+    end();
+    ensure(join_with(bytes - others) == bytes || parts > 0);
+    ensure(committed[RECORD_PART] == parts);
+    ensure(gate_is_closed(state_group(core->state, SPAN_LITERAL("g")), NULL) == pauses);
+    ensure(!pauses || (jobs_count == 0 && coordinator_next_deadline(core) == now_ms));
     while (reply == NULL) {
         step();
     }
@@ -641,6 +679,10 @@ int main(void)
     check_portions(LIMIT_STEP_RUNS + 1, 2);
     check_join_rests(2000, 1);
     check_join_rests(2400, 0);
+    check_heavy_join(LIMIT_HEAVY_BYTES, 0, false);
+    check_heavy_join(LIMIT_HEAVY_BYTES + 1, 0, true);
+    check_heavy_join(LIMIT_WHOLE_BYTES, 0, true);
+    check_heavy_join(LIMIT_WHOLE_BYTES + 1, 2, true);
     check_leaves(LIMIT_BATCH_CALLS / 2, 1);
     check_leaves(LIMIT_BATCH_CALLS / 2 + 1, 2);
     check_release(10, 0);
@@ -652,6 +694,7 @@ int main(void)
     check_upgrade(LIMIT_CHUNK_MEMBERS + 1, 10, 2 + 2 + 1);
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);
     check_upgrade(2, LIMIT_UPGRADE_BYTES, 2 + 2 + 1);
+    check_upgrade(1, LIMIT_UPGRADE_BYTES, 1 + 1 + 1);
     check_former_members(LIMIT_SLICE_BLOCKS, 0);
     check_former_members(LIMIT_SLICE_BLOCKS + 1, 2);
     check_upgrade_refused();
