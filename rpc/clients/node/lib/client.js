@@ -81,7 +81,7 @@ class Client {
         this.#failures = 0;
         return [reply.statusCode, told];
       }
-      message = `${node}: status ${reply.statusCode}`;
+      message = `${node}: status ${reply.statusCode} ${told.message ?? ''}`;
       // Credentials go only where a node sends them, and never from https to http.
       const to = 'code' in told && reply.headers.location && new URL(reply.headers.location);
       if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) leaders = [to.origin];

@@ -60,6 +60,12 @@ export interface WorkerOptions {
   sessionMs?: number;
   /** How much load this worker takes, compared with the others. */
   capacity?: number;
+  /** How long the work may take to stop in an ordinary handover. */
+  releaseMs?: number;
+  /** Where a shard without progress begins. */
+  start?: 'earliest' | 'latest';
+  /** As for a Kafka consumer. */
+  rack?: string;
   /** A name that outlasts restarts. */
   name?: string;
   /** How long the shards wait for the next worker of that name, once this one has ended. */

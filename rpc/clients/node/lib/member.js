@@ -21,10 +21,13 @@ class Member extends EventEmitter {
   isLeaving = false;
   keeper = new Keeper();
 
-  constructor(client, group, topics, work, { address, sessionMs, capacity, name, backMs = 0 }) {
+  constructor(client, group, topics, work, { backMs = 0, ...options }) {
     super().setMaxListeners(0);
     Object.assign(this, { client, work, backMs });
-    this.about = { topics, address, session_ms: sessionMs, capacity, name };
+    this.about = { topics };
+    for (const [name, value] of Object.entries(options)) {
+      this.about[name.replace(/Ms$/, '_ms')] = value; // The cluster refuses what it does not know.
+    }
     this.path = pathOf('groups', group, 'members', randomUUID());
   }
 

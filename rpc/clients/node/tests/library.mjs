@@ -89,6 +89,12 @@ test('work that sleeps for ever wakes when it must stop', async (t) => {
   assert.deepEqual(slept, [false]);
 });
 
+test('an option that nobody knows ends the worker', async (t) => {
+  const stop = async () => worker.stop();
+  const worker = new Worker((await start(t)).client, GROUP, ['bots'], stop, { session: 60000 });
+  await assert.rejects(worker.run(), { status: 400, message: /session/ });
+});
+
 test('a keeper that does not start is an error, and the process lives on', async (t) => {
   const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail);
   const { execPath } = process;

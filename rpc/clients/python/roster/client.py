@@ -83,7 +83,8 @@ class Client:
             if reply.status != 307 and reply.status < 500:
                 self._failures = 0
                 return reply.status, told
-            failure, to = f"{node}: status {reply.status}", reply.getheader("Location", "")
+            failure = f"{node}: status {reply.status} {told.get('message', '')}"
+            to = reply.getheader("Location", "")
             # Credentials go only where a node sends them, and never from https to http.
             if "code" in told and to.startswith(("https://", node[:len("http://")])):
                 leaders = ["/".join(to.split("/")[:3])]
