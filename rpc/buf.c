@@ -5,7 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/mapping.h"
 
-enum { CAP_MIN = 64 };
+enum { CAP_MIN = 64, CAP_IN_HEAP = MAPPING_BYTES - (64 << 10) };
 
 void buf_close(struct buf *buf)
 {
@@ -20,6 +20,10 @@ void buf_grow(struct buf *buf, size_t more)
     size_t cap = buf->cap < CAP_MIN ? CAP_MIN : buf->cap + odd;
     while (cap - odd <= buf->len + more) {
         cap *= 2;
+    }
+    /* A mapping has only fresh pages, and a large piece would fill hundreds of them at once. */
+    if (!odd && buf->len > 0 && more >= MAPPING_EARLY_BYTES && buf->len + more < CAP_IN_HEAP) {
+        cap = cap < CAP_IN_HEAP ? cap : CAP_IN_HEAP;
     }
     buf->data = odd ? realloc(buf->data, cap) : mapping_grow(buf->data, buf->cap, cap);
     ensure(buf->data != NULL);

@@ -6,8 +6,8 @@
 #include "rpc/ensure.h"
 #include "rpc/sanitizer.h"
 
-/* The second is more than the room that a start adds to the heap (server/system/heap.c). */
-enum { MAPPED_BYTES = 2 << 20, BEYOND_HOLES_BYTES = 128 << 20 };
+/* This is more than the room that a start adds to the heap (server/system/heap.c). */
+enum { BEYOND_HOLES_BYTES = 128 << 20 };
 
 /* glibc puts a block of any size into a hole of its heap if it finds one, and copies it from there
  * when it grows. A block that is larger than the holes gets a mapping of its own, and keeps that
@@ -27,7 +27,7 @@ static void *move_to_mapping(void *block, size_t bytes)
 
 void *mapping_grow(void *block, size_t bytes, size_t new_bytes)
 {
-    if (!HAS_ASAN && bytes < MAPPED_BYTES && new_bytes >= MAPPED_BYTES) {
+    if (!HAS_ASAN && bytes < MAPPING_BYTES && new_bytes >= MAPPING_BYTES) {
         block = move_to_mapping(block, bytes);
     }
     block = realloc(block, new_bytes);
@@ -37,7 +37,7 @@ void *mapping_grow(void *block, size_t bytes, size_t new_bytes)
 
 void mapping_move_early(struct buf *buf)
 {
-    if (buf->len >= MAPPING_EARLY_BYTES && buf->cap < MAPPED_BYTES && buf->cap % 2 == 0 &&
+    if (buf->len >= MAPPING_EARLY_BYTES && buf->cap < MAPPING_BYTES && buf->cap % 2 == 0 &&
         buf->len < buf->cap) {
         buf->data = realloc(HAS_ASAN ? buf->data : move_to_mapping(buf->data, buf->len), buf->cap);
         ensure(buf->data != NULL);

@@ -7,10 +7,10 @@
 
 #include "rpc/buf.h"
 
-enum { MAPPING_EARLY_BYTES = 256 << 10 };
+enum { MAPPING_BYTES = 2 << 20, MAPPING_EARLY_BYTES = 256 << 10 };
 
 /* realloc() for a block of [bytes] that grows to [new_bytes]. It aborts instead of failing. A block
- * that reaches 2 MiB gets a mapping of its own, which the kernel can grow. */
+ * that reaches MAPPING_BYTES gets a mapping of its own, which the kernel can grow. */
 void *mapping_grow(void *block, size_t bytes, size_t new_bytes);
 
 /* For a buffer that is filled over many turns and may grow much further. It gets its mapping once
