@@ -30,7 +30,7 @@ enum {
     BATCH_HEADER_LEN = 56,
     BATCH_ITEM_LEN = 12,               /* of one proposal, without its bytes */
     BATCH_COMPRESS_BYTES_MIN = 4096,   /* smaller bodies are stored as they are */
-    BATCH_HASTE_BYTES_MIN = 384 << 10, /* from here on, quick compression counts more than good */
+    BATCH_HASTE_BYTES_MIN = 256 << 10, /* from here on, quick compression counts more than good */
     BATCH_RAW_BYTES_MAX = 16 << 20,    /* of the body before it is compressed */
     BATCH_VERSION = 1
 };
