@@ -365,5 +365,6 @@ void batch_propose(struct coordinator *c, struct live_group *live)
     if (records->len > LIMIT_WHOLE_BYTES) { /* the log sums up each entry in one turn */
         gate_propose_parts(c, live, records);
     }
-    gate_propose(c, live, records, applied, given_up);
+    struct proposal *proposal = gate_propose(c, live, records, applied, given_up);
+    proposal->is_heavy |= live->consumer->batch.calls > LIMIT_BATCH_CALLS / 2;
 }

@@ -171,13 +171,15 @@ void consumer_seat_remove(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     const struct seat *seat = live->removals;
-    for (int32_t n = 0; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
+    int32_t n = 0;
+    for (; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
         const struct member *member = seat_member(seat);
         if (member != NULL) {
             n += (consumer_owned(member).count + consumer_revoking(member).count) / MEMBER_RUNS;
         }
         seat = seat->next_removal;
     }
+    own->batch.calls += 2 * n; /* the turn that applies a removal also answers it */
     own->batch.cause = live->removals->removal;
     append_removed(c, live, seat, true);
     append_removed(c, live, seat, false);

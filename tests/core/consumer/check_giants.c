@@ -141,6 +141,27 @@ static void check_leaves(int waiting, int records)
     end();
 }
 
+/* After the removal of many members the group goes on with the next tick. */
+static void check_heavy_removal(int members, bool pauses)
+{
+    add_members(members + 1);
+    lead();
+    for (int i = 0; i < 100; i++) {
+        step();
+    }
+    for (int i = 0; i <= members; i++) { /* the others wait at the gate behind the first */
+        struct consumer_group_heartbeat_request *request = first_beat(0);
+        request->member_id = names[i];
+        request->member_epoch = -1;
+        send_call(API_ConsumerGroupHeartbeat, 1, request);
+    }
+    commit_next();
+    commit_next();
+    ensure(group("g")->members_count == 0);
+    ensure(gate_is_closed(state_group(core->state, SPAN_LITERAL("g")), NULL) == pauses);
+    end();
+}
+
 /* What a snapshot has kept of them is freed in slices. */
 static void check_release(int members, int ticks)
 {
@@ -685,6 +706,8 @@ int main(void)
     check_heavy_join(LIMIT_WHOLE_BYTES + 1, 2, true);
     check_leaves(LIMIT_BATCH_CALLS / 2, 1);
     check_leaves(LIMIT_BATCH_CALLS / 2 + 1, 2);
+    check_heavy_removal(LIMIT_BATCH_CALLS / 4, false);
+    check_heavy_removal(LIMIT_BATCH_CALLS / 4 + 1, true);
     check_release(10, 0);
     check_release(LIMIT_SLICE_BLOCKS, 2);
     check_target(NO_MISHAP, 4);
