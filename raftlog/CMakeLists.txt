@@ -63,6 +63,7 @@ add_library(raftlog STATIC
     guard/guard_haste.c
     guard/guard_network.c
     guard/guard_order.c
+    guard/guard_pace.c
     guard/guard_verified.c
     guard/guard_votes.c
     guard/guard_write.c

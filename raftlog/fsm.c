@@ -98,6 +98,7 @@ static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void *
                      fsm->library->last_applied + 1, batch_error_text(error),
                      error == BATCH_NEWER ? "install a newer release" : fsm->remedy);
     }
+    guard_pace_applied(fsm->guard, batch.body.len + (size_t)batch.header.count * FSM_PROPOSAL_COST);
     if (batch.header.ends_era) {
         uint64_t number;
         struct span record;

@@ -15,6 +15,9 @@
 /* What an entry costs in memory beyond its bytes. */
 enum { FSM_ENTRY_OVERHEAD = 160 };
 
+/* G13 (pace): to apply a proposal costs as much as its bytes and so many more. */
+enum { FSM_PROPOSAL_COST = 512 };
+
 /* No snapshot is taken early for fewer bytes of proposals than this. */
 enum { FSM_REPLAY_BYTES_MIN = 16 << 20 };
 

@@ -93,6 +93,7 @@ struct raftlog {
 
     uv_check_t check;
     uv_prepare_t prepare;
+    uv_idle_t hurry;          /* while it is active, one turn follows the other at once */
     uv_timer_t seconds;       /* rings once a second */
     uv_timer_t votes_release; /* rings when votes need not be held back any longer */
 

@@ -23,12 +23,28 @@ enum { SECOND_MS = 1000 };
 
 static void close_if_asked(struct raftlog *log);
 
+static void on_hurry(uv_idle_t *hurry)
+{
+    (void)hurry;
+}
+
+/* Does a turn's part of what would take too long at once. */
+static void catch_up(struct raftlog *log)
+{
+    if (guard_pace_turn(&log->guard)) {
+        uv_idle_start(&log->hurry, on_hurry);
+    } else {
+        uv_idle_stop(&log->hurry);
+    }
+}
+
 static void on_check(uv_check_t *check)
 {
     struct raftlog *log = check->data;
     close_if_asked(log);
     if (!log->is_closing) {
         guard_turn(&log->guard);
+        catch_up(log);
         raftlog_succession_turn(log);
         raftlog_closing_turn(log);
         raftlog_handover_turn(log);
@@ -68,14 +84,16 @@ static void start_handles(struct raftlog *log)
 {
     ensure(uv_check_init(log->loop, &log->check) == 0);
     ensure(uv_prepare_init(log->loop, &log->prepare) == 0);
+    ensure(uv_idle_init(log->loop, &log->hurry) == 0);
     ensure(uv_timer_init(log->loop, &log->seconds) == 0);
     ensure(uv_timer_init(log->loop, &log->votes_release) == 0);
     raftlog_submission_open(log);
     log->check.data = log;
     log->prepare.data = log;
+    log->hurry.data = log;
     log->seconds.data = log;
     log->votes_release.data = log;
-    log->open_parts += 5;
+    log->open_parts += 6;
     uv_check_start(&log->check, on_check);
     uv_prepare_start(&log->prepare, on_prepare);
     uv_timer_start(&log->seconds, on_second, 0, SECOND_MS);
@@ -125,6 +143,7 @@ static void begin_close(struct raftlog *log, void (*closed)(void *ctx))
     if (log->check.data != NULL) {
         uv_close((uv_handle_t *)&log->check, on_handle_closed);
         uv_close((uv_handle_t *)&log->prepare, on_handle_closed);
+        uv_close((uv_handle_t *)&log->hurry, on_handle_closed);
         uv_close((uv_handle_t *)&log->seconds, on_handle_closed);
         uv_close((uv_handle_t *)&log->votes_release, on_handle_closed);
         uv_close((uv_handle_t *)&log->submission.gatherer, on_handle_closed);

@@ -79,6 +79,8 @@ void guard_attach(struct guard *guard,
                             .ctx = ctx,
                             .rules = rules,
                             .chunk_entries_max = GUARD_CHUNK_ENTRIES_MAX,
+                            .pace = {.cost_max = GUARD_PACE_COST_MAX,
+                                     .backlog_bytes_max = GUARD_PACE_BACKLOG_BYTES_MAX},
                             .is_rejoining = is_rejoining && (rules & GUARD_REJOIN) != 0};
     raft->data = guard;
     io->start = start;

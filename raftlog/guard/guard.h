@@ -52,6 +52,7 @@ enum guard_count {
     GUARD_SKIPPED,
     GUARD_CHUNKED,
     GUARD_HASTENED,
+    GUARD_PACED,
     GUARD_COUNTS
 };
 
@@ -69,7 +70,12 @@ enum {
      * (election timeout / this) apart. */
     GUARD_HASTE_PART = 3,
     /* G2 (own term first): so many nodes' latest early acknowledgements are kept. */
-    GUARD_HELD_ACKS_MAX = 32
+    GUARD_HELD_ACKS_MAX = 32,
+    /* G13 (pace): a turn stops applying with the entry that makes it cost this much, ... */
+    GUARD_PACE_COST_MAX = 256 << 10,
+    /* ... unless more bytes than this would wait. A node that applies more slowly than its leader
+     * then stores no faster than it applies, so that its memory does not run out. */
+    GUARD_PACE_BACKLOG_BYTES_MAX = 256 << 20
 };
 
 /* What the guard tells its owner, on the loop's thread and from within functions of the library: so
@@ -107,6 +113,16 @@ struct guard_events {
 struct guard_held_ack {
     raft_id from;
     struct raft_append_entries_result ack;
+};
+
+/* G13 (pace) */
+struct guard_pace {
+    size_t cost_max; /* tests lower these two */
+    uint64_t backlog_bytes_max;
+    size_t spent;           /* in this turn */
+    raft_index committed;   /* the library may have been made to forget this */
+    uint64_t backlog_bytes; /* of the commands up to there that are not applied */
+    bool is_mute;           /* the library's answer is to a message of the guard */
 };
 
 struct guard {
@@ -162,6 +178,8 @@ struct guard {
     bool is_ending;           /* a later era is known, so this node takes no more part in its own */
     raft_index closed_behind; /* the closing entry behind this one is applied; 0: none is */
 
+    struct guard_pace pace;
+
     /* guard_behind.c */
     raft_time current_ms;   /* all is applied that a leader had committed by then */
     raft_index told_commit; /* a leader's commit index that was not applied yet, ... */
@@ -205,6 +223,13 @@ void guard_poll_step_down(struct guard *guard);
 /* Writes what had to wait (G11, one truncation). The owner calls it at the end of each turn of the
  * loop, never from within the library. The guard does it with each tick, too. */
 void guard_turn(struct guard *guard);
+
+/* G13 (pace): the owner calls this in each apply() of the library. Each call of the library
+ * still applies one entry at least. */
+void guard_pace_applied(struct guard *guard, size_t cost);
+/* Goes on with a backlog. The owner calls it at the end of each turn of the loop, never from within
+ * the library. True: more is left, so the next turn should follow at once. */
+bool guard_pace_turn(struct guard *guard);
 
 /* Whether the library is replacing files of its log. It must not be closed then: it would free
  * memory that a thread of the pool still works with. */

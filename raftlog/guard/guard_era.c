@@ -221,6 +221,7 @@ void guard_era_begin(struct guard *guard, const struct era *era, uint64_t disk)
         guard->closed_behind = 0;
     }
     raft->commit_index = raft->last_applied;
+    guard->pace.committed = 0;
     guard_poll(guard);
 }
 

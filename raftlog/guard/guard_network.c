@@ -75,6 +75,9 @@ static int send_message(struct raft_io *io,
 {
     struct guard *guard = guard_of(io);
     struct raft_message copy = *message;
+    if (guard->pace.is_mute) {
+        return RAFT_NOCONNECTION;
+    }
     if (is_to_nobody(guard, &copy)) {
         guard->counts[GUARD_TO_NOBODY]++;
         return RAFT_NOCONNECTION; /* the library frees its request and goes on */

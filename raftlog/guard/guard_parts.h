@@ -15,6 +15,12 @@ static inline bool guard_has(const struct guard *guard, unsigned rule)
     return (guard->rules & rule) != 0;
 }
 
+/* The entry must be in the log. */
+static inline const struct raft_entry *guard_entry_at(const struct raft_log *log, raft_index index)
+{
+    return &log->entries[(log->front + (size_t)(index - log->offset - 1)) % log->size];
+}
+
 /* ---- guard_edges.c: G1 (barrier), G6 (fail-stop), the end of G8 (rejoin) ---- */
 
 /* G6 (fail-stop): tells the owner that [what] has failed, which ends the process. Returns if the

@@ -47,7 +47,7 @@ raft_term guard_verified_term_at(const struct raft_log *log, raft_index index)
     if (index <= log->offset || index > log->offset + count) {
         return 0;
     }
-    return log->entries[(log->front + (size_t)(index - log->offset - 1)) % log->size].term;
+    return guard_entry_at(log, index)->term;
 }
 
 /* The library answers "I have all of this" to a snapshot if it has an entry at the snapshot's last

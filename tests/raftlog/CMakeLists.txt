@@ -36,6 +36,11 @@ target_link_options(test_raftlog PRIVATE
     LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer)
 add_test(NAME raftlog.unit COMMAND test_raftlog)
 
+# This one needs the library's own barrier.
+add_executable(test_pace test_pace.c)
+target_link_libraries(test_pace PRIVATE raftlog PkgConfig::RAFT PkgConfig::CRITERION)
+add_test(NAME raftlog.pace COMMAND test_pace)
+
 # The rules of eras, without the product's code.
 add_executable(era_model model/main.c model/node.c)
 target_link_libraries(era_model PRIVATE roster_options)
@@ -59,6 +64,7 @@ foreach(seed 132 146)
     add_test(NAME raftlog.sim.cut.${seed}
         COMMAND raftlog_sim ${seed} ${seed} 30 3 faults=bb one=1 chunk=2 rules=7fff)
 endforeach()
+add_test(NAME raftlog.sim.paced COMMAND raftlog_sim 1 30 30 3 faults=7ff one=1 pace=2)
 add_test(NAME raftlog.sim.five COMMAND raftlog_sim 1 20 30 5 faults=7ff one=1 hostile=2)
 
 # A real node, for the tests that need processes.

@@ -58,6 +58,7 @@ struct sim_setting {
     unsigned hostile; /* 1: often; 2: also slow disks and small logs */
     bool ask;         /* G8 (rejoin) asks the other nodes for their terms */
     unsigned chunk;   /* entries per message, G10 (cut messages); 0: no limit */
+    unsigned pace;    /* entries per turn, G13 (pace); 0: no limit */
     bool trace;
 };
 

@@ -17,6 +17,9 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     memcpy(&value, buf->base, sizeof value);
     uint64_t position = node->applied++;
     sim_check_applied(node, position, value);
+    if (sim.setting.pace != 0) {
+        guard_pace_applied(&node->guard, GUARD_PACE_COST_MAX / sim.setting.pace + 1);
+    }
     *result = (void *)(uintptr_t)(position + 1);
     return 0;
 }

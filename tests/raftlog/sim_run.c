@@ -158,6 +158,7 @@ static void run_event(struct sim_event *event)
         const struct sim_node *node = sim.running;
         if (node != NULL && node->is_up && !node->is_asking && sim.setting.rules != 0) {
             guard_turn(&sim.running->guard);
+            guard_pace_turn(&sim.running->guard);
         }
     } else { /* the guard of a node has stopped its process */
         sim_crash(sim.running);

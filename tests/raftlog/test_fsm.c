@@ -85,6 +85,7 @@ static bool apply(uint64_t session)
     void *result;
     struct raft_buffer buffer = {.base = entry.data, .len = entry.len};
     cr_assert_eq(machine.raft.apply(&machine.raft, &buffer, &result), 0);
+    machine.library->last_applied++;
     buf_close(&body);
     buf_close(&entry);
     return is_own;
