@@ -50,6 +50,7 @@ add_library(raftlog STATIC
     disk/raft_files.c
     disk/raft_segment.c
     disk/sector.c
+    disk/syscall.c
     disk/truncation.c
     disk/unclosed.c
     guard/guard.c
@@ -83,6 +84,6 @@ add_library(raftlog STATIC
     peer/peers.c
     peer/terms.c)
 target_link_libraries(raftlog PUBLIC roster_options rpc PkgConfig::UV
-    PRIVATE PkgConfig::RAFT PkgConfig::LZ4 PkgConfig::CRYPTO)
-# Nobody in the program calls it, so the archive's member must be asked for.
-target_link_options(raftlog INTERFACE -Wl,--undefined=posix_fallocate)
+    PRIVATE PkgConfig::RAFT PkgConfig::LZ4 PkgConfig::CRYPTO ${CMAKE_DL_LIBS})
+# Nobody in the program calls them, so the archive's members must be asked for.
+target_link_options(raftlog INTERFACE -Wl,--undefined=posix_fallocate,--undefined=syscall)

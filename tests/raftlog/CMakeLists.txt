@@ -29,6 +29,7 @@ add_executable(test_raftlog
     test_shed.c
     test_snapshot.c
     test_submission.c
+    test_syscall.c
     test_ticks.c
     test_truncation.c)
 target_link_libraries(test_raftlog PRIVATE raftlog PkgConfig::RAFT PkgConfig::CRITERION)

@@ -1,0 +1,55 @@
+/* The raft library calls io_destroy() on the loop's thread: at a start, and whenever a file of its
+ * log is full. The kernel answers only after all processors have passed a grace period, which takes
+ * 30 to 60 ms. No write is under way then, and nothing depends on the answer. So a thread waits for
+ * it instead.
+ *
+ * The library makes the call by syscall(), and finds this function instead of libc's, since symbols
+ * of the program go before those of shared libraries. All other calls are passed on. */
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+enum { ARGUMENTS_MAX = 6 };
+
+typedef long syscall_fn(long number, ...);
+
+static syscall_fn *find_next(void)
+{
+    static syscall_fn *_Atomic found;
+    syscall_fn *next = atomic_load_explicit(&found, memory_order_relaxed);
+    if (next == NULL) {
+        void *symbol = dlsym(RTLD_NEXT, "syscall");
+        memcpy(&next, &symbol, sizeof next);
+        atomic_store_explicit(&found, next, memory_order_relaxed);
+    }
+    return next;
+}
+
+static void *destroy(void *context)
+{
+    find_next()(SYS_io_destroy, context);
+    return NULL;
+}
+
+/* Like libc's function, this one reads six arguments however many there are. */
+__attribute__((no_sanitize("address"))) long syscall(long number, ...)
+{
+    long with[ARGUMENTS_MAX];
+    va_list list;
+    va_start(list, number);
+    for (int i = 0; i < ARGUMENTS_MAX; i++) {
+        with[i] = va_arg(list, long);
+    }
+    va_end(list);
+    pthread_t thread;
+    if (number == SYS_io_destroy && pthread_create(&thread, NULL, destroy, (void *)with[0]) == 0) {
+        pthread_detach(thread);
+        return 0;
+    }
+    return find_next()(number, with[0], with[1], with[2], with[3], with[4], with[5]);
+}
