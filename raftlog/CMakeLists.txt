@@ -14,6 +14,7 @@ add_library(raftlog STATIC
     era.c
     fsm.c
     handover.c
+    install.c
     kinship.c
     leadership.c
     library.c

@@ -220,65 +220,70 @@ static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
 
 /* ---- Restoring a snapshot: at a start, or one that the leader has sent ---- */
 
-/* Frees [state]. */
-static bool restore_state(struct fsm *fsm,
-                          const struct log_snapshot_header *header,
-                          struct buf *state,
-                          const char **why)
+void fsm_unpack_ahead(struct fsm *fsm, struct span stored)
+{
+    struct fsm_ahead *ahead = &fsm->ahead;
+    buf_reserve(&ahead->state, MAPPED_BYTES);
+    if (log_snapshot_decode(stored, &ahead->header, &ahead->state)) {
+        ahead->stored = stored;
+    } else {
+        buf_close(&ahead->state);
+    }
+}
+
+bool fsm_read_ahead(struct fsm *fsm, size_t bytes)
 {
     const struct raftlog_events *events = fsm->report->events;
-    *why = "its content is not a state";
-    bool is_good = events->restore(fsm->report->ctx, buf_span(state)) == 0;
-    buf_close(state);
-    if (is_good) {
-        *why = "the restored state has another hash than the one that was saved";
-        is_good = events->state_hash(fsm->report->ctx) == header->state_hash;
-    }
-    if (is_good) {
-        fsm->index = header->index;
-        fsm->stamp_ms = header->stamp_ms;
-        fsm->log_bytes = 0;
-        fsm->replay_bytes = 0;
-        fsm->state_bytes = header->raw_len;
-        fsm->trail.count = 0;
-        fsm->trail.bytes = 0;
-        raft_set_snapshot_threshold(fsm->library, UINT_MAX);
-        divergence_clear(&fsm->divergence);
-    }
-    return is_good;
+    return fsm->ahead.stored.len > 0 && events->read_ahead != NULL &&
+           events->read_ahead(fsm->report->ctx, buf_span(&fsm->ahead.state), bytes);
 }
 
-void fsm_restore_ahead(struct fsm *fsm, struct fsm_unpacked *snapshot)
+void fsm_forget_ahead(struct fsm *fsm)
 {
-    const char *why;
-    if (restore_state(fsm, &snapshot->header, &snapshot->state, &why)) {
-        fsm->ahead = snapshot->stored;
-        snapshot->stored = BUF_EMPTY;
+    const struct raftlog_events *events = fsm->report->events;
+    if (fsm->ahead.stored.len > 0 && events->read_ahead != NULL) {
+        events->read_ahead(fsm->report->ctx, SPAN_NULL, 0);
     }
+    fsm->ahead.stored = SPAN_EMPTY;
+    buf_close(&fsm->ahead.state);
 }
 
-static bool restore(struct fsm *fsm, struct span snapshot, const char **why)
+/* Returns what is wrong with the snapshot, or NULL. */
+static const char *restore(struct fsm *fsm, struct span snapshot)
 {
-    bool is_done = fsm->ahead.len > 0 && span_equal(buf_span(&fsm->ahead), snapshot);
-    buf_close(&fsm->ahead);
-    if (is_done) {
-        return true;
+    const struct raftlog_events *events = fsm->report->events;
+    const struct fsm_ahead *ahead = &fsm->ahead;
+    if (ahead->stored.data != snapshot.data && !span_equal(ahead->stored, snapshot)) {
+        fsm_forget_ahead(fsm);
+        fsm_unpack_ahead(fsm, snapshot);
     }
-    struct log_snapshot_header header;
-    struct buf state = BUF_EMPTY;
-    if (!log_snapshot_decode(snapshot, &header, &state)) {
-        *why = "it is damaged or of a newer release";
-        buf_close(&state);
-        return false;
+    if (ahead->stored.len == 0) {
+        return "it is damaged or of a newer release";
     }
-    return restore_state(fsm, &header, &state, why);
+    if (events->restore(fsm->report->ctx, buf_span(&ahead->state)) != 0) {
+        return "its content is not a state";
+    }
+    if (events->state_hash(fsm->report->ctx) != ahead->header.state_hash) {
+        return "the restored state has another hash than the one that was saved";
+    }
+    fsm->index = ahead->header.index;
+    fsm->stamp_ms = ahead->header.stamp_ms;
+    fsm->log_bytes = 0;
+    fsm->replay_bytes = 0;
+    fsm->state_bytes = ahead->header.raw_len;
+    fsm->trail.count = 0;
+    fsm->trail.bytes = 0;
+    raft_set_snapshot_threshold(fsm->library, UINT_MAX);
+    divergence_clear(&fsm->divergence);
+    return NULL;
 }
 
 static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
 {
     struct fsm *fsm = fsm_of(raft);
-    const char *why = NULL;
-    if (!restore(fsm, span_of(buf->base, buf->len), &why)) {
+    const char *why = restore(fsm, span_of(buf->base, buf->len));
+    fsm_forget_ahead(fsm);
+    if (why != NULL) {
         snprintf(fsm->failure, sizeof fsm->failure, "the snapshot cannot be restored: %s; %s", why,
                  fsm->remedy);
         if (fsm->is_started) {
@@ -318,6 +323,5 @@ void fsm_close(struct fsm *fsm)
 {
     free(fsm->trail.sizes);
     buf_close(&fsm->scratch);
-    buf_close(&fsm->ahead);
     buf_close(&fsm->job.out);
 }

@@ -39,9 +39,9 @@ struct fsm_job {
     struct buf out;
 };
 
-/* A snapshot as its file has it, and what log_snapshot_decode() has made of that. */
-struct fsm_unpacked {
-    struct buf stored;
+/* A snapshot that is expected, and what log_snapshot_decode() has made of it. */
+struct fsm_ahead {
+    struct span stored; /* as its file has it; empty: there is none */
     struct log_snapshot_header header;
     struct buf state;
 };
@@ -74,7 +74,7 @@ struct fsm {
     struct fsm_trail trail;
     struct fsm_job job;
     struct buf scratch; /* for unpacking */
-    struct buf ahead;   /* the snapshot that fsm_restore_ahead() has restored */
+    struct fsm_ahead ahead;
     struct divergence divergence;
 };
 
@@ -84,9 +84,16 @@ void fsm_init(struct fsm *fsm);
 
 /* After raft_init(). */
 void fsm_set_thresholds(struct fsm *fsm);
-/* Restores a snapshot before raft_start(), and may take its buffers. If the library then offers the
- * same bytes, nothing is left to do. A failure shows only then, when it is tried again. */
-void fsm_restore_ahead(struct fsm *fsm, struct fsm_unpacked *snapshot);
+
+/* These do most of a restore before the library asks for it, and change no state. If the library
+ * then offers the same bytes, little is left to do. A failure shows only then.
+ *
+ * The first one may run in any thread. It borrows [stored] until the restore, or until
+ * fsm_forget_ahead(). The second one reads about so many further [bytes]; true: more is left. */
+void fsm_unpack_ahead(struct fsm *fsm, struct span stored);
+bool fsm_read_ahead(struct fsm *fsm, size_t bytes);
+void fsm_forget_ahead(struct fsm *fsm);
+
 void fsm_close(struct fsm *fsm);
 
 #endif

@@ -9,7 +9,8 @@
  *   closing.c     a leader ends its era
  *   succession.c  a node begins a later era
  *   start.c       starts the library, when the rules of startup.h allow it
- *   preload.c     restores the snapshot while the library reads the log
+ *   preload.c     reads the snapshot while the library reads the log
+ *   install.c     reads a leader's snapshot, a part in each turn
  *   origin.c      a cluster that begins with a state
  *   tail.c        the entries that are not applied yet, for a recovery
  *   shed.c        old entries leave memory, ...
@@ -36,6 +37,7 @@
 #include "raftlog/fsm.h"
 #include "raftlog/guard/guard.h"
 #include "raftlog/handover.h"
+#include "raftlog/install.h"
 #include "raftlog/library.h"
 #include "raftlog/options.h"
 #include "raftlog/peer/peer_control.h"
@@ -80,6 +82,7 @@ struct raftlog {
                 const struct raft_message *,
                 raft_io_send_cb);
     struct fsm fsm;
+    struct install install;
     struct shed shed;
     struct recalls recalls;
 

@@ -31,7 +31,7 @@ static void on_hurry(uv_idle_t *hurry)
 /* Does a turn's part of what would take too long at once. */
 static void catch_up(struct raftlog *log)
 {
-    if (guard_pace_turn(&log->guard)) {
+    if (raftlog_install_turn(log) || guard_pace_turn(&log->guard)) {
         uv_idle_start(&log->hurry, on_hurry);
     } else {
         uv_idle_stop(&log->hurry);
@@ -198,6 +198,24 @@ static struct raftlog *new_log(const struct raftlog_options *options,
     return log;
 }
 
+static bool open_parts(struct raftlog *log, char *message, size_t len)
+{
+    if (!raftlog_recover(log, message, len) || !raftlog_library_open(log, message, len)) {
+        return false;
+    }
+    raftlog_network_attach(log);
+    raftlog_recall_attach(log);
+    raftlog_install_attach(log);
+    guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false, &raftlog_leadership_events,
+                 log);
+    log->guard.founders = &log->founders;
+    if (log->era.number > 0) {
+        guard_era_begin(&log->guard, &log->era, log->disk);
+    }
+    start_handles(log);
+    return raftlog_network_open(log, message, len);
+}
+
 enum raftlog_error raftlog_open(struct raftlog **out,
                                 const struct raftlog_options *options,
                                 const struct raftlog_events *events,
@@ -215,21 +233,10 @@ enum raftlog_error raftlog_open(struct raftlog **out,
     struct raftlog *log = new_log(options, events, ctx);
     *out = log; /* the owner's callbacks may need it before this function returns */
     raftlog_network_init(log);
-    bool is_good = raftlog_recover(log, message, message_len) &&
-                   raftlog_library_open(log, message, message_len);
-    if (is_good) {
-        raftlog_network_attach(log);
-        raftlog_recall_attach(log);
-        guard_attach(&log->guard, &log->raft, &log->io, GUARD_ALL, false,
-                     &raftlog_leadership_events, log);
-        log->guard.founders = &log->founders;
-        if (log->era.number > 0) {
-            guard_era_begin(&log->guard, &log->era, log->disk);
-        }
-        start_handles(log);
-        is_good = raftlog_network_open(log, message, message_len) &&
-                  raftlog_start_advance(log, message, message_len);
-    }
+    bool is_good = data_dir_open(&log->data, options->dir, options->cluster_id, options->node_id,
+                                 raftlog_remedy(log->era.count), message, message_len) &&
+                   raftlog_preload(log, open_parts, message, message_len) &&
+                   raftlog_start_advance(log, message, message_len);
     raftlog_preload_close(log);
     if (!is_good) {
         *out = NULL;

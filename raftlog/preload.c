@@ -1,76 +1,18 @@
 #include "raftlog/preload.h"
 
-#include <stdio.h>
-#include <string.h>
-
+#include "raftlog/disk/raft_files.h"
 #include "raftlog/internal.h"
 #include "rpc/ensure.h"
 
-/* If there is no thread to be had, the work is done at once. */
-static void run_beside(struct raftlog *log, uv_thread_cb work)
-{
-    log->preload.has_thread = uv_thread_create(&log->preload.thread, work, log) == 0;
-    if (!log->preload.has_thread) {
-        work(log);
-    }
-}
+struct opening {
+    struct raftlog *log;
+    preload_open_fn *open;
+    char *message;
+    size_t len;
+    bool is_good;
+};
 
-static void wait_for_thread(struct preload *preload)
-{
-    if (preload->has_thread) {
-        ensure(uv_thread_join(&preload->thread) == 0);
-        preload->has_thread = false;
-    }
-}
-
-/* ---- The snapshot ---- */
-
-/* A snapshot that is too large for raft_files_read() is left to the library, so that it is not in
- * memory twice. */
-static void unpack_ahead(void *ctx)
-{
-    struct raftlog *log = ctx;
-    struct fsm_unpacked *snapshot = &log->preload.snapshot;
-    log->preload.is_unpacked =
-        raft_files_read(log->data.raft_dir, log->preload.name, &snapshot->stored) == 0 &&
-        log_snapshot_decode(buf_span(&snapshot->stored), &snapshot->header, &snapshot->state);
-}
-
-void raftlog_preload_begin(struct raftlog *log)
-{
-    if (log->data.marker != DATA_DIR_MARKER_VOTER) {
-        return;
-    }
-    struct raft_files files;
-    if (raft_files_list(log->data.raft_dir, &files) == 0 && files.snapshot_index > 0) {
-        memcpy(log->preload.name, files.snapshot, sizeof files.snapshot);
-        run_beside(log, unpack_ahead);
-    }
-    raft_files_close(&files);
-}
-
-/* A crash may have left the snapshot without its second file. The library then ignores it. */
-static bool is_complete(const struct raftlog *log)
-{
-    char name[RAFT_FILES_NAME_LEN + sizeof ".meta"];
-    struct buf meta = BUF_EMPTY;
-    snprintf(name, sizeof name, "%s.meta", log->preload.name);
-    bool is_there = raft_files_read(log->data.raft_dir, name, &meta) == 0;
-    buf_close(&meta);
-    return is_there;
-}
-
-/* ---- The log ---- */
-
-static void load_ahead(void *ctx)
-{
-    struct raftlog *log = ctx;
-    struct preload_log *to = &log->preload.log;
-    *to = (struct preload_log){.rv = 0};
-    to->rv = log->preload.load(&log->io, &to->term, &to->vote, &to->snapshot, &to->first,
-                               &to->entries, &to->count);
-}
-
+/* Stands for io.load() once. A second attempt to start loads the files again. */
 static int hand_over(struct raft_io *io,
                      raft_term *term,
                      raft_id *vote,
@@ -81,12 +23,7 @@ static int hand_over(struct raft_io *io,
 {
     struct raftlog *log = (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
     const struct preload_log *from = &log->preload.log;
-    if (!log->preload.has_log) {
-        load_ahead(log); /* the second attempt of a start */
-    }
-    log->preload.has_log = false;
-    /* Else the log would be applied from its first entry to a state that is not empty. */
-    ensure(from->rv != 0 || from->snapshot != NULL);
+    io->load = log->preload.load;
     *term = from->term;
     *vote = from->vote;
     *snapshot = from->snapshot;
@@ -96,25 +33,54 @@ static int hand_over(struct raft_io *io,
     return from->rv;
 }
 
-void raftlog_preload_finish(struct raftlog *log)
+/* tests/load/cost counts this function by its name. */
+static __attribute__((noinline)) void load_ahead(struct raftlog *log)
 {
-    struct preload *preload = &log->preload;
-    wait_for_thread(preload);
-    if (preload->is_unpacked && log->startup.standing == HELLO_VOTER && is_complete(log)) {
-        preload->load = log->io.load;
-        log->io.load = hand_over;
-        preload->has_log = true;
-        run_beside(log, load_ahead);
-        fsm_restore_ahead(&log->fsm, &preload->snapshot);
+    struct preload_log *to = &log->preload.log;
+    to->rv = log->io.load(&log->io, &to->term, &to->vote, &to->snapshot, &to->first, &to->entries,
+                          &to->count);
+    log->preload.load = log->io.load;
+    log->io.load = hand_over;
+}
+
+static void open_and_load(void *ctx)
+{
+    struct opening *opening = ctx;
+    opening->is_good = opening->open(opening->log, opening->message, opening->len);
+    if (opening->is_good && opening->log->startup.standing == HELLO_VOTER) {
+        load_ahead(opening->log);
     }
-    raftlog_preload_close(log);
+}
+
+/* A snapshot that is too large for raft_files_read() is left to the library, so that it is not in
+ * memory twice. */
+static void read_snapshot(struct raftlog *log, const char *name)
+{
+    if (raft_files_read(log->data.raft_dir, name, &log->preload.stored) == 0) {
+        fsm_unpack_ahead(&log->fsm, buf_span(&log->preload.stored));
+        fsm_read_ahead(&log->fsm, SIZE_MAX);
+    }
+}
+
+bool raftlog_preload(struct raftlog *log, preload_open_fn *open, char *message, size_t len)
+{
+    struct opening opening = {.log = log, .open = open, .message = message, .len = len};
+    struct raft_files files;
+    uv_thread_t thread;
+    if (raft_files_list(log->data.raft_dir, &files) == 0 && files.snapshot_index > 0 &&
+        log->data.marker == DATA_DIR_MARKER_VOTER &&
+        uv_thread_create(&thread, open_and_load, &opening) == 0) {
+        read_snapshot(log, files.snapshot);
+        ensure(uv_thread_join(&thread) == 0);
+    } else {
+        opening.is_good = open(log, message, len);
+    }
+    raft_files_close(&files);
+    return opening.is_good;
 }
 
 void raftlog_preload_close(struct raftlog *log)
 {
-    struct preload *preload = &log->preload;
-    wait_for_thread(preload);
-    preload->is_unpacked = false;
-    buf_close(&preload->snapshot.stored);
-    buf_close(&preload->snapshot.state);
+    fsm_forget_ahead(&log->fsm);
+    buf_close(&log->preload.stored);
 }

@@ -1,7 +1,7 @@
-/* Shortens a start by a second thread. The library would first open, then check all files of the
- * log, and then hand out the snapshot. Here the snapshot is unpacked while the directory is
- * inspected and the library opens, and restored while the library checks the log. The thread
- * touches only files and its own results.
+/* Shortens a start by a second thread. A start would first inspect the directory, then let the
+ * library check all files of the log, and then restore the snapshot. Here the second thread does
+ * the first two, while the loop's thread reads the newest snapshot ahead (fsm_read_ahead()). The
+ * state is built on the loop's thread, since each thread has a heap of its own.
  *
  * No check is left out, and the library still decides which snapshot counts. If that is another
  * one, or if anything goes wrong here, the start goes on as it would without this file. */
@@ -9,10 +9,9 @@
 #define RAFTLOG_PRELOAD_H
 
 #include <raft.h>
-#include <uv.h>
+#include <stdbool.h>
 
-#include "raftlog/disk/raft_files.h"
-#include "raftlog/fsm.h"
+#include "rpc/buf.h"
 
 /* What io.load() returns. */
 struct preload_log {
@@ -26,14 +25,9 @@ struct preload_log {
 };
 
 struct preload {
-    uv_thread_t thread;
-    bool has_thread;
-    char name[RAFT_FILES_NAME_LEN]; /* of the newest snapshot */
-    bool is_unpacked;
-    struct fsm_unpacked snapshot;
-    bool has_log; /* the library has not taken [log] yet */
+    struct buf stored; /* the newest snapshot */
     struct preload_log log;
-    /* The library's own io.load(), in front of which this file stands. */
+    /* The library's own io.load(), while [log] waits to be taken. */
     int (*load)(struct raft_io *,
                 raft_term *,
                 raft_id *,
@@ -45,11 +39,14 @@ struct preload {
 
 struct raftlog;
 
-/* Begins to read the newest snapshot, if this node was a voter. After data_dir_open(). */
-void raftlog_preload_begin(struct raftlog *log);
-/* Restores that snapshot and loads the log. raft_start() must follow. */
-void raftlog_preload_finish(struct raftlog *log);
-/* Ends the thread and frees what was not used. */
+/* Opens the library. It may run in another thread, and has the loop and the log to itself but for
+ * the state machine's snapshot. Of the owner's events it may call only log() and fatal(). */
+typedef bool preload_open_fn(struct raftlog *log, char *message, size_t len);
+
+/* Returns what [open] returns. Call it after data_dir_open(). If this node is a voter,
+ * raft_start() must follow. */
+bool raftlog_preload(struct raftlog *log, preload_open_fn *open, char *message, size_t len);
+/* Frees what was not used. */
 void raftlog_preload_close(struct raftlog *log);
 
 #endif

@@ -8,7 +8,8 @@
  * - packs all proposals that wait into one entry, and has one submission in flight (submission.h).
  *
  * Threads: all functions are called, and call back, on the loop's thread. Only encode() runs in
- * libuv's pool.
+ * libuv's pool. Within raftlog_open(), log() and fatal() may be called in a second thread, while
+ * the first one is in read_ahead().
  *
  * When a write fails, the library gives up or a disk does not answer, the log calls fatal() from
  * within the callback that has failed. The process must end there and be started again, since
@@ -114,6 +115,9 @@ struct raftlog_events {
     void (*encode)(void *frozen, struct buf *out);
     /* Frees that version. Always called once for each version. */
     void (*release)(void *ctx, void *frozen);
+    /* Reads about so many further [bytes] for a restore() of the same span, which is then quick.
+     * It changes no state. True: more is left. A null span drops what was read. May be NULL. */
+    bool (*read_ahead)(void *ctx, struct span snapshot, size_t bytes);
     /* Replaces the whole state by one that encode() has written. Returns non-zero if the bytes are
      * not a valid state. */
     int (*restore)(void *ctx, struct span snapshot);

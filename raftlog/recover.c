@@ -207,11 +207,6 @@ static bool repair(struct raftlog *log, char *message, size_t len)
 
 bool raftlog_recover(struct raftlog *log, char *message, size_t len)
 {
-    if (!data_dir_open(&log->data, log->options.dir, log->options.cluster_id, log->options.node_id,
-                       raftlog_remedy(log->era.count), message, len)) {
-        return false;
-    }
-    raftlog_preload_begin(log);
     /* The order matters: a truncation is finished before anything else looks at the log, and a
      * torn file is removed when it is noted that this node may have lost entries. */
     if (!read_era(log, message, len) || !finish_truncation(log, message, len) ||

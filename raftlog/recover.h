@@ -8,7 +8,8 @@
 
 struct raftlog;
 
-/* False: the node must not start; [message] says why, and what to do. */
+/* Call this after data_dir_open(). False: the node must not start; [message] says why, and what to
+ * do. */
 bool raftlog_recover(struct raftlog *log, char *message, size_t len);
 
 #endif

@@ -74,7 +74,6 @@ static bool bootstrap(struct raftlog *log, char *message, size_t len)
  * after that, a second load may succeed. */
 static int start_library(struct raftlog *log)
 {
-    raftlog_preload_finish(log);
     int rv = raft_start(&log->raft);
     if (rv != 0 && log->fsm.failure[0] == '\0' && log->raft.state == RAFT_UNAVAILABLE) {
         report_log(&log->report, RAFTLOG_WARN, "raftlog_load_retried dir=%s error='%s' detail='%s'",

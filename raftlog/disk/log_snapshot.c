@@ -1,12 +1,13 @@
 #include "raftlog/disk/log_snapshot.h"
 
 #include <lz4.h>
+#include <stdlib.h>
 
 #include "raftlog/bytes.h"
 #include "raftlog/crc32c.h"
 #include "rpc/ensure.h"
 
-enum { SUM_AT = 52, FRAME_SUM_AT = 8 };
+enum { SUM_AT = 52, FRAME_SUM_AT = 8, LARGE_BYTES = 2 << 20 };
 static const uint32_t magic = 0x524c5331; /* "RLS1" */
 
 static uint32_t frame_sum(const uint8_t *frame, size_t stored_len)
@@ -103,6 +104,17 @@ static bool unpack(const uint8_t *stored, size_t stored_len, size_t raw_len, str
     return true;
 }
 
+/* A buffer that grew would be a mapping of small pages. At a start this block comes from the heap,
+ * which has huge ones then. LZ4 makes at most 255 bytes of one. */
+static void make_room(const struct log_snapshot_header *header, struct buf *state)
+{
+    if (header->raw_len >= LARGE_BYTES && header->raw_len / 255 <= header->len && state->len == 0) {
+        buf_close(state);
+        *state = (struct buf){.data = malloc(header->raw_len), .cap = header->raw_len};
+        ensure(state->data != NULL);
+    }
+}
+
 bool log_snapshot_decode(struct span snapshot,
                          struct log_snapshot_header *header,
                          struct buf *state)
@@ -111,6 +123,7 @@ bool log_snapshot_decode(struct span snapshot,
         header->len != snapshot.len) {
         return false;
     }
+    make_room(header, state);
     size_t start = state->len;
     size_t at = LOG_SNAPSHOT_HEADER_LEN;
     while (at < snapshot.len) {

@@ -211,6 +211,7 @@ add_library(core STATIC
     snapshot/snapshot_encode.c
     snapshot/snapshot_restore.c
     snapshot/state_freeze.c
+    snapshot/state_restore.c
     store/buckets.c
     store/deadline.c
     store/editions.c

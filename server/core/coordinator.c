@@ -407,6 +407,11 @@ void coordinator_release(struct coordinator *c, void *frozen)
     state_release(c->state, frozen);
 }
 
+bool coordinator_read_ahead(struct coordinator *c, struct span snapshot, size_t bytes)
+{
+    return state_read_ahead(c->state, snapshot, bytes);
+}
+
 int coordinator_restore(struct coordinator *c, struct span snapshot)
 {
     ensure(c->role == ROLE_FOLLOWING);

@@ -145,6 +145,8 @@ const struct coordinator_counters *coordinator_counters(const struct coordinator
 void *coordinator_freeze(struct coordinator *c);
 void coordinator_encode(void *frozen, struct buf *out);
 void coordinator_release(struct coordinator *c, void *frozen);
+/* Does a part of the next coordinator_restore() early: see state_read_ahead(). */
+bool coordinator_read_ahead(struct coordinator *c, struct span snapshot, size_t bytes);
 /* Replaces all facts, on a node that is FOLLOWING. Returns 0, or -1 if the bytes are no snapshot;
  * the facts are then undefined, and the process must end. */
 int coordinator_restore(struct coordinator *c, struct span snapshot);

@@ -111,6 +111,12 @@ static void on_release(void *ctx, void *frozen)
     coordinator_release(driver->coordinator, frozen);
 }
 
+static bool on_read_ahead(void *ctx, struct span snapshot, size_t bytes)
+{
+    struct driver *driver = ctx;
+    return coordinator_read_ahead(driver->coordinator, snapshot, bytes);
+}
+
 static int on_restore(void *ctx, struct span snapshot)
 {
     struct driver *driver = ctx;
@@ -157,6 +163,7 @@ static const struct raftlog_events events = {
     .freeze = on_freeze,
     .encode = coordinator_encode,
     .release = on_release,
+    .read_ahead = on_read_ahead,
     .restore = on_restore,
     .state_hash = on_state_hash,
     .log = on_log,

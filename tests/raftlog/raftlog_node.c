@@ -27,7 +27,13 @@
 #include "raftlog/raftlog.h"
 #include "rpc/ensure.h"
 
-enum { LINE_BYTES_MAX = 512 };
+enum { LINE_BYTES_MAX = 512, READ_AHEAD_STEPS = 5 };
+
+/* In how many turns of the loop something has happened. */
+struct turns {
+    uint64_t last;
+    uint64_t count;
+};
 
 struct node {
     struct raftlog *log;
@@ -37,6 +43,11 @@ struct node {
     uint64_t outstanding;
     bool is_elected;
     uint64_t own_applied;
+    uv_prepare_t turner;
+    uint64_t turn;
+    struct turns applying;
+    struct turns reading;
+    size_t steps; /* of reading a snapshot ahead, which is only pretended */
     uint8_t payload[NODE_SETTINGS_PROPOSAL_BYTES_MAX];
     uv_pipe_t input;
     char line[LINE_BYTES_MAX];
@@ -63,6 +74,18 @@ static void say(const char *format, ...)
     va_end(args);
 }
 
+static void on_turn(uv_prepare_t *turner)
+{
+    struct node *node = turner->data;
+    node->turn++;
+}
+
+static void count_turn(const struct node *node, struct turns *turns)
+{
+    turns->count += turns->last != node->turn;
+    turns->last = node->turn;
+}
+
 /* ---- What the log tells ---- */
 
 static enum raftlog_error propose(struct node *node, uint64_t id)
@@ -86,6 +109,7 @@ static void on_apply(void *ctx, const struct raftlog_entry *entry)
 {
     struct node *node = ctx;
     uint64_t id = 0;
+    count_turn(node, &node->applying);
     if (entry->data.len >= sizeof id) {
         memcpy(&id, entry->data.data, sizeof id);
         id_list_add(&node->state, id);
@@ -156,6 +180,17 @@ static void on_release(void *ctx, void *frozen)
     id_list_free(frozen);
 }
 
+static bool on_read_ahead(void *ctx, struct span snapshot, size_t bytes)
+{
+    struct node *node = ctx;
+    if (span_is_null(snapshot) || bytes == SIZE_MAX) {
+        node->steps = 0;
+        return false;
+    }
+    count_turn(node, &node->reading);
+    return ++node->steps < READ_AHEAD_STEPS;
+}
+
 static int on_restore(void *ctx, struct span snapshot)
 {
     struct node *node = ctx;
@@ -190,6 +225,7 @@ static const struct raftlog_events events = {
     .freeze = on_freeze,
     .encode = on_encode,
     .release = on_release,
+    .read_ahead = on_read_ahead,
     .restore = on_restore,
     .state_hash = on_state_hash,
     .log = on_log,
@@ -208,6 +244,7 @@ static void on_closed(void *ctx)
 {
     struct node *node = ctx;
     uv_close((uv_handle_t *)&node->input, NULL);
+    uv_close((uv_handle_t *)&node->turner, NULL);
 }
 
 static void status(struct node *node)
@@ -217,11 +254,12 @@ static void status(struct node *node)
     say("status term=%" PRIu64 " leader=%" PRIu64 " index=%" PRIu64 " count=%zu hash=%" PRIx64
         " own=%" PRIu64 " batches=%" PRIu64 " taken=%" PRIu64 " installed=%" PRIu64
         " rejoining=%d log_bytes=%" PRIu64 " refused=%" PRIu64 " trusted=%d stamp=%" PRId64
-        " elected=%d",
+        " elected=%d applying_turns=%" PRIu64 " reading_turns=%" PRIu64,
         stats.term, stats.leader_id, stats.applied_index, node->state.count, node->state.hash,
         node->own_applied, stats.batches_submitted, stats.snapshots_taken,
         stats.snapshots_installed, stats.rejoining, stats.log_bytes, stats.peers_refused,
-        raftlog_clock_is_trusted(node->log), raftlog_stamp_ms(node->log), node->is_elected);
+        raftlog_clock_is_trusted(node->log), raftlog_stamp_ms(node->log), node->is_elected,
+        node->applying.count, node->reading.count);
 }
 
 static void command(struct node *node, const char *line)
@@ -297,6 +335,9 @@ int main(int argc, char **argv)
         free(node);
         return 69;
     }
+    ensure(uv_prepare_init(loop, &node->turner) == 0);
+    node->turner.data = node;
+    uv_prepare_start(&node->turner, on_turn);
     ensure(uv_pipe_init(loop, &node->input, 0) == 0);
     ensure(uv_pipe_open(&node->input, 0) == 0);
     node->input.data = node;

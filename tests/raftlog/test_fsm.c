@@ -194,30 +194,52 @@ Test(fsm, a_state_with_another_hash_is_refused)
     fsm_close(&machine);
 }
 
-static void restore_ahead(uint64_t index, uint64_t state_hash)
+static const uint8_t *read_ahead; /* what the owner has begun to read */
+static int kept;                  /* restores that could use it */
+
+static bool on_read_ahead(void *ctx, struct span snapshot, size_t bytes)
 {
-    struct fsm_unpacked snapshot = {.header = {.index = index, .state_hash = state_hash}};
-    buf_append(&snapshot.state, "state", 5);
-    log_snapshot_encode(&snapshot.header, buf_span(&snapshot.state), &snapshot.stored);
-    fsm_restore_ahead(&machine, &snapshot);
-    buf_close(&snapshot.stored);
+    (void)ctx, (void)bytes;
+    read_ahead = snapshot.data;
+    return false;
 }
 
-Test(fsm, a_snapshot_restored_ahead_counts_only_if_it_is_sound_and_the_librarys)
+static int on_restore_ahead(void *ctx, struct span snapshot)
 {
-    static const struct raftlog_events events = {
-        .restore = on_restore, .state_hash = on_state_hash, .log = on_log};
+    cr_assert(read_ahead == NULL || read_ahead == snapshot.data);
+    kept += read_ahead != NULL;
+    return on_restore(ctx, snapshot);
+}
+
+/* The library offers the snapshot of restore() after this one was read ahead. */
+static int restore_after(uint64_t index, uint64_t state_hash, size_t missing)
+{
+    struct buf stored = BUF_EMPTY;
+    struct log_snapshot_header header = {.index = index, .state_hash = state_hash};
+    log_snapshot_encode(&header, SPAN_LITERAL("state"), &stored);
+    fsm_unpack_ahead(&machine, span_of(stored.data, stored.len - missing));
+    fsm_read_ahead(&machine, SIZE_MAX);
+    int rv = restore(state_hash);
+    buf_close(&stored);
+    cr_assert_null(read_ahead);
+    return rv;
+}
+
+Test(fsm, a_snapshot_read_ahead_counts_only_if_it_is_sound_and_the_librarys)
+{
+    static const struct raftlog_events events = {.read_ahead = on_read_ahead,
+                                                 .restore = on_restore_ahead,
+                                                 .state_hash = on_state_hash,
+                                                 .log = on_log};
     static const struct report report = {.events = &events};
     static struct raft library;
     machine = (struct fsm){.library = &library, .report = &report, .remedy = "REMEDY"};
     fsm_init(&machine);
-    restore_ahead(7, 0);
-    cr_assert(restore(0) == 0 && restores == 1 && machine.index == 7);
-    cr_assert(restore(0) == 0 && restores == 2, "a leader may send the same one later");
-    restore_ahead(8, 0);
-    cr_assert(restore(0) == 0 && restores == 4 && machine.index == 7);
-    restore_ahead(7, 1);
-    cr_assert_eq(restore(1), RAFT_CORRUPT);
+    cr_assert(restore_after(7, 0, 0) == 0 && kept == 1 && machine.index == 7);
+    cr_assert(restore(0) == 0 && kept == 1, "a leader may send the same one later");
+    cr_assert(restore_after(8, 0, 0) == 0 && kept == 1 && machine.index == 7);
+    cr_assert(restore_after(7, 0, 1) == 0 && kept == 1 && restores == 4);
+    cr_assert_eq(restore_after(7, 1, 0), RAFT_CORRUPT);
     fsm_close(&machine);
 }
 

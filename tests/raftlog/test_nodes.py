@@ -109,8 +109,28 @@ class NodesTest(Case):
             wait_until(lambda: leader.status()["taken"] >= 3, "three snapshots")
             away.start()
             wait_until(lambda: away.status()["installed"] >= 1, "an install")
+            self.assertGreaterEqual(away.status()["reading_turns"], 5)
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
+
+    def test_a_backlog_takes_many_turns(self):
+        """G13 (pace): an entry has 100 proposals here, and five entries fill a turn. Each message
+        that comes meanwhile has one more applied, so the exact counts are in test_pace.c."""
+        with self.nodes(3) as nodes:
+            nodes.start()
+            leader = nodes.wait_leader()
+            leader.send("load 100 8")
+            wait_until(lambda: leader.status()["count"] > 30_000, "a log")
+            leader.send("load 0 8")
+            count = nodes.wait_equal()["count"]
+            for restarted in ([nodes[leader.number % 3 + 1]], nodes.alive()):
+                for node in restarted:
+                    node.kill()
+                nodes.start(EAGER)
+                wait_until(lambda: all(node.status()["count"] >= count for node in nodes.alive()),
+                           "the whole log")
+                for node in restarted:
+                    self.assertGreater(node.status()["applying_turns"], 10)
 
     def test_old_entries_come_from_the_disk(self):
         """A new leader sends a closed and an open file of entries that it has shed."""

@@ -67,6 +67,7 @@ TestSuite(recover, .init = set_up, .fini = tear_down);
 
 static bool recover(void)
 {
+    cr_assert(data_dir_open(&log_.data, data, "c", 1, "", message, sizeof message));
     bool is_good = raftlog_recover(&log_, message, sizeof message);
     ballot_close(&log_.ballot);
     truncation_close(&log_.truncation);

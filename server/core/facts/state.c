@@ -39,29 +39,35 @@ static void drop_slot(struct editions *editions, struct group_slot *slot)
     editions_drop(editions, slot, made);
 }
 
-static void clear_groups(struct state *state, struct editions *editions)
+/* Drops groups from [*at] on until they have had [most] rows. False: some may be left. */
+static bool drop_groups(struct state *state, struct editions *editions, uint64_t *at, size_t most)
 {
-    uint64_t at = 0;
-    for (struct group_slot *slot; (slot = roll_next(&state->groups, &at)) != NULL;) {
+    for (size_t rows = 0; rows < most;) {
+        struct group_slot *slot = roll_next(&state->groups, at);
+        if (slot == NULL) {
+            return true;
+        }
         if (slot->live != NULL && state->events.group_deleted != NULL) {
             state->events.group_deleted(state->events_ctx, slot);
         }
         struct offsets offsets = slot->facts->offsets;
+        rows += 1 + offsets.count + (size_t)slot->facts->members_count;
         offsets_drop(editions, &offsets, slot->facts->made, UINT32_MAX);
         timeline_drop(state, editions, slot->facts);
         drop_slot(editions, slot);
     }
+    return false;
+}
+
+/* Drops the other rows, and the tables that find them. */
+static void drop_rest(struct state *state, struct editions *editions)
+{
     state_sweep_offsets(state, editions, UINT32_MAX);
     free(state->unswept);
     roll_close(&state->groups);
     deadlines_close(&state->timelines);
     shelf_drop(editions, &state->group_facts);
     table_close(&state->groups_by_name);
-}
-
-void state_clear(struct state *state, struct editions *editions)
-{
-    clear_groups(state, editions);
     user_clear(state, editions);
     uint64_t at = 0;
     for (struct topic *topic; (topic = roll_next(&state->topics, &at)) != NULL;) {
@@ -88,6 +94,24 @@ void state_clear(struct state *state, struct editions *editions)
     table_close(&state->topics_by_name);
     table_close(&state->topics_by_id);
     table_close(&state->topics_by_uuid);
+    arena_close(&state->arena);
+}
+
+void state_retire(struct state *state, struct state *former)
+{
+    state->former = former;
+    state->former_at = 0;
+    state_sweep_former(state, LIMIT_SLICE_FORMER);
+}
+
+void state_sweep_former(struct state *state, size_t most)
+{
+    if (state->former != NULL &&
+        drop_groups(state->former, &state->editions, &state->former_at, most)) {
+        drop_rest(state->former, &state->editions);
+        free(state->former);
+        state->former = NULL;
+    }
 }
 
 void state_free(struct state *state)
@@ -95,23 +119,26 @@ void state_free(struct state *state)
     if (state == NULL) {
         return;
     }
-    ensure(state->editions.freezes == 0);
-    state_clear(state, &state->editions);
+    uint64_t at = 0;
+    ensure(state->editions.freezes == 0 && state->ahead == NULL);
+    state_sweep_former(state, SIZE_MAX);
+    drop_groups(state, &state->editions, &at, SIZE_MAX);
+    drop_rest(state, &state->editions);
     shared_close(&state->editions);
     editions_close(&state->editions);
-    arena_close(&state->arena);
     free(state);
 }
 
 bool state_has_leftovers(const struct state *state)
 {
-    return state->unswept_count > 0 || state->editions.spent.count > 0;
+    return state->unswept_count > 0 || state->editions.spent.count > 0 || state->former != NULL;
 }
 
 void state_sweep(struct state *state)
 {
     owners_change_sweep(state, LIMIT_SLICE_OWNERS);
     editions_sweep(&state->editions, LIMIT_SLICE_BLOCKS);
+    state_sweep_former(state, LIMIT_SLICE_FORMER);
 }
 
 void state_observe_owners(struct state *state, struct owners_observer observer)

@@ -148,9 +148,9 @@ int state_apply(struct state *state,
                 struct verdict *verdicts,
                 int verdicts_max);
 
-/* Whether apply has left work for later: stale runs in a table of owners (consumer_owners.h), or
- * the former members of a large group. They only take memory. A sweep frees a slice of them, and
- * changes no fact. */
+/* Whether apply has left work for later: stale runs in a table of owners (consumer_owners.h), the
+ * former members of a large group, or the groups that a snapshot has replaced. They only take
+ * memory. A sweep frees a slice of them, and changes no fact. */
 bool state_has_leftovers(const struct state *state);
 void state_sweep(struct state *state);
 
@@ -169,6 +169,10 @@ void state_unpin(struct state *state);
 /* Replaces all facts by those of a snapshot, and returns 0. If the bytes are damaged or no
  * snapshot, the facts stay as they are, and the result is -1. */
 int state_restore(struct state *state, struct span snapshot);
+/* Reads whole rows, until [bytes] further bytes are read, for a state_restore() of the same span.
+ * It changes no fact. True: more is left. A null span drops what was read; do that before the state
+ * is freed, or gets another snapshot. */
+bool state_read_ahead(struct state *state, struct span snapshot, size_t bytes);
 
 /* Computes hash and totals anew from the rows, and aborts if they differ. */
 void state_check(const struct state *state);

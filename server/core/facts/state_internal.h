@@ -61,6 +61,9 @@ struct state {
     uint64_t *unswept;       /* group.id, for owners_change_sweep() */
     int32_t unswept_count;
     struct deadlines timelines; /* the one with the oldest rebalance comes first */
+    struct restoring *ahead;    /* state_read_ahead() */
+    struct state *former;       /* the rows that a snapshot has replaced, until they are swept */
+    uint64_t former_at;         /* in its roll of groups */
 
     struct editions editions;
     struct state_events events;
@@ -346,8 +349,10 @@ static inline void state_rehash_topic(struct state *state, struct topic *topic, 
 void state_update_topic(struct state *state, struct topic *topic);
 void state_set_node(struct state *state, struct node *node);
 void state_remove_node(struct state *state, uint64_t id); /* It must be there. */
-/* Drops all rows and the tables that find them. */
-void state_clear(struct state *state, struct editions *editions);
+/* Takes over [former], which has the rows that [state] had until now, and frees it by and by. */
+void state_retire(struct state *state, struct state *former);
+/* Drops its groups until they have had [most] rows, and behind the last one all that is left. */
+void state_sweep_former(struct state *state, size_t most);
 /* Notes that there are other partitions to assign now. */
 void state_touch_topics(struct state *state);
 /* The same, if only the names of one topic have changed. */

@@ -8,6 +8,7 @@
 
 struct restoring {
     struct state *state; /* a new one */
+    struct reader reader;
     unsigned last_row;
     uint64_t last_id; /* the last id of a node, topic, group or chunk; ids must ascend */
     uint64_t rows;
@@ -15,9 +16,20 @@ struct restoring {
     struct group *group; /* the group whose rows are being read */
     /* A member of a server-assigned group whose second row comes next; ours to free. */
     struct member *member;
+    bool is_unsound;
     bool has_ended;
     bool is_damaged; /* the last row does not fit what came before it */
+    /* The checksum begins with the length of [before], so it is computed after the last row. */
+    uint64_t checksum; /* as that row names it */
+    uint64_t sum;
+    size_t summed;
 };
+
+/* snapshot_read() in steps. A step reads whole rows until it has read [bytes]; true: more is left.
+ * The end may come before the last step. */
+void restore_begin(struct restoring *r, struct state *state, struct span snapshot);
+bool restore_step(struct restoring *r, size_t bytes);
+enum snapshot_quality restore_end(struct restoring *r);
 
 /* Notes the row's id. Returns false if it does not ascend, or was not given out yet. */
 bool restore_has_new_id(struct restoring *r, uint64_t id);

@@ -6,7 +6,6 @@
 #include "rpc/limits.h"
 #include "server/core/facts/kafka_cluster.h"
 #include "server/core/facts/lineage.h"
-#include "server/core/facts/owners_change.h"
 #include "server/core/facts/shard_labels.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/facts/user_edit.h"
@@ -215,13 +214,14 @@ static bool restore_quota(struct restoring *r, const void *body)
     return true;
 }
 
-static bool restore_end(struct restoring *r, const void *body)
+static bool restore_last(struct restoring *r, const void *body)
 {
     const struct snapshot_end *row = body;
     state_seal(r->state);
     r->has_ended = true;
-    r->is_damaged = row->rows != r->rows || (uint64_t)row->hash != r->state->totals.hash ||
-                    (uint64_t)row->checksum != hash_of_span(r->before);
+    r->is_damaged = row->rows != r->rows || (uint64_t)row->hash != r->state->totals.hash;
+    r->checksum = (uint64_t)row->checksum;
+    r->sum = hash_word(hash_begin(0), r->before.len);
     return true;
 }
 
@@ -288,7 +288,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_ACL] = restore_acl,
         [SNAPSHOT_QUOTA] = restore_quota,
-        [SNAPSHOT_END] = restore_end,
+        [SNAPSHOT_END] = restore_last,
         [SNAPSHOT_CONSUMER_GROUP] = restore_consumer_group,
         [SNAPSHOT_CONSUMER_PATTERN] = restore_consumer_pattern,
         [SNAPSHOT_CONSUMER_MEMBER] = restore_consumer_member,
@@ -320,24 +320,61 @@ static bool restore_row(struct restoring *r, struct reader *reader)
     return true;
 }
 
+void restore_begin(struct restoring *r, struct state *state, struct span snapshot)
+{
+    *r = (struct restoring){
+        .state = state, .reader = reader_of(snapshot), .before = {.data = snapshot.data}};
+    const uint8_t *magic = reader_take(&r->reader, SNAPSHOT_MAGIC_BYTES);
+    r->is_unsound = magic == NULL || memcmp(magic, SNAPSHOT_MAGIC, SNAPSHOT_MAGIC_BYTES) != 0 ||
+                    reader_u8(&r->reader) != SNAPSHOT_VERSION;
+}
+
+static bool has_rows(const struct restoring *r)
+{
+    return !r->is_unsound && !reader_is_failed(&r->reader) && reader_left(&r->reader) > 0;
+}
+
+/* To add up a word takes no longer than to read a byte of a row. */
+static void add_up(struct restoring *r, size_t words)
+{
+    size_t left = r->before.len - r->summed;
+    size_t len = words > left / 8 ? left : words * 8;
+    r->sum = hash_piece(r->sum, span_of(r->before.data + r->summed, len));
+    r->summed += len;
+}
+
+bool restore_step(struct restoring *r, size_t bytes)
+{
+    size_t left = reader_left(&r->reader);
+    while (has_rows(r)) {
+        if (left - reader_left(&r->reader) >= bytes) {
+            return true;
+        }
+        r->is_unsound = !restore_row(r, &r->reader);
+    }
+    if (r->is_unsound || !r->has_ended) {
+        return false;
+    }
+    add_up(r, bytes);
+    return r->summed < r->before.len;
+}
+
+enum snapshot_quality restore_end(struct restoring *r)
+{
+    member_drop(&r->state->editions, r->member);
+    r->member = NULL;
+    if (r->is_unsound || !r->has_ended) {
+        return SNAPSHOT_UNSOUND;
+    }
+    return r->is_damaged || hash_end(r->sum) != r->checksum ? SNAPSHOT_DAMAGED : SNAPSHOT_WHOLE;
+}
+
 enum snapshot_quality snapshot_read(struct state *state, struct span snapshot)
 {
-    struct reader reader = reader_of(snapshot);
-    struct restoring r = {.state = state, .before = span_of(reader.at, 0)};
-    const uint8_t *magic = reader_take(&reader, SNAPSHOT_MAGIC_BYTES);
-    if (magic == NULL || memcmp(magic, SNAPSHOT_MAGIC, SNAPSHOT_MAGIC_BYTES) != 0 ||
-        reader_u8(&reader) != SNAPSHOT_VERSION) {
-        return SNAPSHOT_UNSOUND;
-    }
-    bool is_sound = true;
-    while (is_sound && !reader_is_failed(&reader) && reader_left(&reader) > 0) {
-        is_sound = restore_row(&r, &reader);
-    }
-    member_drop(&r.state->editions, r.member);
-    if (!is_sound || !r.has_ended) {
-        return SNAPSHOT_UNSOUND;
-    }
-    return r.is_damaged ? SNAPSHOT_DAMAGED : SNAPSHOT_WHOLE;
+    struct restoring r;
+    restore_begin(&r, state, snapshot);
+    restore_step(&r, SIZE_MAX);
+    return restore_end(&r);
 }
 
 int32_t snapshot_feature_level(struct span snapshot)
@@ -349,35 +386,4 @@ int32_t snapshot_feature_level(struct span snapshot)
     int32_t level = state->totals.feature_level;
     state_free(state);
     return level;
-}
-
-/* Exchanges the rows of two states. Editions and events stay. */
-static void exchange_rows(struct state *to, struct state *from)
-{
-    struct state rows = *from;
-    *from = *to;
-    *to = rows;
-    to->editions = from->editions;
-    to->events = from->events;
-    to->events_ctx = from->events_ctx;
-    to->observer = from->observer;
-    if (to->staged == NULL) {
-        to->staged_last = &to->staged;
-    }
-}
-
-int state_restore(struct state *state, struct span snapshot)
-{
-    struct state *fresh = state_new();
-    fresh->editions.current = state->editions.current;
-    bool is_whole = snapshot_read(fresh, snapshot) == SNAPSHOT_WHOLE;
-    shared_close(&fresh->editions);
-    if (is_whole) {
-        exchange_rows(state, fresh);
-        owners_change_tell_all(state, NULL);
-    }
-    state_clear(fresh, &state->editions);
-    arena_close(&fresh->arena);
-    free(fresh);
-    return is_whole ? 0 : -1;
 }

@@ -24,16 +24,18 @@ static uint64_t load_rest(const uint8_t *at, size_t len)
     return at[0] | (uint64_t)at[len / 2] << 8 * (len / 2) | (uint64_t)at[len - 1] << 8 * (len - 1);
 }
 
-uint64_t hash_span(uint64_t hash, struct span bytes)
+uint64_t hash_piece(uint64_t hash, struct span bytes)
 {
-    if (span_is_null(bytes)) {
-        return hash_word(hash, UINT64_MAX);
-    }
-    hash = hash_word(hash, bytes.len);
     const uint8_t *at = bytes.data;
     size_t left = bytes.len;
     for (; left >= 8; left -= 8, at += 8) {
         hash = hash_word(hash, load_le64(at));
     }
     return left == 0 ? hash : hash_word(hash, load_rest(at, left));
+}
+
+uint64_t hash_span(uint64_t hash, struct span bytes)
+{
+    return span_is_null(bytes) ? hash_word(hash, UINT64_MAX)
+                               : hash_piece(hash_word(hash, bytes.len), bytes);
 }

@@ -22,6 +22,9 @@ static inline uint64_t hash_word(uint64_t hash, uint64_t word)
 
 /* Adds the length, too. Null and empty give different hashes. */
 uint64_t hash_span(uint64_t hash, struct span bytes);
+/* Adds bytes without their length. Pieces give the hash of the whole if only the last one ends
+ * within a word. */
+uint64_t hash_piece(uint64_t hash, struct span bytes);
 
 /* The finalizer of splitmix64 (Steele, Lea, Flood 2014; public domain): all bits depend on all. */
 static inline uint64_t hash_end(uint64_t hash)

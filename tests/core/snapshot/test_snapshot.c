@@ -7,6 +7,7 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/limits.h"
 #include "server/core/store/shelf.h"
 #include "tests/core/apply/history.h"
 #include "tests/core/apply/trial.h"
@@ -404,6 +405,74 @@ Test(snapshot, truncated_anywhere_is_refused)
     cr_assert_eq(state_restore(state, buf_span(&bytes)), 0, "whole, it is not");
     state_free(state);
     buf_close(&bytes);
+}
+
+Test(snapshot, is_read_ahead_in_steps_while_the_old_facts_stay)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed += 6) {
+        struct buf old = sample(seed + SEEDS);
+        struct buf bytes = sample(seed);
+        struct state *state = state_new();
+        cr_assert_eq(state_restore(state, buf_span(&old)), 0);
+        for (uint64_t i = 0; i < seed; i++) {
+            cr_assert(state_read_ahead(state, buf_span(&bytes), 1));
+        }
+        state_read_ahead(state, SPAN_NULL, 0);
+        size_t steps = 0;
+        for (; state_read_ahead(state, buf_span(&bytes), 1); steps++) {
+            struct buf meanwhile = encode(state);
+            cr_assert(is_equal(&meanwhile, &old));
+            buf_close(&meanwhile);
+        }
+        cr_assert_gt(steps, bytes.len / 8, "a step reads a row, or adds up a word");
+        cr_assert_eq(state_restore(state, buf_span(&bytes)), 0);
+        state_check(state);
+        struct buf again = encode(state);
+        cr_assert(is_equal(&again, &bytes));
+        state_free(state);
+        buf_close(&again);
+        buf_close(&bytes);
+        buf_close(&old);
+    }
+}
+
+/* How many sweeps follow when a snapshot has replaced so many groups. */
+static int count_sweeps(int groups)
+{
+    struct trial t;
+    trial_init(&t);
+    struct buf empty = encode(t.state);
+    for (int i = 0; i < groups; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "%d", i);
+        record_append(&t.records, RECORD_GROUP_CREATED,
+                      &(struct record_group_created){.name = text(name)});
+    }
+    cr_assert_eq(state_apply(t.state, 1, 1, 1, buf_span(&t.records), NULL, 0), groups);
+    struct buf before = encode(t.state);
+    struct buf frozen_bytes = BUF_EMPTY;
+    void *frozen = state_freeze(t.state);
+    cr_assert_eq(state_restore(t.state, buf_span(&empty)), 0);
+    cr_assert_eq(state_totals(t.state)->groups, 0);
+    int sweeps = 0;
+    for (; state_has_leftovers(t.state); sweeps++) {
+        state_sweep(t.state);
+    }
+    state_encode(frozen, &frozen_bytes);
+    state_release(t.state, frozen);
+    cr_assert(is_equal(&frozen_bytes, &before));
+    trial_close(&t);
+    buf_close(&frozen_bytes);
+    buf_close(&before);
+    buf_close(&empty);
+    return sweeps;
+}
+
+Test(snapshot, the_groups_that_it_replaces_are_freed_in_slices)
+{
+    cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER - 1), 0);
+    cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER), 1);
+    cr_assert_eq(count_sweeps(2 * LIMIT_SLICE_FORMER + 1), 2);
 }
 
 Test(snapshot, with_any_bit_flipped_is_refused)

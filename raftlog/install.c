@@ -1,0 +1,63 @@
+#include "raftlog/install.h"
+
+#include "raftlog/internal.h"
+#include "rpc/ensure.h"
+
+static void unpack_in_thread(uv_work_t *work)
+{
+    struct raftlog *log = work->data;
+    fsm_unpack_ahead(&log->fsm, log->install.stored);
+}
+
+static void on_unpacked(uv_work_t *work, int status)
+{
+    struct raftlog *log = work->data;
+    (void)status;
+    log->install.is_unpacked = true;
+}
+
+static void on_written(struct raft_io_snapshot_put *request, int status)
+{
+    struct raftlog *log = request->data;
+    struct install *install = &log->install;
+    if (status != 0) {
+        install->done(install->waiting, status);
+        return;
+    }
+    install->work.data = log;
+    ensure(uv_queue_work(log->loop, &install->work, unpack_in_thread, on_unpacked) == 0);
+}
+
+static int put_snapshot(struct raft_io *io,
+                        unsigned trailing,
+                        struct raft_io_snapshot_put *request,
+                        const struct raft_snapshot *snapshot,
+                        raft_io_snapshot_put_cb done)
+{
+    struct raftlog *log = (struct raftlog *)((char *)io - offsetof(struct raftlog, io));
+    struct install *install = &log->install;
+    if (trailing != 0) { /* this node's own snapshot */
+        return install->put(io, trailing, request, snapshot, done);
+    }
+    install->request.data = log;
+    install->waiting = request;
+    install->done = done;
+    install->stored = span_of(snapshot->bufs[0].base, snapshot->bufs[0].len);
+    return install->put(io, 0, &install->request, snapshot, on_written);
+}
+
+void raftlog_install_attach(struct raftlog *log)
+{
+    log->install.put = log->io.snapshot_put;
+    log->io.snapshot_put = put_snapshot;
+}
+
+bool raftlog_install_turn(struct raftlog *log)
+{
+    struct install *install = &log->install;
+    if (install->is_unpacked && !fsm_read_ahead(&log->fsm, INSTALL_TURN_BYTES)) {
+        install->is_unpacked = false;
+        install->done(install->waiting, 0);
+    }
+    return install->is_unpacked;
+}
