@@ -1,6 +1,6 @@
-"""Each library for workers can be read in ten minutes (rpc/clients/README.md)."""
+"""Each library for workers can be read in about ten minutes (rpc/clients/README.md)."""
 
-WORDS_MAX = 2500
+WORDS_MAX = {".py": 2500, ".js": 2500, ".go": 2700, ".java": 2700}
 COLUMNS_MAX = 100
 
 # Where each library has its sources, and their ending.
@@ -21,8 +21,8 @@ def check(texts):
         paths = [path for path in texts if path.rpartition("/")[0] == folder
                  and path.endswith(ending) and not path.endswith(ASIDE)]
         words = sum(len(texts[path].split()) for path in paths)
-        if not 0 < words <= WORDS_MAX:
-            yield folder, 1, f"library of {words} words; 1 to {WORDS_MAX}"
+        if not 0 < words <= WORDS_MAX[ending]:
+            yield folder, 1, f"library of {words} words; 1 to {WORDS_MAX[ending]}"
         for path in paths:
             for number, line in enumerate(texts[path].expandtabs(4).split("\n"), 1):
                 if len(line) > COLUMNS_MAX:

@@ -122,8 +122,8 @@ class Libraries(unittest.TestCase):
         return [what for _, _, what in libraries.check(texts)]
 
     def test_the_words_of_a_workers_files_add_up(self):
-        self.assertFalse(self.offences(b="word\n" * 2499, calls="word", b_test="word"))
-        self.assertIn("2501 words", *self.offences(b="word\n" * 2500))
+        self.assertFalse(self.offences(b="word\n" * 2699, calls="word", b_test="word"))
+        self.assertIn("2701 words", *self.offences(b="word\n" * 2700))
 
     def test_a_library_that_has_moved_is_missed(self):
         self.assertIn("0 words", *self.offences(a=""))

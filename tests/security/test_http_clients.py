@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import threading
 import unittest
+from pathlib import Path
 
 import doors
 from doors import PASSWORDS, certificates, token
@@ -75,11 +76,13 @@ class Workers:
         # With such a session, only a keeper can free a shard in time.
         command = self.command(self.cluster.workers(self.node % 3 + 1), "600000")
         bob = self.ca.client("bob")
+        bare_key = self.file("key", Path(bob.key).read_text().strip())
+        ca_and_key = self.file("mixed", Path(bob.key).read_text() + Path(self.ca.ca).read_text())
         for login in ({"ROSTER_USER": "bob", "ROSTER_PASSWORD": PASSWORDS["bob"]},
                       {"ROSTER_USER": "bob",
                        "ROSTER_PASSWORD_FILE": self.file("password", PASSWORDS["bob"] + "\n")},
-                      {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bob.key},
-                      {"ROSTER_CERT_FILE": bob.pem},
+                      {"ROSTER_CERT_FILE": bob.cert, "ROSTER_KEY_FILE": bare_key},
+                      {"ROSTER_CERT_FILE": bob.pem, "ROSTER_CA_FILE": ca_and_key},
                       {"ROSTER_TOKEN_FILE": self.file("token", token("bob") + "\nline 2\n")}):
             worker = self.run_worker(command, **login)
             self.assertRegex(worker.stdout.readline(), "t/a")

@@ -34,8 +34,14 @@ type Client struct {
 
 // NewClient takes at least one "[https://]host:port".
 func NewClient(nodes ...string) *Client {
-	c := new(Client)
-	c.nodes.Store(&nodes)
+	if len(nodes) == 0 {
+		panic("roster: a client needs a node")
+	}
+	c, urls := new(Client), []string{}
+	for _, node := range nodes {
+		urls = append(urls, urlOf(node))
+	}
+	c.nodes.Store(&urls)
 	return c
 }
 
@@ -57,7 +63,7 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, answer 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	node, told := (*c.nodes.Load())[0], new(Error)
-	if err := exchange(ctx, method, urlOf(node)+path, body, answer, told); err != nil {
+	if err := exchange(ctx, method, node+path, body, answer, told); err != nil {
 		told.Status, told.Message = 503, err.Error()
 	}
 	if told.Status != 307 && told.Status < 500 {

@@ -74,9 +74,9 @@ func (k *keeper) dismiss(wait time.Duration) {
 func keep(farewell string) {
 	signal.Ignore()
 	syscall.SetNonblock(0, true)
-	worker, killAt, nodes := os.Getppid(), never, ""
+	worker, killAt, nodes, unread := os.Getppid(), never, "", ""
 	os.Stdout.Write([]byte{ready})
-	for buffer := make([]byte, 1<<20); ; { // It takes all that a pipe holds, so lines stay whole.
+	for buffer := make([]byte, 1<<20); ; {
 		left := killAt - now() // The clock comes before the pipe, where a later time may wait.
 		var pipe syscall.FdSet
 		pipe.Bits[0] = 1
@@ -85,8 +85,11 @@ func keep(farewell string) {
 		if n, _ := syscall.Read(0, buffer); n == 0 {
 			break
 		} else if n > 0 {
-			lines := strings.Split(string(buffer[:n-1]), "\n")
-			fmt.Sscan(lines[len(lines)-1], &killAt, &nodes)
+			lines := strings.Split(unread+string(buffer[:n]), "\n")
+			unread = lines[len(lines)-1] // A long line may come in parts.
+			for _, line := range lines[:len(lines)-1] {
+				fmt.Sscan(line, &killAt, &nodes)
+			}
 		} else if left <= 0 && os.Getppid() == worker {
 			killAt = never
 			if worker == 1 || syscall.Kill(worker, syscall.SIGKILL) != nil {
@@ -94,6 +97,9 @@ func keep(farewell string) {
 			}
 			log.Print("roster: the worker was killed, since it outlasted its promise")
 		}
+	}
+	if nodes == "" {
+		return // The worker has sent no beat.
 	}
 	client := NewClient(strings.Split(nodes, ",")...)
 	if err := client.Call(context.Background(), "DELETE", farewell, nil, nil); err != nil {

@@ -6,6 +6,10 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
 	"reflect"
 	"runtime"
 	"strings"
@@ -33,7 +37,7 @@ func start(t *testing.T) (*rostertest.Throwaway, roster.Worker) {
 	node := rostertest.Start(t)
 	expect(t, node.Client.CreateShards(background, "bots", "alice", "bob"), nil)
 	return node, roster.Worker{Client: node.Client, Group: group, Topics: []string{"bots"},
-		Options: map[string]any{"address": "here:80", "session_ms": 300000}}
+		Address: "here:80", Session: 5 * time.Minute, Capacity: 2}
 }
 
 func TestOwnersAreSeenAndFlushedProgressOutlastsASession(t *testing.T) {
@@ -111,7 +115,7 @@ func TestWorkThatFailsOrFinishesAnOpenShardIsCalledAgain(t *testing.T) {
 func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
 	node, worker := start(t)
 	ctx, stop := context.WithCancel(background)
-	worker.Options["name"], worker.Back = "a", 5*time.Minute
+	worker.Name, worker.Back = "a", 5*time.Minute
 	worker.Work = func(context.Context, *roster.Shard) error { stop(); return nil }
 	expect(t, worker.Run(ctx), nil)
 	var told struct{ Shards map[string]any }
@@ -119,6 +123,89 @@ func TestShardsWaitForTheNextWorkerOfAName(t *testing.T) {
 	stranger := map[string]any{"version": 0, "topics": worker.Topics}
 	expect(t, node.Client.Call(background, "PUT", path, stranger, &told), nil)
 	expect(t, len(told.Shards) < 2, true)
+}
+
+func TestWhatIsSavedAfterAReleaseIsNotFlushed(t *testing.T) {
+	node, worker := start(t)
+	ctx, stop := context.WithCancel(background)
+	shards := map[string]chan *roster.Shard{
+		"alice": make(chan *roster.Shard), "bob": make(chan *roster.Shard)}
+	worker.Work = func(ctx context.Context, shard *roster.Shard) error {
+		shards[shard.Name] <- shard
+		<-ctx.Done()
+		return nil
+	}
+	go func() {
+		defer stop()
+		alice, bob := <-shards["alice"], <-shards["bob"]
+		path := "/v1/topics/bots/shards/bob?wait_ms=1000"
+		for owner := new(roster.Owner); owner != nil; {
+			node.Client.Call(ctx, "DELETE", path, nil, nil)
+			owner, _ = node.Client.Owner(ctx, group, "bots/bob")
+		}
+		for _, shard := range []*roster.Shard{alice, bob} {
+			shard.Save(roster.Position{Offset: 1})
+			expect(t, shard.Flush() == nil, shard == alice)
+		}
+	}()
+	expect(t, worker.Run(ctx), nil)
+}
+
+func TestRefusedProgressDoesNotUndoAFinish(t *testing.T) {
+	_, worker := start(t)
+	ctx, stop := context.WithCancel(background)
+	worker.Work = func(_ context.Context, shard *roster.Shard) error {
+		defer stop()
+		shard.Finish()
+		shard.Save(roster.Position{Offset: 1, Text: strings.Repeat("x", 5000)})
+		expect(t, shard.Flush() == nil || shard.IsMine(), false)
+		return nil
+	}
+	expect(t, worker.Run(ctx), nil)
+}
+
+func TestALeaderThatFailsIsNotAskedAgainAtOnce(t *testing.T) {
+	var asked []string // The list has each node once, however it was spelt.
+	var lock sync.Mutex
+	serve := func(name, leader string) string {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			lock.Lock()
+			defer lock.Unlock()
+			if asked = append(asked, name); leader == "" {
+				w.WriteHeader(503)
+			} else if len(asked) == 1 {
+				w.Header().Set("Location", "http://"+leader+"/v1/")
+				w.WriteHeader(307)
+				w.Write([]byte(`{"code": 41}`))
+			}
+		}))
+		t.Cleanup(node.Close)
+		return node.Listener.Addr().String()
+	}
+	leader := serve("leader", "")
+	client := roster.NewClient(serve("other", leader), leader)
+	expect(t, client.Call(background, "GET", "/v1/", nil, nil), nil)
+	lock.Lock()
+	defer lock.Unlock()
+	expect(t, asked, []string{"other", "leader", "other"})
+}
+
+func TestAKeeperTakesOnlyWholeLines(t *testing.T) {
+	node := rostertest.Start(t)
+	program, _ := os.Executable()
+	for _, orders := range []string{"", "4611686018427387904 " + node.Workers + "\n1 127.0"} {
+		farewell := "/v1/groups/g/members/00000000-0000-4000-8000-000000000000"
+		keeper := exec.Cmd{Path: program, Args: []string{"roster-keeper", farewell},
+			Stdin: strings.NewReader(orders)}
+		said, err := keeper.CombinedOutput()
+		expect(t, err, nil)
+		expect(t, string(said), "\x00")
+	}
+}
+
+func TestAClientNeedsANode(t *testing.T) {
+	defer func() { expect(t, recover(), "roster: a client needs a node") }()
+	roster.NewClient()
 }
 
 func TestAKeeperThatDoesNotStartIsAnError(t *testing.T) {
@@ -129,7 +216,7 @@ func TestAKeeperThatDoesNotStartIsAnError(t *testing.T) {
 
 func TestAMistakeEndsTheWorker(t *testing.T) {
 	_, worker := start(t)
-	worker.Options["session_ms"] = 1
+	worker.Session = time.Millisecond
 	var refused *roster.Error
 	expect(t, errors.As(worker.Run(background), &refused) && refused.Status == 400, true)
 }

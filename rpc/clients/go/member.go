@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"math"
 	"net/url"
 	"strings"
 	"sync"
@@ -155,7 +156,7 @@ func (m *member) report(wait time.Duration) object {
 		if s.isFinished && m.running[id] == nil {
 			finished[id] = s.OwnerEpoch
 		}
-		if s.load >= 0 {
+		if 0 <= s.load && s.load <= math.MaxFloat64 {
 			load[id] = s.load
 		}
 	}
@@ -167,14 +168,19 @@ func (m *member) report(wait time.Duration) object {
 	if now() >= m.end {
 		m.told.Version = 0
 	}
-	beat := object{"topics": m.Topics, "version": m.told.Version, "wait_ms": wait.Milliseconds(),
+	m.beats++
+	return object{"topics": m.Topics, "version": m.told.Version, "wait_ms": wait.Milliseconds(),
+		"address": orNull(m.Address), "session_ms": orNull(m.Session.Milliseconds()),
+		"capacity": orNull(m.Capacity), "name": orNull(m.Name),
 		"leaving":  m.ctx.Err() != nil && m.Back == 0,
 		"progress": saved, "released": released, "finished": finished, "load": load}
-	for name, value := range m.Options {
-		beat[name] = value
+}
+
+func orNull[T comparable](value T) any {
+	if value == *new(T) {
+		return nil
 	}
-	m.beats++
-	return beat
+	return value
 }
 
 // follow takes the promise, stops the work that the share does not name, and starts the rest.
@@ -191,7 +197,8 @@ func (m *member) follow(told answer, sent time.Duration) {
 	for id, s := range m.shards {
 		if reason := told.Refused[id]; reason != "" {
 			log.Printf("roster: the progress of %s did not count: %s", id, reason)
-			s.refusedIn, s.isFinished = m.beats, false
+			s.refusedIn = m.beats
+			s.isFinished = s.isFinished && m.running[id] != nil // No beat says it while work runs.
 		}
 		if told.Shards[id].OwnerEpoch == s.OwnerEpoch {
 			continue
@@ -230,10 +237,10 @@ func (m *member) run(s *Shard) {
 func (m *member) noteEnd(s *Shard) {
 	m.Lock()
 	defer m.Unlock()
-	if s.ctx.Err() == nil {
+	if s.isMine() || s.isFinished {
 		s.restsUntil = now() + restTime
 	}
-	if s.ctx.Err() != nil || s.isFinished {
+	if !s.isMine() {
 		m.hurry()
 	}
 	m.running[s.ID]()
@@ -246,7 +253,9 @@ func (m *member) pause() {
 	m.Lock()
 	defer m.Unlock()
 	for _, stop := range m.running {
-		stop()
+		if now() >= m.stopAt { // A new promise may have overtaken the timer.
+			stop()
+		}
 	}
 	m.changed.Broadcast()
 }

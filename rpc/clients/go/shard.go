@@ -3,7 +3,6 @@ package roster
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 )
 
@@ -34,6 +33,10 @@ type Shard struct {
 func (s *Shard) IsMine() bool {
 	s.member.Lock()
 	defer s.member.Unlock()
+	return s.isMine()
+}
+
+func (s *Shard) isMine() bool {
 	return s.ctx.Err() == nil && !s.isFinished && now() < s.member.stopAt
 }
 
@@ -49,6 +52,9 @@ func (s *Shard) Save(p Position) {
 	s.member.Lock()
 	defer s.member.Unlock()
 	s.position, s.savedIn = p, s.member.beats+1
+	if s.member.shards[s.ID] != s {
+		s.refusedIn = s.savedIn // It is given up, so no beat takes this.
+	}
 }
 
 // Flush waits until the cluster has what was saved. It fails if that is not certain.
@@ -77,5 +83,5 @@ func (s *Shard) Finish() {
 func (s *Shard) ReportLoad(load float64) {
 	s.member.Lock()
 	defer s.member.Unlock()
-	s.load = math.Min(load, math.MaxFloat64)
+	s.load = load
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Worker keeps a process in a group.
+// Worker keeps a process in a group. The fields after Work are optional.
 type Worker struct {
 	Client *Client
 	Group  string
@@ -18,8 +18,11 @@ type Worker struct {
 	// returns while the shard stays here, it is called again.
 	Work func(context.Context, *Shard) error
 
-	Options map[string]any // fields for joining (docs/WORKERS.md), such as "session_ms" and "name"
-	Back    time.Duration  // how long the shards wait for the name's next worker
+	Address  string        // what those who look up an owner are told
+	Session  time.Duration // how long the shards of a silent machine wait for it
+	Capacity int           // how much load this worker takes, compared with the others
+	Name     string        // a name that outlasts restarts
+	Back     time.Duration // how long the shards wait for the name's next worker
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It outlasts any outage.

@@ -1,4 +1,5 @@
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -8,6 +9,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import roster.Client;
 import roster.RosterException;
+import roster.Shard;
 import roster.Throwaway;
 import roster.Worker;
 
@@ -121,6 +123,58 @@ public class Library {
         }
     }
 
+    /** Tom works until Kit's shard is free, which needs "leaving". A cancelled stop counts. */
+    static void aLateSaveIsNotFlushedAndNoWaitMeansLeaving(Client client) throws Exception {
+        client.createShards("cats", List.of("gus", "kit", "tom"));
+        var shards = Map.of("gus", new CompletableFuture<Shard>(),
+                "kit", new CompletableFuture<Shard>(), "tom", new CompletableFuture<Shard>());
+        var stop = new CompletableFuture<Void>();
+        var checks = spawn(() -> {
+            try {
+                for (var shard : shards.values()) expect(shard.get().topic(), "cats");
+                client.deleteShards("cats", List.of("gus"));
+                client.watch("cats", owners -> owners.containsKey("cats/gus"));
+                for (var name : List.of("kit", "gus")) {
+                    shards.get(name).get().save(1);
+                    expect(shards.get(name).get().flush(), name.equals("kit"));
+                }
+                return null;
+            } finally {
+                stop.cancel(false);
+            }
+        });
+        Map<String, Object> options = Map.of("name", "a", "back_ms", 0, "session_ms", 300000);
+        new Worker(client, "cats", List.of("cats"), options, shard -> {
+            shards.get(shard.name()).complete(shard);
+            shard.sleep(Long.MAX_VALUE);
+            if (!shard.name().equals("tom")) return;
+            client.watch("cats", owners -> owners.containsKey("cats/kit"));
+        }).runUntil(stop);
+        checks.get();
+    }
+
+    static void refusedProgressDoesNotUndoAFinish(Client client) throws Exception {
+        var said = new LinkedBlockingQueue<>();
+        var end = start(client, shard -> {
+            shard.finish();
+            shard.save(shard.offset(), "x".repeat(5000), -1);
+            said.add(shard.flush() || shard.isMine());
+        });
+        expect(said.take(), false);
+        end.call();
+    }
+
+    static void aWrongOptionIsAnErrorAtOnce(Client client) {
+        Map.of("adress", "here", "delta", true, "back_ms", Duration.ZERO).forEach((name, value) -> {
+            try {
+                new Worker(client, GROUP, TOPICS, Map.of(name, value), shard -> {});
+                throw new AssertionError(name + " was accepted");
+            } catch (IllegalArgumentException error) {
+                expect(error.getMessage().contains(name), true);
+            }
+        });
+    }
+
     static void aMistakeEndsTheWorker(Client client) throws Exception {
         try {
             new Worker(client, GROUP, TOPICS, Map.of("session_ms", 1), shard -> {}).run();
@@ -150,6 +204,9 @@ public class Library {
             ownersAreSeenAndFlushedProgressOutlastsASession(node);
             workThatFailsOrFinishesAnOpenShardIsCalledAgain(node.client());
             shardsWaitForTheNextWorkerOfAName(node.client());
+            aLateSaveIsNotFlushedAndNoWaitMeansLeaving(node.client());
+            refusedProgressDoesNotUndoAFinish(node.client());
+            aWrongOptionIsAnErrorAtOnce(node.client());
             aMistakeEndsTheWorker(node.client());
             anyCallIsAnsweredOrRefused(node.client());
         }

@@ -9,6 +9,7 @@ const { Keeper, now } = require('./keeper');
 const { Shard } = require('./shard');
 
 const REST_MS = 1000; // after a refusal, and before work that has ended by itself is called again
+const OPTIONS = ['address', 'capacity', 'name', 'rack', 'releaseMs', 'sessionMs', 'start'];
 
 class Member extends EventEmitter {
   told = { shards: {} }; // what the cluster has said
@@ -26,7 +27,8 @@ class Member extends EventEmitter {
     Object.assign(this, { client, work, backMs });
     this.about = { topics };
     for (const [name, value] of Object.entries(options)) {
-      this.about[name.replace(/Ms$/, '_ms')] = value; // The cluster refuses what it does not know.
+      if (!OPTIONS.includes(name)) throw new TypeError(`${name} is not among backMs,${OPTIONS}`);
+      this.about[name.replace(/Ms$/, '_ms')] = value;
     }
     this.path = pathOf('groups', group, 'members', randomUUID());
   }
@@ -119,7 +121,8 @@ class Member extends EventEmitter {
     for (const [id, shard] of this.shards) {
       if (refused?.[id]) {
         warn(`the progress of ${id} did not count: ${refused[id]}`);
-        Object.assign(shard, { refusedIn: this.beats, isFinished: false });
+        shard.refusedIn = this.beats;
+        shard.isFinished &&= this.running.has(id); // No beat says it while work runs.
       }
       if (this.told.shards[id]?.owner_epoch === shard.ownerEpoch) continue;
       if (this.running.has(id)) this.running.get(id).abort();
@@ -145,7 +148,7 @@ class Member extends EventEmitter {
       const wasStopped = shard.signal.aborted && error?.name === 'AbortError';
       if (!wasStopped) warn(`the work on ${shard.id} has failed: ${error?.stack ?? error}`);
     }
-    if (!shard.signal.aborted) shard.restsUntil = now() + REST_MS;
+    if (shard.isMine() || shard.isFinished) shard.restsUntil = now() + REST_MS;
     if (!shard.isMine()) this.hurry();
     stopper.abort();
     this.running.delete(shard.id);

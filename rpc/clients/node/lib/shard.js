@@ -33,6 +33,8 @@ exports.Shard = class Shard {
     if (!Number.isSafeInteger(offset)) throw new TypeError('an offset must be an integer');
     const progress = { owner_epoch: this.ownerEpoch, offset, text, time: timeMs };
     Object.assign(this, { offset, text, timeMs, progress, savedIn: this.#member.beats + 1 });
+    // No beat takes the progress of a shard that is given up.
+    if (this.#member.shards.get(this.id) !== this) this.refusedIn = this.savedIn;
   }
 
   async flush() {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { EventEmitter, on } from 'node:events';
+import os from 'node:os';
 import { test } from 'node:test';
 import { Throwaway, Worker } from 'roster-client';
 
@@ -69,6 +70,53 @@ test('work that fails, or finishes an open shard, is called again', async (t) =>
   for (const [first, second] of Object.values(calls)) assert.ok(second - first > 900);
 });
 
+test('what is saved after a release is not flushed', async (t) => {
+  const { client } = await start(t), events = new EventEmitter();
+  const alices = on(events, 'alice'), bobs = on(events, 'bob');
+  const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
+    events.emit(shard.name, shard);
+    await shard.sleep(Infinity);
+  }, { sessionMs: 300000 });
+  const running = worker.run(), [alice] = await next(alices), [bob] = await next(bobs), said = [];
+  await client.deleteShards('bots', ['bob']);
+  await next(client.watch(GROUP), (owners) => !owners['bots/bob']);
+  for (const shard of [alice, bob]) {
+    shard.save(1);
+    said.push(await shard.flush());
+  }
+  worker.stop();
+  await running;
+  assert.deepEqual(said, [true, false]);
+});
+
+test('refused progress does not undo a finish', async (t) => {
+  const said = [], worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
+    shard.finish();
+    shard.save(1, 'x'.repeat(5000));
+    said.push(await shard.flush() || shard.isMine());
+    worker.stop();
+  }, { sessionMs: 300000 });
+  await worker.run();
+  assert.equal(said[0], false);
+});
+
+test('work that notices a pause before the timer does is called again at once', async (t) => {
+  const { client } = await start(t), { uptime } = os, attempt = client.attempt.bind(client);
+  const waits = [];
+  t.after(() => { os.uptime = uptime; });
+  client.attempt = (method, path, beat, ...rest) => {
+    waits.push(JSON.parse(beat).wait_ms);
+    return attempt(method, path, beat, ...rest);
+  };
+  const worker = new Worker(client, GROUP, ['bots'], (shard) => {
+    if (shard.name === 'bob') return shard.sleep(Infinity);
+    if (os.uptime !== uptime) return worker.stop();
+    os.uptime = () => uptime() + 200; // The machine has slept.
+  }, { sessionMs: 300000 });
+  await worker.run();
+  assert.equal(Math.max(...waits), 0);
+});
+
 test('a worker leaves although its progress is no JSON', async (t) => {
   const { client } = await start(t);
   const worker = new Worker(client, GROUP, ['bots'], async (shard) => {
@@ -89,17 +137,18 @@ test('work that sleeps for ever wakes when it must stop', async (t) => {
   assert.deepEqual(slept, [false]);
 });
 
-test('an option that nobody knows ends the worker', async (t) => {
-  const stop = async () => worker.stop();
-  const worker = new Worker((await start(t)).client, GROUP, ['bots'], stop, { session: 60000 });
-  await assert.rejects(worker.run(), { status: 400, message: /session/ });
-});
-
 test('a keeper that does not start is an error, and the process lives on', async (t) => {
   const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail);
   const { execPath } = process;
   process.execPath = '/bin/false';
   await assert.rejects(worker.run(), /did not start/).finally(() => { process.execPath = execPath; });
+});
+
+test('an unknown option is an error at once', () => {
+  for (const name of ['session', 'delta']) {
+    const make = () => new Worker(null, GROUP, ['bots'], assert.fail, { [name]: 1 });
+    assert.throws(make, new RegExp(`${name} is not`));
+  }
 });
 
 test('a mistake ends the worker', async (t) => {

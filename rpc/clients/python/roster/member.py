@@ -109,7 +109,9 @@ class Member:
         for shard in list(self.shards.values()):
             if reason := told.get("refused", {}).get(shard.id):
                 log.warning("the progress of %s did not count: %s", shard.id, reason)
-                shard._refused_in, shard._is_finished = self.beats, False
+                shard._refused_in = self.beats
+                if shard.id not in self.running:  # Otherwise the beat has not said "finished".
+                    shard._is_finished = False
             if self.share.get(shard.id, {}).get("owner_epoch") != shard.owner_epoch:
                 shard._dropped.set()
                 if shard.id not in self.running and shard._saved_in <= self.answered:

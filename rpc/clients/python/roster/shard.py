@@ -36,6 +36,8 @@ class Shard:
         with self._member.changed:
             self.offset, self.text, self.time_ms = operator.index(offset), text, time_ms
             self._saved_in = self._member.beats + 1
+            if self._member.shards.get(self.id) is not self:
+                self._refused_in = self._saved_in  # It is given up, so no beat takes this.
 
     def flush(self):
         """Waits until the cluster has what was saved. Returns False if that is not certain."""

@@ -4,6 +4,8 @@ import threading
 from .client import log
 from .member import REST_S, Member
 
+OPTIONS = ("address", "back_ms", "capacity", "name", "rack", "release_ms", "session_ms", "start")
+
 
 class Worker:
     """Calls `work(shard)` in a thread of its own for each shard that this process owns.
@@ -12,11 +14,13 @@ class Worker:
     cluster's promise ends, THE PROCESS IS KILLED. If it returns or raises while the shard stays
     here, it is called again.
 
-    The options are the fields for joining (docs/WORKERS.md), such as `address`, `session_ms` and
-    `name`. The shards wait `back_ms` for the next worker of that name.
+    The options are the fields for joining (docs/WORKERS.md). The shards wait `back_ms` for the next
+    worker of the same `name`.
     """
 
     def __init__(self, client, group, topics, work, *, back_ms=0, **options):
+        if unknown := options.keys() - OPTIONS:
+            raise TypeError(f"{unknown} is not among the options {OPTIONS}")
         about = {"topics": topics, **options}
         self._new_member = lambda: Member(client, group, about, work, back_ms)
         self._member, self._stopping, self._error = self._new_member(), threading.Event(), None

@@ -129,6 +129,38 @@ class Library(unittest.TestCase):
         beats = [call.args[2] for call in attempt.call_args_list if call.args[0] == "PUT"]
         self.assertIn('"wait_ms": 0,', next(b for b in beats if '"released": {"bots/bob"' in b))
 
+    def test_what_is_saved_after_a_release_is_not_flushed(self):
+        shards = {"alice": queue.Queue(), "bob": queue.Queue()}
+
+        def work(shard):
+            shards[shard.name].put(shard)
+            shard.sleep(3600)
+
+        with roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000):
+            alice, bob = shards["alice"].get(), shards["bob"].get()
+            self.client.delete_shards("bots", ["bob"])
+            next(o for o in self.client.watch(GROUP) if "bots/bob" not in o)
+            for shard, is_stored in (alice, True), (bob, False):
+                shard.save(1)
+                self.assertEqual(shard.flush(), is_stored)
+
+    def test_refused_progress_does_not_undo_a_finish(self):
+        said = queue.Queue()
+
+        def work(shard):
+            shard.finish()
+            shard.save(1, "x" * 5000)
+            said.put(shard.flush() or shard.is_mine())
+
+        worker = roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000)
+        with self.assertLogs("roster"), worker:
+            self.assertFalse(said.get())
+
+    def test_an_unknown_option_is_an_error_at_once(self):
+        for option in "adress", "delta":
+            with self.assertRaisesRegex(TypeError, option):
+                roster.Worker(self.client, GROUP, ["bots"], print, **{option: True})
+
     def test_a_worker_leaves_although_its_progress_is_no_json(self):
         def work(shard):
             shard.save(1, b"bytes")

@@ -50,5 +50,5 @@ func main() {
 	must(err)
 	must(roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
 		Group: os.Args[2], Topics: os.Args[3:4], Work: work,
-		Options: map[string]any{"session_ms": session}}.Run(ctx))
+		Session: time.Duration(session) * time.Millisecond}.Run(ctx))
 }

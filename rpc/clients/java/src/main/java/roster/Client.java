@@ -12,10 +12,7 @@ public final class Client extends Nodes {
     /** The member that has a shard. Its name and its address may be null. */
     public record Owner(long ownerEpoch, String member, String name, String address) {}
 
-    public Client(List<String> nodes) {
-        super(nodes);
-        if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs at least one node");
-    }
+    public Client(List<String> nodes) { super(nodes); }
 
     /** Makes the shards that do not exist yet, and the topic if need be. */
     public void createShards(String topic, Collection<String> names) throws RosterException {

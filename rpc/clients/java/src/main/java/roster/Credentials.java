@@ -39,12 +39,12 @@ final class Credentials {
         KeyStore trusted = KeyStore.getInstance("JKS"), keys = KeyStore.getInstance("JKS");
         trusted.load(null);
         keys.load(null);
-        for (var one : certificates(ca)) trusted.setCertificateEntry("ca" + trusted.size(), one);
+        if (has("CA_FILE")) {
+            for (var one : certificates(ca)) trusted.setCertificateEntry("" + trusted.size(), one);
+        }
         if (has("CERT_FILE")) {
-            var parts = own.split("-+(BEGIN|END) PRIVATE KEY-+", -1);
-            if (parts.length < 3) throw new KeyException("no key in PKCS#8");
-            var key = new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(parts[1]));
-            var chain = certificates(parts[0] + parts[2]);
+            var key = new PKCS8EncodedKeySpec(blocks(own, "PRIVATE KEY").get(0));
+            var chain = certificates(file("CERT_FILE"));
             var maker = KeyFactory.getInstance(chain[0].getPublicKey().getAlgorithm());
             keys.setKeyEntry("own", maker.generatePrivate(key), new char[0], chain);
         }
@@ -59,9 +59,18 @@ final class Credentials {
     }
 
     private static X509Certificate[] certificates(String pem) throws Exception {
+        var all = new ByteArrayOutputStream();
+        blocks(pem, "CERTIFICATE").forEach(all::writeBytes);
         return CertificateFactory.getInstance("X.509")
-                .generateCertificates(new ByteArrayInputStream(pem.getBytes()))
+                .generateCertificates(new ByteArrayInputStream(all.toByteArray()))
                 .toArray(X509Certificate[]::new);
+    }
+
+    private static List<byte[]> blocks(String pem, String label) throws KeyException {
+        var blocks = new Scanner(pem).findAll("-BEGIN " + label + "-+([^-]+)")
+                .map(block -> Base64.getMimeDecoder().decode(block.group(1))).toList();
+        if (blocks.isEmpty()) throw new KeyException("a file lacks BEGIN " + label);
+        return blocks;
     }
 
     private static String setting(String name) {

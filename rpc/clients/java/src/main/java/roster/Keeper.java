@@ -21,6 +21,7 @@ final class Keeper {
     /** Makes the worker's end of the pipe. */
     Keeper(String farewell, String node) throws Exception {
         var jar = Keeper.class.getProtectionDomain().getCodeSource().getLocation().toURI();
+        if (jar.isOpaque()) throw new IOException("the keeper needs a plain jar, not " + jar);
         process = new ProcessBuilder("/bin/sh", "-c", DETACH,
                 System.getProperty("java.home") + "/bin/java", "-cp", new File(jar).getPath(),
                 Keeper.class.getName(), farewell, node)
@@ -62,7 +63,7 @@ final class Keeper {
         var reader = spawn(() -> {
             try {
                 while (true) {
-                    killAt = orders.readLong();
+                    killAt = orders.readLong(); // Meanwhile the nodes keep the pipe non-empty.
                     nodes.urls = List.of(orders.readUTF().split(","));
                 }
             } catch (IOException ended) {}

@@ -13,7 +13,7 @@ final class Member {
     private final Worker worker;
     private final String path;
     private final Keeper keeper;
-    private final Map<String, Shard> shards = new HashMap<>();
+    final Map<String, Shard> shards = new HashMap<>();
     private final Set<String> running = new HashSet<>();
     private Map<String, Object> told = Map.of(), share = Map.of();
     private boolean isLeaving, isUrgent;
@@ -24,13 +24,12 @@ final class Member {
     Member(Worker worker) throws Exception {
         this.worker = worker;
         path = "/v1/groups/%s/members/%s".formatted(quote(worker.group()), UUID.randomUUID());
-        keeper = new Keeper(path + "?back_ms=" + worker.options().getOrDefault("back_ms", 0),
-                worker.nodes().urls.get(0));
+        keeper = new Keeper(path + "?back_ms=" + worker.backMs(), worker.nodes().urls.get(0));
     }
 
     /** Returns when the membership and all its work have ended. */
     void live(CompletableFuture<?> stop, boolean hasJoined) throws Exception {
-        stop.thenRun(this::leave);
+        stop.whenComplete((result, error) -> leave());
         try {
             tellKeeper();
             while (!isDone()) {
@@ -97,8 +96,9 @@ final class Member {
         long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * HOLD_MS);
         long waitMs = isUrgent ? 0 : leftMs / 2;
         long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : ANSWER_MS;
+        beat.remove("back_ms");
         beat.putAll(Map.of("version", sent < end ? told.get("version") : 0, "wait_ms", waitMs,
-                "topics", worker.topics(), "leaving", beat.remove("back_ms") == null && isLeaving,
+                "topics", worker.topics(), "leaving", isLeaving && worker.backMs() == 0,
                 "progress", progress, "released", released, "finished", finished, "load", load));
         var answer = CompletableFuture.supplyAsync(
                 () -> worker.nodes().attempt("PUT", path, beat, (int) timeoutMs), Keeper::spawn);
@@ -116,12 +116,13 @@ final class Member {
         tellKeeper();
         answered = beats;
         share = isLeaving ? Map.of() : Json.object(told.getOrDefault("shards", share));
-        Json.object(told.get("refused")).forEach((id, why) -> {
-            warn("the progress of %s did not count: %s".formatted(id, why), null);
-            shards.get(id).refusedIn = beats;
-            shards.get(id).isFinished = false;
-        });
         shards.values().removeIf(shard -> {
+            if (Json.object(told.get("refused")).get(shard.id()) instanceof String why) {
+                warn("the progress of %s did not count: %s".formatted(shard.id(), why), null);
+                shard.refusedIn = beats;
+                // No beat says "finished" while work runs.
+                if (!running.contains(shard.id())) shard.isFinished = false;
+            }
             var epoch = Json.object(share.get(shard.id())).get("owner_epoch");
             if (Objects.equals(epoch, shard.ownerEpoch())) return false;
             shard.dropped.countDown();

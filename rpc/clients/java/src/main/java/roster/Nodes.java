@@ -14,6 +14,7 @@ public class Nodes {
 
     /** Each is "[https://]host:port". */
     public Nodes(List<String> nodes) {
+        if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs a node");
         var scheme = Credentials.areGiven() ? "https://" : "http://";
         urls = nodes.stream().map(node -> node.contains("://") ? node : scheme + node).toList();
     }

@@ -25,6 +25,8 @@ public final class Shard {
     /** "topic/name" */
     public String id() { return id; }
 
+    public String topic() { return id.split("/")[0]; }
+
     public String name() { return id.split("/")[1]; }
 
     /** Send it along with each write to a store that can compare it. */
@@ -43,8 +45,8 @@ public final class Shard {
     }
 
     /** Sleeps, but no longer than the shard is mine. Returns isMine(). */
-    public boolean sleep(int ms) throws InterruptedException {
-        for (long until = now() + ms; isMine() && now() < until; ) {
+    public boolean sleep(long ms) throws InterruptedException {
+        for (long until = now() + Math.min(ms, Long.MAX_VALUE / 2); isMine() && now() < until; ) {
             dropped.await(Math.min(until, member.stopAt) - now(), TimeUnit.MILLISECONDS);
         }
         return isMine();
@@ -58,6 +60,7 @@ public final class Shard {
             progress = Map.of("owner_epoch", ownerEpoch(), "offset", offset, "text", text,
                     "time", timeMs);
             savedIn = member.beats + 1;
+            if (member.shards.get(id) != this) refusedIn = savedIn; // No beat takes this.
         }
     }
 

@@ -3,10 +3,7 @@ package roster;
 import java.util.*;
 import java.util.concurrent.*;
 
-/**
- * Keeps a process in a group. docs/WORKERS.md explains the options, such as "address",
- * "session_ms", "name" and "back_ms".
- */
+/** Keeps a process in a group. docs/WORKERS.md explains the options. */
 public record Worker(Nodes nodes, String group, List<String> topics, Map<String, Object> options,
         Work work) {
     /**
@@ -18,7 +15,20 @@ public record Worker(Nodes nodes, String group, List<String> topics, Map<String,
         void on(Shard shard) throws Exception;
     }
 
-    /** Works until stop is completed, and then hands all shards over. */
+    private static final Map<String, Class<?>> OPTIONS = Map.of(
+            "address", String.class, "name", String.class, "rack", String.class,
+            "start", String.class, "session_ms", Number.class, "back_ms", Number.class,
+            "release_ms", Number.class, "capacity", Number.class);
+
+    public Worker {
+        options.forEach((name, value) -> {
+            if (!OPTIONS.getOrDefault(name, Void.class).isInstance(value)) {
+                throw new IllegalArgumentException(name + "=" + value + " fits none of " + OPTIONS);
+            }
+        });
+    }
+
+    /** Works until stop is done, and then hands all shards over. */
     public void runUntil(CompletableFuture<?> stop) throws Exception {
         for (boolean hasJoined = false; !stop.isDone(); hasJoined = true) {
             new Member(this).live(stop, hasJoined);
@@ -39,6 +49,8 @@ public record Worker(Nodes nodes, String group, List<String> topics, Map<String,
             ended.complete(null);
         }
     }
+
+    long backMs() { return ((Number) options.getOrDefault("back_ms", 0)).longValue(); }
 
     /** System.exit() must not wait for the work, which may be its caller. */
     private static boolean isExitCalled() {

@@ -1,0 +1,44 @@
+package roster
+
+// What cannot be seen from outside, or only in a race. These tests choose the order.
+
+import (
+	"context"
+	"io"
+	"math"
+	"testing"
+	"time"
+)
+
+func working(stopAt time.Duration) (*member, *Shard) {
+	m := &member{Worker: Worker{Client: NewClient("node")}, ctx: context.Background(), stopAt: stopAt,
+		running: map[string]context.CancelFunc{}, urgent: make(chan *Error, 1)}
+	reader, writer := io.Pipe()
+	reader.Close()
+	m.keeper.pipe = writer
+	s := &Shard{member: m}
+	s.ctx, m.running[s.ID] = context.WithCancel(context.Background())
+	return m, s
+}
+
+func TestWorkThatNoticesAPauseBeforeTheTimerDoesNotRest(t *testing.T) {
+	m, s := working(now())
+	if m.noteEnd(s); s.restsUntil != 0 || len(m.urgent) == 0 {
+		t.Error("the next answer would not start the work")
+	}
+}
+
+func TestAnEndlessLoadIsNotReported(t *testing.T) {
+	m, s := working(never)
+	m.shards = map[string]*Shard{s.ID: s}
+	if s.ReportLoad(math.Inf(1)); len(m.report(0)["load"].(object)) > 0 {
+		t.Error("the beat has it")
+	}
+}
+
+func TestATimerThatANewPromiseHasOvertakenStopsNothing(t *testing.T) {
+	m, s := working(never)
+	if m.pause(); !s.IsMine() {
+		t.Error("the work was stopped")
+	}
+}
