@@ -46,6 +46,9 @@ raft_time guard_behind_ms(struct guard *guard)
 {
     raft_time now_ms = guard->io->time(guard->io);
     has_applied_told(guard);
+    if (guard->pace.committed > guard->raft->last_applied) {
+        return now_ms - guard->current_ms; /* G13 (pace): even a leader has old facts then */
+    }
     raft_time current_ms = has_majority_since(guard, now_ms) ? now_ms : guard->current_ms;
     for (unsigned i = 0; i < GUARD_HELD_ACKS_MAX; i++) {
         if (guard->answered_ms[i] > current_ms &&

@@ -280,6 +280,15 @@ Test(pace, a_new_leader_serves_when_it_has_applied_the_last_part)
     cr_assert_eq(guard_era_match(&guard, 2), LAST + 1);
 }
 
+Test(pace, a_new_leader_with_a_backlog_says_that_its_state_is_old)
+{
+    win();
+    cr_assert_eq(guard_behind_ms(&guard), now_ms);
+    while (guard_pace_turn(&guard)) {
+    }
+    cr_assert_eq(guard_behind_ms(&guard), 0);
+}
+
 Test(pace, a_backlog_does_not_hide_that_the_followers_are_silent)
 {
     guard.pace.cost_max = 1;
