@@ -183,6 +183,7 @@ struct guard {
     /* guard_behind.c */
     raft_time current_ms;   /* all is applied that a leader had committed by then */
     raft_index told_commit; /* a leader's commit index that was not applied yet, ... */
+    raft_term told_term;    /* ... that leader's term, ... */
     raft_time told_ms;      /* ... and when it was told */
     raft_time answered_ms[GUARD_HELD_ACKS_MAX]; /* of each voter, to this node as its leader */
 

@@ -2,10 +2,14 @@
  * messages that pass. */
 #include "raftlog/guard/guard_parts.h"
 
+/* A new leader's commit index may be far too low, until it has applied an entry of its own term. */
 static bool has_applied_told(struct guard *guard)
 {
-    bool has = guard->raft->last_applied >= guard->told_commit;
-    guard->current_ms = has ? guard->told_ms : guard->current_ms;
+    const struct raft *raft = guard->raft;
+    bool has = raft->last_applied >= guard->told_commit;
+    if (has && guard_verified_term_at(&raft->log, raft->last_applied) == guard->told_term) {
+        guard->current_ms = guard->told_ms;
+    }
     return has;
 }
 
@@ -17,6 +21,7 @@ void guard_behind_note(struct guard *guard, const struct raft_message *message)
         if (message->append_entries.term >= raft->current_term && !guard->is_handling_cut &&
             has_applied_told(guard)) {
             guard->told_commit = message->append_entries.leader_commit;
+            guard->told_term = message->append_entries.term;
             guard->told_ms = guard->io->time(guard->io);
         }
     } else if (message->type == RAFT_IO_APPEND_ENTRIES_RESULT && raft->state == RAFT_LEADER &&
@@ -46,7 +51,7 @@ raft_time guard_behind_ms(struct guard *guard)
 {
     raft_time now_ms = guard->io->time(guard->io);
     has_applied_told(guard);
-    if (guard->pace.committed > guard->raft->last_applied) {
+    if (guard->pace.committed > guard->raft->commit_index) {
         return now_ms - guard->current_ms; /* G13 (pace): even a leader has old facts then */
     }
     raft_time current_ms = has_majority_since(guard, now_ms) ? now_ms : guard->current_ms;

@@ -181,7 +181,10 @@ Test(messages, a_follower_is_current_once_it_has_applied_what_it_was_told)
     now_ms = 130;
     raft.last_applied = 8;
     cr_assert_eq(guard_behind_ms(&guard), 130);
-    raft.last_applied = 9;
+    raft.last_applied = raft.log.snapshot.last_index = 9;
+    raft.log.snapshot.last_term = TERM - 1;
+    cr_assert_eq(guard_behind_ms(&guard), 130, "a new leader may not have told all");
+    raft.log.snapshot.last_term = TERM;
     cr_assert_eq(guard_behind_ms(&guard), 30);
     message.append_entries.term = TERM - 1;
     guard_behind_note(&guard, &message);
