@@ -109,8 +109,9 @@ static bool unpack(const uint8_t *stored, size_t stored_len, size_t raw_len, str
 static void make_room(const struct log_snapshot_header *header, struct buf *state)
 {
     if (header->raw_len >= LARGE_BYTES && header->raw_len / 255 <= header->len && state->len == 0) {
+        size_t cap = header->raw_len + 1; /* buf_reserve() keeps a byte free */
         buf_close(state);
-        *state = (struct buf){.data = malloc(header->raw_len), .cap = header->raw_len};
+        *state = (struct buf){.data = malloc(cap), .cap = cap};
         ensure(state->data != NULL);
     }
 }

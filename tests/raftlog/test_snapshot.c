@@ -63,6 +63,7 @@ Test(snapshot, round_trip_at_frame_limits)
         cr_assert_eq(header.raw_len, sizes[i]);
         cr_assert_eq(header.len, out.len);
         cr_assert_eq(back.len, state.len);
+        cr_assert(back.len < 2 * MIB || back.cap == back.len + 1, "a large state has not grown");
         cr_assert(back.len == 0 || memcmp(back.data, state.data, back.len) == 0);
         cr_assert(passes_in_pieces(buf_span(&out), out.len));
         cr_assert(passes_in_pieces(buf_span(&out), 4093));
