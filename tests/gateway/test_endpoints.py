@@ -405,7 +405,7 @@ class Limited(Case):
     @classmethod
     def setUpClass(cls):
         cls.open({"gateway.max.connections": 5, "gateway.max.connections.per.ip": 3,
-                  "queued.max.bytes": 4 << 20, "socket.request.max.bytes": 2 << 20})
+                  "queued.max.bytes": 2 << 20, "socket.request.max.bytes": 2 << 20})
 
     @classmethod
     def tearDownClass(cls):
@@ -438,10 +438,11 @@ class Limited(Case):
 
     def test_the_connection_that_holds_most_memory_is_closed(self):
         wait(lambda: not Figures(self.node, 1)("roster_endpoint_connections"), self.node.tails)
-        small, large = self.connect(), self.connect()  # buffers grow to the next power of two
+        small, large = self.connect(), self.connect()
         frame = small.frame(3, 1, wire.int32(0) + bytes(1000))
         small.socket.sendall(frame[:-1])
-        large.socket.sendall(struct.pack(">ihhi", 2 << 20, 3, 1, 1) + bytes((2 << 20) - 9))
+        with contextlib.suppress(ConnectionError):  # Its buffer may be too large before the end.
+            large.socket.sendall(struct.pack(">ihhi", 2 << 20, 3, 1, 1) + bytes((2 << 20) - 9))
         self.assert_closed(large, "endpoint_connection_closed", "queued.max.bytes")
         small.socket.sendall(frame[-1:])
         small.receive()
