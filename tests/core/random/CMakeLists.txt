@@ -24,10 +24,16 @@ target_compile_options(sim_sliced PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/s
 target_link_libraries(sim_sliced PRIVATE random_lives sim_shared core)
 
 # core.random.KIND lives a few lives of that kind, random.KIND the many that follow them.
+# Sanitizers make a life much slower, so they get a fifth of these, and other builds the rest.
 function(random_test kind few many)
     add_test(NAME core.random.${kind} COMMAND sim_random ${ARGN} 1 ${few})
     math(EXPR next "1 + ${few}")
-    add_test(NAME random.${kind} COMMAND sim_random ${ARGN} ${next} ${many})
+    math(EXPR count "${many} / 5")
+    if(NOT ROSTER_SANITIZE)
+        math(EXPR next "${next} + ${count}")
+        math(EXPR count "${many} - ${count}")
+    endif()
+    add_test(NAME random.${kind} COMMAND sim_random ${ARGN} ${next} ${count})
     set_tests_properties(random.${kind} PROPERTIES LABELS long)
 endfunction()
 random_test(classic 3 147)
