@@ -7,8 +7,10 @@
  * of the program go before those of shared libraries. All other calls are passed on. */
 #include <dlfcn.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -36,6 +38,22 @@ static void *destroy(void *context)
     return NULL;
 }
 
+/* The thread takes no signal. It may outlive the loop's handlers, and would then end the node. */
+static bool destroy_in_thread(void *context)
+{
+    pthread_t thread;
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    bool has_thread = pthread_create(&thread, NULL, destroy, context) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (has_thread) {
+        pthread_detach(thread);
+    }
+    return has_thread;
+}
+
 /* Like libc's function, this one reads six arguments however many there are. */
 __attribute__((no_sanitize("address"))) long syscall(long number, ...)
 {
@@ -46,9 +64,7 @@ __attribute__((no_sanitize("address"))) long syscall(long number, ...)
         with[i] = va_arg(list, long);
     }
     va_end(list);
-    pthread_t thread;
-    if (number == SYS_io_destroy && pthread_create(&thread, NULL, destroy, (void *)with[0]) == 0) {
-        pthread_detach(thread);
+    if (number == SYS_io_destroy && destroy_in_thread((void *)with[0])) {
         return 0;
     }
     return find_next()(number, with[0], with[1], with[2], with[3], with[4], with[5]);
