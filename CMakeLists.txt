@@ -27,7 +27,13 @@ find_library(HTTP_PARSER http_parser REQUIRED) # it has no file for pkg-config
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson>=2.14)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
 # The guard reads the library's structures, so it must know this very layout (docs/ARCHITECTURE.md).
-pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft=0.15.0)
+# Only in its archive can its slow checksum be replaced (raftlog/disk/raft_sum.h).
+pkg_check_modules(RAFT REQUIRED raft=0.15.0)
+find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
+add_library(raft_library STATIC IMPORTED)
+set_target_properties(raft_library PROPERTIES IMPORTED_LOCATION ${RAFT_ARCHIVE})
+target_include_directories(raft_library INTERFACE ${RAFT_INCLUDE_DIRS})
+target_link_libraries(raft_library INTERFACE PkgConfig::UV PkgConfig::LZ4)
 
 add_library(roster_options INTERFACE)
 target_compile_definitions(roster_options INTERFACE _GNU_SOURCE)

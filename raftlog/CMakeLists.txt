@@ -50,6 +50,7 @@ add_library(raftlog STATIC
     disk/raft_dir_repair.c
     disk/raft_files.c
     disk/raft_segment.c
+    disk/raft_sum.c
     disk/sector.c
     disk/syscall.c
     disk/truncation.c
@@ -85,6 +86,7 @@ add_library(raftlog STATIC
     peer/peers.c
     peer/terms.c)
 target_link_libraries(raftlog PUBLIC roster_options rpc PkgConfig::UV
-    PRIVATE PkgConfig::RAFT PkgConfig::LZ4 PkgConfig::CRYPTO ${CMAKE_DL_LIBS})
+    PRIVATE raft_library PkgConfig::LZ4 PkgConfig::CRYPTO ${CMAKE_DL_LIBS})
 # Nobody in the program calls them, so the archive's members must be asked for.
-target_link_options(raftlog INTERFACE -Wl,--undefined=posix_fallocate,--undefined=syscall)
+target_link_options(raftlog INTERFACE -Wl,--undefined=posix_fallocate,--undefined=syscall
+    -Wl,--undefined=raft_sum,--wrap=byteCrc32)

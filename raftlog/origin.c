@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "raftlog/disk/disk_error.h"
-#include "raftlog/disk/raft_segment.h"
+#include "raftlog/disk/raft_sum.h"
 #include "raftlog/internal.h"
 #include "rpc/ensure.h"
 
@@ -50,7 +50,7 @@ static void encode_meta(struct span voters, struct buf *out)
     uint64_t head[] = {htole64(1), 0, htole64(1), htole64(voters.len)};
     buf_append(out, head, sizeof head);
     buf_append(out, voters.data, voters.len);
-    head[1] = htole64(raft_segment_sum(out->data + 16, out->len - 16));
+    head[1] = htole64(raft_sum(0, out->data + 16, out->len - 16));
     memcpy(out->data, head, sizeof head);
 }
 

@@ -40,8 +40,8 @@ struct raft_dir {
 int raft_dir_inspect(const char *path, struct raft_dir *found);
 
 /* Removes the last open segments if they have only zeros. The library would remove them, too, but
- * only after it has checked them byte by byte. If the disk fails, the files stay. The library must
- * not be open. */
+ * only after it has checked them. If the disk fails, the files stay. The library must not be
+ * open. */
 void raft_dir_remove_unused(const char *path);
 
 /* Durably writes the library's metadata as its next version. The library must not be open. 0, or a

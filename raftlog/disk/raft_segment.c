@@ -3,40 +3,9 @@
 #include <string.h>
 
 #include "raftlog/bytes.h"
+#include "raftlog/disk/raft_sum.h"
 
 enum { SUMS_LEN = 8, ENTRIES_MAX = 1 << 18, SECTOR_LEN = 512 };
-
-/* table[k][b] is the checksum of the byte b with k zeros behind it. */
-static uint32_t table[8][256];
-
-static void fill_table(void)
-{
-    for (uint32_t b = 0; b < 256; b++) {
-        uint32_t crc = b << 24;
-        for (int bit = 0; bit < 64; bit++) {
-            crc = (crc & 0x80000000U) != 0 ? crc << 1 ^ 0x04c11db7U : crc << 1;
-            table[bit / 8][b] = crc;
-        }
-    }
-}
-
-uint32_t raft_segment_sum(const uint8_t *at, size_t len)
-{
-    if (table[0][1] == 0) {
-        fill_table();
-    }
-    uint32_t crc = 0;
-    for (; len >= 8; at += 8, len -= 8) {
-        crc ^= bytes_be32(at);
-        crc = table[7][crc >> 24] ^ table[6][crc >> 16 & 255] ^ table[5][crc >> 8 & 255] ^
-              table[4][crc & 255] ^ table[3][at[4]] ^ table[2][at[5]] ^ table[1][at[6]] ^
-              table[0][at[7]];
-    }
-    for (; len > 0; at++, len--) {
-        crc = crc << 8 ^ table[0][crc >> 24 ^ *at];
-    }
-    return crc;
-}
 
 /* How many entries the batch at [at] says that it has; 0: that cannot be. */
 static uint64_t count_at(const uint8_t *at, size_t left)
@@ -53,7 +22,7 @@ static size_t heads_end(uint64_t n)
 
 static bool are_heads_sound(const uint8_t *at, uint64_t n)
 {
-    return raft_segment_sum(at + SUMS_LEN, heads_end(n) - SUMS_LEN) == bytes_le32(at);
+    return raft_sum(0, at + SUMS_LEN, heads_end(n) - SUMS_LEN) == bytes_le32(at);
 }
 
 static size_t data_len_of(const uint8_t *at, uint64_t n)
@@ -73,7 +42,7 @@ size_t raft_segment_batch_len(const uint8_t *at, size_t left)
         return 0;
     }
     size_t data_len = data_len_of(at, n);
-    if (left - len < data_len || raft_segment_sum(at + len, data_len) != bytes_le32(at + 4)) {
+    if (left - len < data_len || raft_sum(0, at + len, data_len) != bytes_le32(at + 4)) {
         return 0;
     }
     return len + data_len;

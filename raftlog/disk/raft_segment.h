@@ -48,7 +48,4 @@ void raft_segment_visit(const uint8_t *bytes,
                         void (*visit)(void *ctx, uint64_t term, struct span entry),
                         void *ctx);
 
-/* The library's checksum: CRC-32 with the polynomial 0x04c11db7, not reflected, from zero. */
-uint32_t raft_segment_sum(const uint8_t *at, size_t len);
-
 #endif

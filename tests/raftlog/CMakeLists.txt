@@ -22,6 +22,7 @@ add_executable(test_raftlog
     test_peer_frame.c
     test_posix_fallocate.c
     test_raft_dir.c
+    test_raft_sum.c
     test_recover.c
     test_rejoin.c
     test_repair.c
@@ -32,14 +33,14 @@ add_executable(test_raftlog
     test_syscall.c
     test_ticks.c
     test_truncation.c)
-target_link_libraries(test_raftlog PRIVATE raftlog PkgConfig::RAFT PkgConfig::CRITERION)
+target_link_libraries(test_raftlog PRIVATE raftlog raft_library PkgConfig::CRITERION)
 target_link_options(test_raftlog PRIVATE
     LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer)
 add_test(NAME raftlog.unit COMMAND test_raftlog)
 
 # This one needs the library's own barrier.
 add_executable(test_pace test_pace.c)
-target_link_libraries(test_pace PRIVATE raftlog PkgConfig::RAFT PkgConfig::CRITERION)
+target_link_libraries(test_pace PRIVATE raftlog raft_library PkgConfig::CRITERION)
 add_test(NAME raftlog.pace COMMAND test_pace)
 
 # The rules of eras, without the product's code.
@@ -51,7 +52,7 @@ add_test(NAME raftlog.model COMMAND era_model 1 2000)
 add_executable(raftlog_sim
     sim_cases.c sim_check.c sim_copy.c sim_disk.c sim_events.c sim_faults.c sim_io.c sim_main.c
     sim_node.c sim_run.c sim_wipe.c)
-target_link_libraries(raftlog_sim PRIVATE raftlog PkgConfig::RAFT)
+target_link_libraries(raftlog_sim PRIVATE raftlog raft_library)
 foreach(fault S1 S3 S5 L1 L2 L7 G8 G9)
     add_test(NAME raftlog.fault.${fault} COMMAND raftlog_sim case ${fault})
     set_tests_properties(raftlog.fault.${fault} PROPERTIES
@@ -73,7 +74,7 @@ add_executable(raftlog_node id_list.c node_settings.c raftlog_node.c)
 target_link_libraries(raftlog_node PRIVATE raftlog)
 
 add_executable(raftlog_figure8 figure8.c)
-target_link_libraries(raftlog_figure8 PRIVATE raftlog PkgConfig::RAFT)
+target_link_libraries(raftlog_figure8 PRIVATE raftlog raft_library)
 add_test(NAME raftlog.fault.S2 COMMAND raftlog_figure8)
 set_tests_properties(raftlog.fault.S2 PROPERTIES ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
 foreach(group nodes disks peers)

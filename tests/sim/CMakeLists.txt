@@ -48,7 +48,7 @@ add_library(sim_lives OBJECT EXCLUDE_FROM_ALL
     oracle/copies.c
     oracle/tap.c)
 target_link_libraries(sim_lives PUBLIC roster_options)
-target_link_libraries(sim_lives PRIVATE core PkgConfig::UV PkgConfig::RAFT)
+target_link_libraries(sim_lives PRIVATE core PkgConfig::UV raft_library)
 
 add_subdirectory(world)
 target_sources(sim PRIVATE $<TARGET_OBJECTS:sim_lives> $<TARGET_OBJECTS:sim_shared>)

@@ -29,7 +29,6 @@ add_executable(sim
     trial_network.c
     world.c)
 add_dependencies(sim shell tls ground threads local core raftlog rpc)
-find_library(RAFT_ARCHIVE libraft.a REQUIRED)
 target_include_directories(sim PRIVATE ${UV_INCLUDE_DIRS})
 target_link_libraries(sim PRIVATE roster_options
     -Wl,--start-group $<TARGET_FILE:shell> $<TARGET_FILE:tls> $<TARGET_FILE:ground>
@@ -54,6 +53,7 @@ set(SIM_WRAPPED
 foreach(name ${SIM_WRAPPED})
     target_link_options(sim PRIVATE -Wl,--wrap=${name})
 endforeach()
+target_link_options(sim PRIVATE -Wl,--wrap=byteCrc32) # as in rosterd
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/..)
 add_test(NAME sim.smoke COMMAND sim 1 10 --play smoke --twice)
 add_test(NAME sim.disk COMMAND sim 1 3 --play disk)
