@@ -67,6 +67,7 @@ add_library(raftlog STATIC
     guard/guard_network.c
     guard/guard_order.c
     guard/guard_pace.c
+    guard/guard_rivals.c
     guard/guard_verified.c
     guard/guard_votes.c
     guard/guard_write.c

@@ -35,7 +35,8 @@ enum guard_rule {
     /* G3 treats a snapshot as the leader's confirmation if we already have its last entry. */
     GUARD_KNOWN_SNAP = 0x4000,
     GUARD_QUICK_PROBE = 0x8000, /* a new leader answers a refusal at once (guard_haste.c) */
-    GUARD_ALL = 0xffff
+    GUARD_RIVALS = 0x10000,     /* G14 (rivals) */
+    GUARD_ALL = 0x1ffff
 };
 
 /* What guard->counts counts: how often a rule has changed something. */
@@ -53,6 +54,7 @@ enum guard_count {
     GUARD_CHUNKED,
     GUARD_HASTENED,
     GUARD_PACED,
+    GUARD_YIELDED,
     GUARD_COUNTS
 };
 
@@ -179,6 +181,9 @@ struct guard {
     raft_index closed_behind; /* the closing entry behind this one is applied; 0: none is */
 
     struct guard_pace pace;
+
+    /* G14 (rivals): when the last round of requests began in which a rival went first. */
+    raft_time yielded_round_ms;
 
     /* guard_behind.c */
     raft_time current_ms;   /* all is applied that a leader had committed by then */

@@ -23,7 +23,10 @@ static bool admit(struct guard *guard, struct raft_message *message)
             guard_haste_probe(guard, message);
             return guard_acks_admit(guard, message);
         case RAFT_IO_REQUEST_VOTE:
+            guard_rivals_note(guard, &message->request_vote);
             return !guard_votes_refuse(guard, &message->request_vote);
+        case RAFT_IO_REQUEST_VOTE_RESULT:
+            return guard_rivals_admit(guard, &message->request_vote_result);
         case RAFT_IO_TIMEOUT_NOW: /* "stand for election": a handover */
             return !guard->is_rejoining && !guard->hold_votes;
         case RAFT_IO_APPEND_ENTRIES:

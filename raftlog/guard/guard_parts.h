@@ -63,6 +63,14 @@ bool guard_votes_refuse(struct guard *guard, const struct raft_request_vote *mes
 /* Puts our term into the refusal of a pre-vote. */
 void guard_votes_tell_term(struct guard *guard, struct raft_request_vote_result *result);
 
+/* ---- guard_rivals.c: G14 (rivals) ---- */
+
+/* Call this before the library sees another node's request for a vote. If both stand for the same
+ * term, one of them yields for this round. */
+void guard_rivals_note(struct guard *guard, const struct raft_request_vote *request);
+/* False: this node has yielded, so it must not win its pre-vote. */
+bool guard_rivals_admit(const struct guard *guard, const struct raft_request_vote_result *result);
+
 /* ---- guard_compacted.c: G9 (compacted entries) ---- */
 
 /* Takes entries off the front of [message] that our snapshot has replaced. False: nothing in it is

@@ -38,10 +38,13 @@ target_link_options(test_raftlog PRIVATE
     LINKER:--wrap=fsync,--wrap=raft_apply,--wrap=raft_barrier,--wrap=raft_start,--wrap=raft_transfer)
 add_test(NAME raftlog.unit COMMAND test_raftlog)
 
-# This one needs the library's own barrier.
+# These need the library's own start and barrier.
 add_executable(test_pace test_pace.c)
 target_link_libraries(test_pace PRIVATE raftlog raft_library PkgConfig::CRITERION)
 add_test(NAME raftlog.pace COMMAND test_pace)
+add_executable(test_rivals test_rivals.c)
+target_link_libraries(test_rivals PRIVATE raftlog raft_library PkgConfig::CRITERION)
+add_test(NAME raftlog.rivals COMMAND test_rivals)
 
 # The rules of eras, without the product's code.
 add_executable(era_model model/main.c model/node.c)

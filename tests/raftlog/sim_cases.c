@@ -3,6 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* These rules only speed elections up, and would make a seed's life another one. */
+enum { ELECTIONS = GUARD_QUICK_PROBE | GUARD_RIVALS };
+
 /* The seeds were found by running many. Each shows its fault as long as the order of the random
  * numbers does not change. S2 (figure 8) is too rare to be found by a seed, so figure8.c tells
  * it. */
@@ -110,14 +113,14 @@ static const struct sim_case cases[] = {
      .setting = {.seed = 13,
                  .seconds = 60,
                  .nodes = 3,
-                 .rules = GUARD_ALL & ~GUARD_QUICK_PROBE & ~GUARD_ONE_TRUNCATE,
+                 .rules = GUARD_ALL & ~ELECTIONS & ~GUARD_ONE_TRUNCATE,
                  .faults = (SIM_COMMON & ~SIM_DISK) | SIM_TRUNCATE_LOST,
                  .prevote = 2,
                  .one = 1,
                  .hostile = 1,
                  .ask = true},
      .seed_last = 13,
-     .rules_with = GUARD_ALL & ~GUARD_QUICK_PROBE, /* which would make it another life */
+     .rules_with = GUARD_ALL & ~ELECTIONS,
      .one_with = 1},
 };
 
