@@ -5,6 +5,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import shlex
 import signal
 import ssl
@@ -111,6 +112,21 @@ class Workers:
 class Library(Workers, Case):
     def command(self, nodes, session_ms):
         return [*LIBRARY, nodes, "g", "t", session_ms, "plain"]
+
+    def test_a_file_that_cannot_be_read_is_named_and_ends_the_worker(self):
+        self.prepare()
+        bob, lure = self.ca.client("bob"), self.lure(self.ca.node())
+        missing, folder = str(self.files / "missing"), str(self.files)
+        for name, path in (("PASSWORD", missing), ("PASSWORD", folder), ("TOKEN", missing),
+                           ("CA", missing), ("CERT", missing), ("KEY", missing)):
+            ended = subprocess.run(
+                self.command(lure.url, "600000"), stderr=subprocess.PIPE, text=True, timeout=120,
+                env={**os.environ, "ROSTER_CA_FILE": self.ca.ca, "ROSTER_USER": "bob",
+                     "ROSTER_CERT_FILE": bob.pem, f"ROSTER_{name}_FILE": path})
+            self.assertEqual(ended.returncode, 1, ended)
+            self.assertRegex(ended.stderr, f"401: unreadable credentials: .*{re.escape(path)}")
+            self.assertNotRegex(ended.stderr, r"no leader|Answer\[")
+        self.assertEqual(lure.asked, [])
 
 
 class Work(Workers, Case):

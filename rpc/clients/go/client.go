@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"net/http"
 	"strings"
@@ -32,7 +34,7 @@ type Client struct {
 	failures atomic.Int64
 }
 
-// NewClient takes at least one "[https://]host:port".
+// NewClient takes at least one "[https://]host[:9095]".
 func NewClient(nodes ...string) *Client {
 	if len(nodes) == 0 {
 		panic("roster: a client needs a node")
@@ -57,13 +59,16 @@ func (c *Client) Call(ctx context.Context, method, path string, body, answer any
 	return ctx.Err()
 }
 
-// attempt returns the first node's status. Any failure counts as 503, and puts another node first.
+// attempt asks the first node. If that fails, the status is 503, and another node comes first.
 func (c *Client) attempt(ctx context.Context, method, path string, body, answer any,
 	timeout time.Duration) *Error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	node, told := (*c.nodes.Load())[0], new(Error)
-	if err := exchange(ctx, method, node+path, body, answer, told); err != nil {
+	err := exchange(ctx, method, node+path, body, answer, told)
+	if errors.As(err, new(*fs.PathError)) {
+		return &Error{Status: 401, Message: fmt.Sprint("unreadable credentials: ", err)}
+	} else if err != nil {
 		told.Status, told.Message = 503, err.Error()
 	}
 	if told.Status != 307 && told.Status < 500 {
@@ -99,7 +104,9 @@ func exchange(ctx context.Context, method, url string, body, answer any, refusal
 		return err
 	}
 	request.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"roster-go"}}
-	logIn(request)
+	if err := logIn(request); err != nil {
+		return err
+	}
 	reply, err := transport.RoundTrip(request)
 	if err != nil {
 		return err

@@ -6,16 +6,19 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"log"
 	"net"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 )
 
 var transport = http.Transport{DialTLSContext: dialTLS}
 
 func urlOf(node string) string {
+	if !regexp.MustCompile(`:\d+$`).MatchString(node) {
+		node += ":9095"
+	}
 	if strings.Contains(node, "://") {
 		return node
 	} else if setting("CA_FILE")+setting("CERT_FILE")+setting("USER")+setting("TOKEN_FILE") == "" {
@@ -24,45 +27,46 @@ func urlOf(node string) string {
 	return "https://" + node
 }
 
-func logIn(request *http.Request) {
-	if setting("TOKEN_FILE") != "" {
-		request.Header.Set("Authorization", "Bearer "+secret("TOKEN"))
-	} else if setting("USER") != "" {
-		request.SetBasicAuth(setting("USER"), secret("PASSWORD"))
+func logIn(request *http.Request) (err error) {
+	secret := setting("PASSWORD")
+	if path := setting("TOKEN_FILE", "PASSWORD_FILE"); path != "" {
+		var text []byte
+		text, err = os.ReadFile(path)
+		secret = strings.TrimSuffix(strings.Split(string(text), "\n")[0], "\r")
 	}
+	if setting("TOKEN_FILE") != "" {
+		request.Header.Set("Authorization", "Bearer "+secret)
+	} else if setting("USER") != "" {
+		request.SetBasicAuth(setting("USER"), secret)
+	}
+	return err
 }
 
-func dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+func dialTLS(_ context.Context, network, address string) (net.Conn, error) {
 	config := new(tls.Config)
 	if setting("CA_FILE") != "" {
+		pem, err := os.ReadFile(setting("CA_FILE"))
+		if err != nil {
+			return nil, err
+		}
 		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM([]byte(file("CA_FILE")))
+		config.RootCAs.AppendCertsFromPEM(pem)
 	}
 	if setting("CERT_FILE") != "" {
-		pem := []byte(file("KEY_FILE") + "\n" + file("CERT_FILE"))
-		own, err := tls.X509KeyPair(pem, pem)
+		own, err := tls.LoadX509KeyPair(setting("CERT_FILE"), setting("KEY_FILE", "CERT_FILE"))
 		if err != nil {
 			return nil, err
 		}
 		config.Certificates = []tls.Certificate{own}
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: answerTime}, Config: config}
-	return dialer.DialContext(ctx, network, address)
+	return tls.DialWithDialer(&net.Dialer{Timeout: answerTime}, network, address, config)
 }
 
-func setting(name string) string { return os.Getenv("ROSTER_" + name) }
-
-func file(name string) string {
-	text, err := os.ReadFile(setting(name))
-	if err != nil && setting(name) != "" {
-		log.Print("roster: ", err)
+func setting(alternatives ...string) string {
+	for _, name := range alternatives {
+		if value := os.Getenv("ROSTER_" + name); value != "" {
+			return value
+		}
 	}
-	return string(text)
-}
-
-func secret(name string) string {
-	if setting(name+"_FILE") == "" {
-		return setting(name)
-	}
-	return strings.TrimSuffix(strings.Split(file(name+"_FILE"), "\n")[0], "\r")
+	return ""
 }

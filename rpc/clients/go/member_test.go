@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"math"
+	"strings"
 	"testing"
 	"time"
 )
@@ -25,6 +26,13 @@ func TestWorkThatNoticesAPauseBeforeTheTimerDoesNotRest(t *testing.T) {
 	m, s := working(now())
 	if m.noteEnd(s); s.restsUntil != 0 || len(m.urgent) == 0 {
 		t.Error("the next answer would not start the work")
+	}
+}
+
+func TestThePortIs9095UnlessOneIsNamed(t *testing.T) {
+	urls := strings.Join(*NewClient("a", "https://b", "[::1]", "[::1]:80").nodes.Load(), " ")
+	if urls != "http://a:9095 https://b:9095 http://[::1]:9095 http://[::1]:80" {
+		t.Error(urls)
 	}
 }
 

@@ -180,8 +180,24 @@ public class Library {
             new Worker(client, GROUP, TOPICS, Map.of("session_ms", 1), shard -> {}).run();
             throw new AssertionError("a session of 1 ms was accepted");
         } catch (IOException error) {
-            expect(error.getMessage().matches(".*400.*session.*"), true);
+            expect(error.getMessage().matches("a beat was refused: 400: [^{]*session.*"), true);
         }
+    }
+
+    /** No node speaks TLS there, and the interrupt ends the call after one attempt. */
+    static void thePortIs9095UnlessOneIsNamed() {
+        Map.of("https://127.0.0.1", "https://127.0.0.1:9095", "https://[::1]", "https://[::1]:9095",
+                "https://[::1]:1", "https://[::1]:1").forEach((node, url) -> {
+            try {
+                Thread.currentThread().interrupt();
+                new Client(List.of(node)).owner(GROUP, "bots/alice");
+                throw new AssertionError(node + " has answered");
+            } catch (RosterException error) {
+                expect(error.getMessage().split(": ")[1], "no leader at " + url);
+            } finally {
+                Thread.interrupted();
+            }
+        });
     }
 
     static void anyCallIsAnsweredOrRefused(Client client) throws Exception {
@@ -208,6 +224,7 @@ public class Library {
             refusedProgressDoesNotUndoAFinish(node.client());
             aWrongOptionIsAnErrorAtOnce(node.client());
             aMistakeEndsTheWorker(node.client());
+            thePortIs9095UnlessOneIsNamed();
             anyCallIsAnsweredOrRefused(node.client());
         }
     }

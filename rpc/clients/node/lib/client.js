@@ -31,7 +31,8 @@ class Client {
       throw new TypeError("nodes must be a list like ['roster-1:9095', 'roster-2:9095']");
     }
     const scheme = ['CA_FILE', 'CERT_FILE', 'USER', 'TOKEN_FILE'].some(setting) ? 'https' : 'http';
-    this.nodes = nodes.map((node) => (node.includes('://') ? node : `${scheme}://${node}`));
+    this.nodes = nodes.map((node) => (node.includes('://') ? node : `${scheme}://${node}`))
+      .map((url) => (/:\d+$/.test(url) ? url : `${url}:9095`));
   }
 
   async createShards(topic, names) {
@@ -70,7 +71,7 @@ class Client {
     }
   }
 
-  // Asks the first node. Any failure counts as 503, and puts another node first.
+  // Asks the first node. If that fails, the status is 503, and another node comes first.
   async attempt(method, path, content, timeout, signal) {
     const [node] = this.nodes;
     let message, leaders = [];
@@ -86,6 +87,7 @@ class Client {
       const to = 'code' in told && reply.headers.location && new URL(reply.headers.location);
       if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) leaders = [to.origin];
     } catch (error) {
+      if (error.unread) return [401, { message: `unreadable credentials: ${error.unread}` }];
       message = `${node}: ${error.message || error.code}`;
     }
     this.nodes = [...new Set([...leaders, ...this.nodes.filter((other) => other !== node), node])];
@@ -96,8 +98,15 @@ class Client {
 }
 
 const setting = (name) => process.env[`ROSTER_${name}`] || undefined;
-const file = (name) => setting(name) && readFileSync(setting(name), 'utf8');
 const secret = (name) => file(name)?.split(/\r?\n/)[0];
+
+function file(name) {
+  try {
+    return setting(name) && readFileSync(setting(name), 'utf8');
+  } catch (error) {
+    throw Object.assign(error, { unread: `${setting(name)} (${error.code})` });
+  }
+}
 
 function login() {
   if (setting('TOKEN_FILE')) return { Authorization: `Bearer ${secret('TOKEN_FILE')}` };

@@ -11,7 +11,7 @@ export interface Owner {
 }
 
 export class Client {
-  /** `nodes` are "[https://]host:port". A call tries them for ten seconds. */
+  /** `nodes` are "[https://]host[:9095]". A call tries them for ten seconds. */
   constructor(nodes: string[]);
   /** Makes the shards that do not exist yet, and the topic if need be. */
   createShards(topic: string, names: string[]): Promise<void>;

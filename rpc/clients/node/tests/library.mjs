@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, on } from 'node:events';
 import os from 'node:os';
 import { test } from 'node:test';
-import { Throwaway, Worker } from 'roster-client';
+import { Client, Throwaway, Worker } from 'roster-client';
 
 const GROUP = 'night crew', TEXT = 'page "4"\n\\ é';
 
@@ -149,6 +149,11 @@ test('an unknown option is an error at once', () => {
     const make = () => new Worker(null, GROUP, ['bots'], assert.fail, { [name]: 1 });
     assert.throws(make, new RegExp(`${name} is not`));
   }
+});
+
+test('the port is 9095 unless one is named', () => {
+  assert.deepEqual(new Client(['a', 'https://b', '[::1]', '[::1]:80']).nodes,
+    ['http://a:9095', 'https://b:9095', 'http://[::1]:9095', 'http://[::1]:80']);
 });
 
 test('a mistake ends the worker', async (t) => {

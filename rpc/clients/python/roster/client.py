@@ -6,6 +6,7 @@ import http.client
 import json
 import logging
 import os
+import re
 import ssl
 import time
 import weakref
@@ -27,14 +28,15 @@ class Error(Exception):
 
 
 class Client:
-    """`nodes` is a list of "host:port" or "https://host:port". Threads may share a client."""
+    """`nodes` is a list of "[https://]host[:9095]". Threads may share a client."""
 
     def __init__(self, nodes):
         if isinstance(nodes, str) or not nodes:
             raise ValueError('nodes must be a list like ["roster-1:9095", "roster-2:9095"]')
         is_secured = any(map(setting, ("CA_FILE", "CERT_FILE", "USER", "TOKEN_FILE")))
         scheme = "https://" if is_secured else "http://"
-        self.nodes = [node if "://" in node else scheme + node for node in nodes]
+        urls = [node if "://" in node else scheme + node for node in nodes]
+        self.nodes = [url if re.search(r":\d+$", url) else url + ":9095" for url in urls]
         self._links, self._failures = {}, 0
 
     def create_shards(self, topic, names):
@@ -76,7 +78,7 @@ class Client:
                 raise Error(status, told)
 
     def _attempt(self, method, path, content, timeout_s):
-        """Asks the first node. Any failure counts as 503, and puts another node first."""
+        """Asks the first node. If that fails, the status is 503, and another node comes first."""
         node, leaders = self.nodes[0], []
         try:
             reply, told = self._exchange(node, method, path, content, timeout_s)
@@ -89,6 +91,8 @@ class Client:
             if "code" in told and to.startswith(("https://", node[:len("http://")])):
                 leaders = ["/".join(to.split("/")[:3])]
         except Exception as error:
+            if getattr(error, "filename", None):
+                return 401, {"message": f"unreadable credentials: {error}"}
             failure = f"{node}: {error}"
         others = [other for other in self.nodes if other != node]
         self.nodes = list(dict.fromkeys([*leaders, *others, node]))
@@ -128,6 +132,8 @@ def connect(scheme, address, timeout_s):
     if scheme == "http":
         link = http.client.HTTPConnection(address, timeout=timeout_s)
     else:
+        for path in filter(None, map(setting, ("CA_FILE", "CERT_FILE", "KEY_FILE"))):
+            open(path).close()  # The errors of ssl do not name the file.
         context = ssl.create_default_context(cafile=setting("CA_FILE"))
         if setting("CERT_FILE"):
             context.load_cert_chain(setting("CERT_FILE"), setting("KEY_FILE"))

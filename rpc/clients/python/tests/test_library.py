@@ -170,6 +170,11 @@ class Library(unittest.TestCase):
             roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000).run()
         self.assertEqual(next(self.client.watch(GROUP)), {})
 
+    def test_the_port_is_9095_unless_one_is_named(self):
+        self.assertEqual(
+            roster.Client(["a", "https://b", "[::1]", "[::1]:80"]).nodes,
+            ["http://a:9095", "https://b:9095", "http://[::1]:9095", "http://[::1]:80"])
+
     def test_a_mistake_ends_the_worker(self):
         with self.assertLogs("roster"), self.assertRaisesRegex(roster.Error, "^400: .*session"):
             roster.Worker(self.client, GROUP, ["bots"], print, session_ms=1).run()

@@ -1,7 +1,6 @@
 package roster;
 
 import java.io.*;
-import java.nio.file.*;
 import java.security.*;
 import java.security.cert.*;
 import java.security.spec.*;
@@ -80,6 +79,9 @@ final class Credentials {
     private static boolean has(String name) { return !setting(name).isEmpty(); }
 
     private static String file(String name) throws IOException {
-        return has(name) ? Files.readString(Path.of(setting(name))) : "";
+        if (!has(name)) return "";
+        try (var file = new FileInputStream(setting(name))) {
+            return new String(file.readAllBytes(), "UTF-8");
+        }
     }
 }

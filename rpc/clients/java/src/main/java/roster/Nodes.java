@@ -5,18 +5,22 @@ import java.util.*;
 
 /** Calls the workers' port. Threads may share it. */
 public class Nodes {
-    record Answer(int status, Map<String, Object> told) {}
+    record Answer(int status, Map<String, Object> told) {
+        @Override
+        public String toString() { return status + ": " + told.get("message"); }
+    }
 
     static final int ANSWER_MS = 3000, HOLD_MS = 25_000;
 
     volatile List<String> urls;
     private volatile int failures;
 
-    /** Each is "[https://]host:port". */
+    /** Each is "[https://]host[:9095]". */
     public Nodes(List<String> nodes) {
         if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs a node");
         var scheme = Credentials.areGiven() ? "https://" : "http://";
-        urls = nodes.stream().map(node -> node.contains("://") ? node : scheme + node).toList();
+        urls = nodes.stream().map(node -> node.contains("://") ? node : scheme + node)
+                .map(url -> url.matches(".*:\\d+") ? url : url + ":9095").toList();
     }
 
     /** Tries the nodes for ten seconds. */
@@ -28,7 +32,7 @@ public class Nodes {
         }
     }
 
-    /** Asks the first node. Any failure counts as 503, and puts another node first. */
+    /** Asks the first node. If that fails, the status is 503, and another node comes first. */
     Answer attempt(String method, String path, Object body, int timeoutMs) {
         var node = urls.get(0);
         var next = new LinkedHashSet<String>();
@@ -51,12 +55,15 @@ public class Nodes {
                 failures = 0;
                 return new Answer(status, told);
             }
-            failure = status;
+            failure = new Answer(status, told);
             // Credentials go only where a node sends them, and never from https to http.
             if (status == 307 && told.containsKey("code")) {
                 var to = link.getHeaderField("Location").split("/v1/")[0];
                 if (to.startsWith("https:") || node.startsWith("http:")) next.add(to);
             }
+        } catch (java.io.FileNotFoundException error) {
+            return new Answer(401,
+                    Map.of("message", "unreadable credentials: " + error.getMessage()));
         } catch (Exception error) {
             failure = error;
         }

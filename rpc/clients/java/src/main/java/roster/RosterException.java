@@ -10,7 +10,7 @@ public final class RosterException extends IOException {
     public final int status;
 
     RosterException(Nodes.Answer answer) {
-        super(answer.status() + ": " + answer.told().get("message"));
+        super(answer.toString());
         status = answer.status();
     }
 }
