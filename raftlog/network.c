@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "raftlog/internal.h"
 #include "raftlog/members.h"
@@ -186,6 +187,37 @@ void raftlog_network_attach(struct raftlog *log)
 {
     log->send = log->io.send;
     log->io.send = send_message;
+}
+
+static void on_greeted(struct raft_io_send *request, int status)
+{
+    (void)status;
+    free(request);
+}
+
+/* The library dials only for a message. Every node ignores a refused vote of term 0. */
+static void greet(struct raftlog *log, uint64_t node_id)
+{
+    struct raft_message message = {.type = RAFT_IO_REQUEST_VOTE_RESULT, .server_id = node_id};
+    struct raft_io_send *request = calloc(1, sizeof *request);
+    ensure(request != NULL);
+    if (send_message(&log->io, request, &message, on_greeted) != 0) {
+        free(request);
+    }
+}
+
+void raftlog_network_second(struct raftlog *log)
+{
+    if (!log->is_started || log->is_closing || log->raft.state != RAFT_FOLLOWER) {
+        return;
+    }
+    for (size_t i = 0; i < log->peers.count; i++) {
+        const struct peer *peer = &log->peers.items[i];
+        if (peer->id != log->guard.leader_id && peer->address.port != 0 &&
+            peers_is_heard(peer, uv_now(log->loop))) {
+            greet(log, peer->id);
+        }
+    }
 }
 
 static void on_died(void *ctx, uint64_t node_id)

@@ -15,6 +15,11 @@ void raftlog_network_init(struct raftlog *log);
  * is open, before guard_attach(). */
 void raftlog_network_attach(struct raftlog *log);
 
+/* Keeps a follower's connections to the other followers ready for the next election. If a vote had
+ * to wait for a handshake while all clients of a dead leader connect, the next follower would stand
+ * as well, and neither would win. */
+void raftlog_network_second(struct raftlog *log);
+
 /* Listens and dials, unless the configuration names only this node. False: [message] says why it
  * cannot. */
 bool raftlog_network_open(struct raftlog *log, char *message, size_t len);

@@ -74,6 +74,7 @@ static void on_second(uv_timer_t *timer)
     raftlog_disk_space_second(log);
     raftlog_clocks_second(log);
     raftlog_node_second(log);
+    raftlog_network_second(log);
     raftlog_members_serve_guests(log);
     raftlog_closing_second(log);
     raftlog_recall_second(log);

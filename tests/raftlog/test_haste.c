@@ -1,4 +1,4 @@
-/* A failover does not wait for a tick, and loses no message to an old connection. */
+/* A failover waits for no tick and no handshake, and loses no message to an old connection. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -149,4 +149,47 @@ Test(haste, a_peer_that_was_restarted_is_dialed_anew)
     }
     node.transport.find(&node, 2, &(struct dial_target){0});
     cr_assert_not(is_dialed(), "the library has noticed it by itself");
+}
+
+static unsigned greeted; /* a bit for each id */
+
+static int on_greeting(struct raft_io *io,
+                       struct raft_io_send *request,
+                       const struct raft_message *message,
+                       raft_io_send_cb cb)
+{
+    (void)io;
+    cr_assert_eq(message->type, RAFT_IO_REQUEST_VOTE_RESULT);
+    cr_assert(message->request_vote_result.term == 0 && !message->request_vote_result.vote_granted);
+    greeted |= 1u << message->server_id;
+    cb(request, 0);
+    return 0;
+}
+
+static unsigned greeted_as(unsigned short state)
+{
+    greeted = 0;
+    node.raft.state = state;
+    raftlog_network_second(&node);
+    return greeted;
+}
+
+Test(haste, a_follower_greets_the_other_followers_that_it_hears)
+{
+    static uv_loop_t loop;
+    static struct peer peers[] = {{.id = 2, .address.port = 1, .is_known = true},
+                                  {.id = 3, .address.port = 1, .is_known = true},
+                                  {.id = 4, .address.port = 1},
+                                  {.id = 5, .is_known = true}};
+    node.loop = &loop;
+    node.peers = (struct peers){peers, 4};
+    node.guard.leader_id = 2;
+    node.io.send = on_greeting;
+    raftlog_network_attach(&node);
+    cr_assert_eq(greeted_as(RAFT_FOLLOWER), 0, "the library has not started");
+    node.is_started = true;
+    cr_assert_eq(greeted_as(RAFT_FOLLOWER), 1u << 3);
+    cr_assert_eq(greeted_as(RAFT_LEADER), 0);
+    node.is_closing = true;
+    cr_assert_eq(greeted_as(RAFT_FOLLOWER), 0);
 }

@@ -44,6 +44,22 @@ class PeersTest(Case):
             self.check_all_there(nodes)
             self.check_logs(nodes, 3)
 
+    def test_followers_are_connected_before_an_election(self):
+        """Each peer has a control connection to a node, and one for the library's messages."""
+        def count_callers(node):
+            with open("/proc/net/tcp") as table:
+                return sum(row[1].endswith(f":{PEER_PORT + node.number:04X}") and row[3] == "01"
+                           for row in map(str.split, table))
+
+        with self.nodes(3) as nodes:
+            nodes.start()
+            follower = nodes[nodes.wait_leader().number % 3 + 1]
+            nodes.wait_equal(count=3)
+            follower.kill()  # The first election may have left connections.
+            follower.start()
+            wait_until(lambda: all(count_callers(node) >= 4 for node in nodes.alive()),
+                       "all connections")
+
     def test_broken_peer_is_cut_off(self):
         """Messages that the library's decoder would believe are refused, even if the peer knows the
         secret."""
