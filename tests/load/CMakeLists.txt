@@ -3,6 +3,9 @@
 add_executable(floor_echo floor_echo.c)
 target_link_libraries(floor_echo PRIVATE roster_options PkgConfig::UV)
 
+add_executable(floor_beats floor_beats.c)
+target_link_libraries(floor_beats PRIVATE rpc)
+
 add_executable(floor_commit floor_commit.c)
 target_link_libraries(floor_commit PRIVATE roster_options)
 

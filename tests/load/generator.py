@@ -1,4 +1,4 @@
-"""Runs roster_load and the two minimal programs, and measures the processor time of processes.
+"""Runs roster_load and the minimal programs, and measures the processor time of processes.
 bench, failover and power use it.
 """
 
@@ -27,6 +27,7 @@ class Programs:
         self.rosterd = self.build / "server" / "rosterd"
         self.load = load / "roster_load"
         self.floor_echo = load / "floor_echo"
+        self.floor_beats = load / "floor_beats"
         self.floor_commit = load / "floor_commit"
         missing = [p for p in (self.rosterd, self.load, self.floor_echo) if not p.exists()]
         if missing:
@@ -153,6 +154,10 @@ class Floor:
 
 def floor_echo(programs, port):
     return Floor([[programs.floor_echo, port]], port)
+
+
+def floor_beats(programs, port, leader_port):
+    return Floor([[programs.floor_beats, port, leader_port]], port)
 
 
 def floor_commit(programs, port, directory):
