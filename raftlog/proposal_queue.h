@@ -9,11 +9,11 @@
 
 #include "rpc/buf.h"
 
-/* Every node applies a batch in one turn, so a batch holds only so many costly proposals. */
-enum { PROPOSAL_QUEUE_COSTLY_MAX = 100 };
+/* Every node applies a batch in one turn, so its proposals may take only so long together. */
+enum { PROPOSAL_QUEUE_EFFORT_US_MAX = 2000 };
 
 struct proposal_queue {
-    bool (*is_costly)(struct span data); /* NULL: no proposal is */
+    size_t (*effort_us)(struct span data); /* NULL: none counts */
     struct buf bytes;
     size_t taken; /* bytes at the front, which earlier batches have taken */
     size_t count; /* proposals that wait */
@@ -29,9 +29,9 @@ size_t proposal_queue_cost(struct span data);
 
 void proposal_queue_push(struct proposal_queue *queue, uint64_t number, struct span data);
 
-/* Takes as many proposals as have at most [bytes_max] together, but at least one, and no more
- * costly ones than a batch may hold. [*count]: how many; 0: none waits. The result borrows from the
- * queue until the next call. */
+/* Takes as many proposals as have at most [bytes_max] and PROPOSAL_QUEUE_EFFORT_US_MAX together,
+ * but at least one. [*count]: how many; 0: none waits. The result borrows from the queue until the
+ * next call. */
 struct span proposal_queue_take(struct proposal_queue *queue, size_t bytes_max, uint32_t *count);
 
 void proposal_queue_clear(struct proposal_queue *queue);

@@ -60,9 +60,6 @@ struct raftlog_options {
     unsigned election_timeout_ms; /* 300 */
     unsigned heartbeat_ms;        /* 50 */
 
-    /* Whether a proposal takes long to apply, however short it is. An entry holds only
-     * PROPOSAL_QUEUE_COSTLY_MAX of these. NULL: none does. */
-    bool (*is_costly)(struct span data);
     size_t proposal_bytes_max; /* of one proposal; 1 MiB */
     size_t batch_bytes_max;    /* of all proposals in one entry, unless it holds a single one */
     size_t queue_bytes_max;    /* of all proposals that wait; beyond it they are refused */
@@ -91,6 +88,9 @@ struct raftlog_entry {
 struct raftlog_events {
     /* A committed proposal. Must be total and deterministic. */
     void (*apply)(void *ctx, const struct raftlog_entry *entry);
+    /* About how long apply() takes for these bytes. That limits what an entry holds, and what a
+     * turn applies of a backlog. NULL: only lengths count. */
+    size_t (*effort_us)(struct span data);
 
     /* This node won an election; its barrier is on the way. No proposal is accepted yet. */
     void (*winning)(void *ctx, uint64_t term);

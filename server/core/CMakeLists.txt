@@ -204,6 +204,7 @@ add_library(core STATIC
     offsets/offset_fetch.c
     offsets/past.c
     offsets/rewind.c
+    records/effort.c
     records/record.c
     snapshot/consumer_restore.c
     snapshot/consumer_rows.c

@@ -6,6 +6,7 @@
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
+#include "server/core/records/effort.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
 #include "server/core/snapshot/snapshot.h"
@@ -155,6 +156,7 @@ static void on_fatal(void *ctx, const char *message)
 
 static const struct raftlog_events events = {
     .apply = on_apply,
+    .effort_us = effort_us,
     .winning = on_winning,
     .elected = on_elected,
     .deposed = on_deposed,
@@ -172,22 +174,11 @@ static const struct raftlog_events events = {
 
 /* ---- Beginning and end ---- */
 
-/* The steps by which a client makes a group and gets its share. Each takes much longer than a
- * commit, and thousands of connections may take them at once. */
-static bool is_costly(struct span records)
-{
-    int type = records.len == 0 ? 0 : records.data[0];
-    return type == RECORD_GROUP_CREATED || type == RECORD_CONSUMER_MEMBER ||
-           type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_CURRENT ||
-           type == RECORD_CONSUMER_STEP;
-}
-
 bool driver_log_open(struct driver *driver,
                      struct raftlog_options *options,
                      char *message,
                      size_t message_len)
 {
-    options->is_costly = is_costly;
     options->loop = driver->loop;
     return raftlog_open(&driver->log, options, &events, driver, message, message_len) == RAFTLOG_OK;
 }

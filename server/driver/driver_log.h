@@ -4,8 +4,8 @@
 
 #include "server/driver/driver.h"
 
-/* Opens the log. [options] are complete except for the loop and is_costly. If that fails, returns
- * false, and [message] says why. */
+/* Opens the log. [options] are complete except for the loop. If that fails, returns false, and
+ * [message] says why. */
 bool driver_log_open(struct driver *driver,
                      struct raftlog_options *options,
                      char *message,

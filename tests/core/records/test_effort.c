@@ -1,0 +1,45 @@
+#include <criterion/criterion.h>
+
+#include "server/core/records/effort.h"
+#include "server/core/records/record.h"
+
+enum { MOST = 1000, METADATA_BYTES = 4096 };
+
+/* Returns what the commit costs beyond the copying of its bytes. */
+static size_t effort_of_commit(int32_t topics, int32_t offsets, size_t metadata_len)
+{
+    static const uint8_t metadata[METADATA_BYTES];
+    static struct record_offset rows[MOST];
+    static struct record_topic_offsets lists[MOST];
+    for (int32_t i = 0; i < MOST; i++) {
+        rows[i] = (struct record_offset){.partition = (uint64_t)i,
+                                         .offset = INT64_MAX >> i % 64,
+                                         .commit_ms = -1,
+                                         .metadata = span_of(metadata, metadata_len)};
+        lists[i] = (struct record_topic_offsets){
+            .topic = (uint64_t)i, .offsets = rows, .offsets_count = offsets};
+    }
+    struct buf bytes = BUF_EMPTY;
+    record_append(&bytes, RECORD_OFFSETS,
+                  &(struct record_offsets){.group = 300, .topics = lists, .topics_count = topics});
+    size_t effort = effort_us(buf_span(&bytes)) - bytes.len / 128;
+    cr_assert_leq(effort_us(span_of(bytes.data, bytes.len / 2 + 1)), effort + bytes.len / 128 + 8);
+    buf_close(&bytes);
+    return effort;
+}
+
+Test(effort, a_commit_counts_by_its_offsets_and_topics)
+{
+    cr_assert_eq(effort_of_commit(1, 1, METADATA_BYTES), 2 + 1);
+    cr_assert_eq(effort_of_commit(1, MOST - 1, 0), 2 + MOST / 2);
+    cr_assert_eq(effort_of_commit(MOST, 3, 200), 2 + 4 * MOST / 2);
+}
+
+Test(effort, a_deletion_counts_more_than_as_many_bytes_of_a_member)
+{
+    uint8_t deletion[400] = {RECORD_TOPIC_DELETED};
+    uint8_t generation[sizeof deletion] = {RECORD_GENERATION};
+    cr_assert_gt(effort_us(span_of(deletion, sizeof deletion)),
+                 5 * effort_us(span_of(generation, sizeof generation)));
+    cr_assert_gt(effort_us(SPAN_EMPTY), 0);
+}
