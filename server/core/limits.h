@@ -130,7 +130,8 @@ enum {
     LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, to find out who may have them */
     LIMIT_SLICE_CATALOG = 5000,  /* topics, to copy their names for regular expressions */
     LIMIT_SLICE_BLOCKS = 1000,   /* of memory, of the former members of a larger group, ... */
-    LIMIT_SLICE_FORMER = 5000,   /* ... rows that a snapshot has replaced, and ... */
+    LIMIT_SLICE_FORMER = 5000,   /* ... rows that a snapshot has replaced, ... */
+    LIMIT_SLICE_OFFSETS = 1000,  /* ... offsets of deleted groups, and ... */
     LIMIT_SLICE_OWNERS = 8000,   /* ... runs of a table of owners, by state_sweep(), ... */
     LIMIT_SWEEP_MS = 1,          /* ... which waits so long between two slices */
     LIMIT_EXPIRE_ROWS = 1000,    /* offsets, by their expiry */

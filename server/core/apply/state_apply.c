@@ -7,9 +7,6 @@
 #include "server/core/apply/draft.h"
 
 enum { ARENA_KEPT = 256 << 10 };
-/* Each proposal frees so many offsets of deleted groups, and one more for each of its bytes. That
- * is more than it can add. */
-enum { SWEPT_ROWS = 256 };
 
 static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_GROUP_CREATED] = apply_group_created,
@@ -94,6 +91,7 @@ int state_apply(struct state *state,
     struct apply apply = {.state = state};
     struct record record;
     uint8_t *whole = NULL;
+    uint64_t offsets_before = state->totals.offsets;
     int count = 0;
     int result;
     begin(state, index, term, stamp_ms);
@@ -119,7 +117,10 @@ int state_apply(struct state *state,
     }
     arena_reset(&state->arena, ARENA_KEPT);
     free(whole);
-    state_sweep_offsets(state, &state->editions, SWEPT_ROWS + (uint32_t)records.len);
+    if (state->totals.offsets > offsets_before) { /* so memory does not grow while ticks lag */
+        state_sweep_offsets(state, &state->editions,
+                            (uint32_t)(state->totals.offsets - offsets_before));
+    }
     table_settle(&state->groups_by_name);
     draft_flush(state);
     timeline_trim(state);

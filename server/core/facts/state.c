@@ -131,13 +131,15 @@ void state_free(struct state *state)
 
 bool state_has_leftovers(const struct state *state)
 {
-    return state->unswept_count > 0 || state->editions.spent.count > 0 || state->former != NULL;
+    return state->unswept_count > 0 || state->editions.spent.count > 0 || state->former != NULL ||
+           state->remains != NULL;
 }
 
 void state_sweep(struct state *state)
 {
     owners_change_sweep(state, LIMIT_SLICE_OWNERS);
     editions_sweep(&state->editions, LIMIT_SLICE_BLOCKS);
+    state_sweep_offsets(state, &state->editions, LIMIT_SLICE_OFFSETS);
     state_sweep_former(state, LIMIT_SLICE_FORMER);
 }
 

@@ -149,8 +149,8 @@ int state_apply(struct state *state,
                 int verdicts_max);
 
 /* Whether apply has left work for later: stale runs in a table of owners (consumer_owners.h), the
- * former members of a large group, or the groups that a snapshot has replaced. They only take
- * memory. A sweep frees a slice of them, and changes no fact. */
+ * former members of a large group, the offsets of deleted groups, or the groups that a snapshot has
+ * replaced. They only take memory. A sweep frees a slice of them, and changes no fact. */
 bool state_has_leftovers(const struct state *state);
 void state_sweep(struct state *state);
 

@@ -157,7 +157,8 @@ void state_sweep_offsets(struct state *state, struct editions *editions, uint32_
 {
     while (state->remains != NULL && most > 0) {
         struct remains *remains = state->remains;
-        most -= offsets_drop(editions, &remains->offsets, remains->made, most);
+        uint32_t dropped = offsets_drop(editions, &remains->offsets, remains->made, most);
+        most -= dropped > 0 ? dropped : 1;
         if (remains->offsets.count == 0) {
             state->remains = remains->next;
             free(remains);

@@ -4,6 +4,8 @@
 #include "rpc/arena.h"
 #include "server/core/facts/offsets_table.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/limits.h"
+#include "server/core/records/record.h"
 #include "server/core/store/hash.h"
 #include "tests/rpc/leaks.h"
 
@@ -244,23 +246,56 @@ Test(offsets, a_pen_finds_what_it_or_an_earlier_one_has_written)
     state_free(state);
 }
 
-Test(offsets, a_deleted_group_is_freed_by_and_by)
+static struct state *state_with_remains(int32_t rows)
 {
     struct state *state = state_new();
-    struct group *group = group_new(&state->editions, 1, SPAN_LITERAL("g"));
+    struct group *group = group_new(&state->editions, state->next_id++, SPAN_LITERAL("g"));
     struct group_slot *slot = state_add_group(state, group);
     struct offset_value value = {.expire_ms = -1, .metadata = SPAN_LITERAL("text")};
     struct offsets_pen pen = state_open_pen(group, 2);
-    for (int32_t p = 0; p < 5000; p++) {
-        state_put_offset(state, &pen, p % 3000, &value);
+    for (int32_t p = 0; p < 2 * rows; p++) {
+        state_put_offset(state, &pen, p % rows, &value);
     }
     state_close_pen(state, &pen);
     state_remove_group(state, slot);
     state_check(state);
-    for (uint64_t index = 1; index <= 12; index++) {
-        cr_assert_not_null(state->remains);
-        state_apply(state, index, 1, 0, SPAN_EMPTY, NULL, 0);
+    return state;
+}
+
+Test(offsets, a_deleted_group_is_freed_in_slices)
+{
+    for (int more = 0; more <= 1; more++) {
+        struct state *state = state_with_remains(3 * LIMIT_SLICE_OFFSETS + more);
+        for (int i = 0; i < 3 + more; i++) {
+            cr_assert(state_has_leftovers(state));
+            state_sweep(state);
+        }
+        cr_assert_not(state_has_leftovers(state));
+        state_free(state);
     }
-    cr_assert_null(state->remains);
+}
+
+Test(offsets, a_proposal_frees_as_many_offsets_as_it_adds)
+{
+    struct state *state = state_with_remains(2);
+    struct record_offset row = {.commit_ms = -1, .metadata = SPAN_EMPTY};
+    struct record_topic_offsets topic = {
+        .topic = state->next_id, .offsets = &row, .offsets_count = 1};
+    struct record_offsets commit = {
+        .generation = -1, .retention_ms = -1, .topics = &topic, .topics_count = 1};
+    for (uint64_t index = 1; index <= 4; index++) {
+        struct buf bytes = BUF_EMPTY;
+        row.partition = index / 4;
+        record_append(&bytes, RECORD_TOPIC_CREATED,
+                      &(struct record_topic_created){
+                          .name = SPAN_LITERAL("t"), .uuid = {{1}}, .partitions = 2});
+        record_append(&bytes, RECORD_GROUP_CREATED,
+                      &(struct record_group_created){.name = SPAN_LITERAL("h")});
+        record_append(&bytes, RECORD_OFFSETS, &commit);
+        cr_assert(state_has_leftovers(state));
+        state_apply(state, index, 1, 0, buf_span(&bytes), NULL, 0);
+        buf_close(&bytes);
+    }
+    cr_assert_not(state_has_leftovers(state));
     state_free(state);
 }
