@@ -176,6 +176,7 @@ add_library(core STATIC
     live/live.c
     live/live_check.c
     live/member_id.c
+    live/protocol_set.c
     live/protocols.c
     live/refusal_log.c
     live/rest.c

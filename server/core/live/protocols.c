@@ -4,6 +4,7 @@
 
 #include "rpc/ensure.h"
 #include "server/core/live/join_request.h"
+#include "server/core/live/protocol_set.h"
 
 enum { BLOCKED_SHOWN = 4 /* protocols of a refused client that a log line has */ };
 
@@ -20,41 +21,25 @@ struct span protocols_type(const struct live_group *live)
 
 /* ---- What all have in common ---- */
 
-/* Keeps those of the names that [view] supports; returns how many. */
-static int32_t narrow(struct span *names, int32_t count, const struct seat_view *view)
+/* Finds the names that all support, in the order of the first view. */
+static void in_common(const struct seat_view *views, int32_t count, struct protocol_set *set)
 {
-    int32_t kept = 0;
-    for (int32_t i = 0; i < count; i++) {
-        if (seat_view_supports(view, names[i])) {
-            names[kept++] = names[i];
-        }
-    }
-    return kept;
-}
-
-/* Lists the names that all support, in the order of the first view. [names] has room for
- * LIMIT_PROTOCOLS. */
-static int32_t in_common(const struct seat_view *views, int32_t count, struct span *names)
-{
-    int32_t n = seat_view_protocols(&views[0]);
-    n = n < LIMIT_PROTOCOLS ? n : LIMIT_PROTOCOLS;
-    for (int32_t i = 0; i < n; i++) {
-        names[i] = seat_view_name(&views[0], i);
-    }
-    for (int32_t i = 1; i < count && n > 0; i++) {
+    protocol_set_init_from(set, count == 0 ? &(struct seat_view){0} : &views[0]);
+    for (int32_t i = 1; i < count && set->count > 0; i++) {
         seat_views_expect(views, count, i);
-        n = narrow(names, n, &views[i]);
+        protocol_set_narrow(set, &views[i]);
     }
-    return n;
 }
 
 /* Remembers the names that all support. They are copied, since views borrow from calls. */
 static void find_common(struct coordinator *c, struct live_group *live)
 {
-    struct span names[LIMIT_PROTOCOLS];
+    struct protocol_set set;
     int32_t count;
     struct seat_view *views = seat_views(c, live, &count);
-    int32_t n = count == 0 ? 0 : in_common(views, count, names);
+    in_common(views, count, &set);
+    const struct span *names = set.names;
+    int32_t n = set.count;
     size_t bytes = (size_t)n * sizeof *live->common;
     for (int32_t i = 0; i < n; i++) {
         bytes += names[i].len;
@@ -69,6 +54,15 @@ static void find_common(struct coordinator *c, struct live_group *live)
     }
     live->common_count = n;
     live->common_is_known = true;
+}
+
+/* Finds those of the common names that the request has. */
+static void keep_common(const struct live_group *live,
+                        const struct join_group_request *request,
+                        struct protocol_set *set)
+{
+    protocol_set_init(set, live->common, live->common_count);
+    protocol_set_narrow(set, &(struct seat_view){.request = request});
 }
 
 bool protocols_accept(struct coordinator *c,
@@ -86,14 +80,9 @@ bool protocols_accept(struct coordinator *c,
     if (!live->common_is_known) {
         find_common(c, live);
     }
-    for (int32_t i = 0; i < live->common_count; i++) {
-        for (int32_t k = 0; k < request->protocols_count; k++) {
-            if (span_compare(request->protocols[k].name, live->common[i]) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    struct protocol_set set;
+    keep_common(live, request, &set);
+    return set.count > 0;
 }
 
 /* For each protocol of the client the first member that does not support it. */
@@ -104,14 +93,17 @@ static void find_blockers(struct coordinator *c,
 {
     int32_t count;
     const struct seat_view *views = seat_views(c, live, &count);
-    for (int32_t k = 0; k < request->protocols_count && k < BLOCKED_SHOWN; k++) {
-        int32_t i = 0;
-        while (i < count && seat_view_supports(&views[i], request->protocols[k].name)) {
-            i++;
-        }
-        if (i < count) {
-            join_request_add_blocker(c, blockers, request->protocols[k].name,
-                                     seat_view_id(&views[i], &c->effects.arena));
+    struct protocol_blockers first = {0};
+    struct protocol_set set;
+    protocol_set_init_from(&set, &(struct seat_view){.request = request});
+    protocol_set_init(&set, set.names, set.count < BLOCKED_SHOWN ? set.count : BLOCKED_SHOWN);
+    for (int32_t i = 0; i < count && !protocol_set_block(&set, &views[i], i, &first); i++) {
+        seat_views_expect(views, count, i);
+    }
+    for (int32_t k = 0; k < set.count; k++) {
+        if ((first.found >> k & 1) != 0) {
+            join_request_add_blocker(c, blockers, set.names[k],
+                                     seat_view_id(&views[first.at[k]], &c->effects.arena));
         }
     }
 }
@@ -150,8 +142,10 @@ void protocols_changed(struct live_group *live,
     if (had_join || is_first || (member != NULL && !join_request_has_same_names(request, member))) {
         live->common_is_known = false;
     } else if (member == NULL) {
-        struct seat_view view = {.request = request};
-        live->common_count = narrow(live->common, live->common_count, &view);
+        struct protocol_set set;
+        keep_common(live, request, &set);
+        live->common_count = set.count;
+        memcpy(live->common, set.names, (size_t)set.count * sizeof *set.names);
     }
 }
 
@@ -159,27 +153,23 @@ void protocols_changed(struct live_group *live,
 
 struct span protocols_elect(const struct seat_view *views, int32_t count)
 {
-    struct span names[LIMIT_PROTOCOLS];
+    struct protocol_set set;
     int32_t votes[LIMIT_PROTOCOLS] = {0};
-    int32_t n = count == 0 ? 0 : in_common(views, count, names);
-    if (n <= 1) {
-        return n == 0 ? SPAN_NULL : names[0];
+    in_common(views, count, &set);
+    if (set.count <= 1) {
+        return set.count == 0 ? SPAN_NULL : set.names[0];
     }
     for (int32_t v = 0; v < count; v++) {
-        for (int32_t i = 0; i < seat_view_protocols(&views[v]); i++) {
-            int32_t k = 0;
-            while (k < n && span_compare(names[k], seat_view_name(&views[v], i)) != 0) {
-                k++;
-            }
-            if (k < n) { /* the first choice that all support */
-                votes[k]++;
-                break;
-            }
+        seat_views_expect(views, count, v);
+        int32_t choice = -1; /* its first one that all support */
+        for (int32_t i = 0; choice < 0; i++) {
+            choice = protocol_set_find(&set, seat_view_name(&views[v], i));
         }
+        votes[choice]++;
     }
     int32_t best = 0;
-    for (int32_t k = 1; k < n; k++) {
+    for (int32_t k = 1; k < set.count; k++) {
         best = votes[k] > votes[best] ? k : best;
     }
-    return names[best];
+    return set.names[best];
 }

@@ -105,16 +105,6 @@ struct span seat_view_metadata(const struct seat_view *view, int32_t i)
                                  : member_protocols(view->member)->at[i].metadata;
 }
 
-bool seat_view_supports(const struct seat_view *view, struct span name)
-{
-    for (int32_t i = 0; i < seat_view_protocols(view); i++) {
-        if (span_compare(seat_view_name(view, i), name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct span seat_view_metadata_of(const struct seat_view *view, struct span name)
 {
     for (int32_t i = 0; i < seat_view_protocols(view); i++) {

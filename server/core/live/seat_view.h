@@ -28,7 +28,6 @@ void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at)
 int32_t seat_view_protocols(const struct seat_view *view);
 struct span seat_view_name(const struct seat_view *view, int32_t i);
 struct span seat_view_metadata(const struct seat_view *view, int32_t i);
-bool seat_view_supports(const struct seat_view *view, struct span name);
 /* The metadata of the protocol of this name; empty where the client does not support it. */
 struct span seat_view_metadata_of(const struct seat_view *view, struct span name);
 

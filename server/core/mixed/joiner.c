@@ -14,6 +14,7 @@
 #include "server/core/live/join_request.h"
 #include "server/core/live/live.h"
 #include "server/core/live/member_id.h"
+#include "server/core/live/protocol_set.h"
 #include "server/core/store/names.h"
 
 enum { STEP_BYTES = 8 }; /* of a subscription: a short name */
@@ -136,32 +137,35 @@ bool joiner_read_subscription(struct joiner *joiner, struct coordinator *c, stru
 
 /* ---- Whether it may join ---- */
 
-/* The first classic member that does not support a protocol; NULL: there is none. */
-static const struct member *find_blocker(struct coordinator *c,
-                                         const struct live_group *live,
-                                         const struct member *but,
-                                         struct span name)
+/* Whether all classic members support one of the protocols. If not, each has a blocker. */
+static bool has_common(struct coordinator *c,
+                       const struct live_group *live,
+                       const struct member *but,
+                       const struct protocol_set *set,
+                       struct protocol_blockers *blockers)
 {
     const struct group *group = live->slot->facts;
     struct consumer_live *own = live->consumer;
     if (own->common.len > 0 && own->common_changes == group->members_changes &&
-        span_equal(buf_span(&own->common), name)) {
-        return NULL;
+        protocol_set_find(set, buf_span(&own->common)) >= 0) {
+        return true;
     }
     c->live.looked += group->members_count;
     for (int32_t i = 0; i < group->members_count && group->consumer->classic_count > 0; i++) {
         consumer_expect_members(group, i);
         const struct member *member = group->members[i];
-        if (member != but && member->consumer->is_classic && !group_member_supports(member, name)) {
-            return member;
+        if (member != but && member->consumer->is_classic &&
+            protocol_set_block(set, &(struct seat_view){.member = member}, i, blockers)) {
+            return false;
         }
     }
+    struct span name = set->names[__builtin_ctz(~blockers->found)];
     if (but == NULL || !but->consumer->is_classic || group_member_supports(but, name)) {
         own->common.len = 0;
         buf_append(&own->common, name.data, name.len);
         own->common_changes = group->members_changes;
     }
-    return NULL;
+    return true;
 }
 
 /* Whether the call has a protocol that all classic members support. If the group becomes classic
@@ -177,13 +181,15 @@ static bool is_compatible(struct coordinator *c,
         join_request_log_misfit(c, call, "The group's members use another protocol type.", "");
         return false;
     }
-    for (int32_t i = 0; i < request->protocols_count; i++) {
-        struct span name = request->protocols[i].name;
-        const struct member *blocker = find_blocker(c, live, old, name);
-        if (blocker == NULL) {
-            return true;
-        }
-        join_request_add_blocker(c, blockers, name, MEMBER_ID(blocker));
+    struct protocol_blockers first = {0};
+    struct protocol_set set;
+    protocol_set_init_from(&set, &(struct seat_view){.request = request});
+    if (set.count > 0 && has_common(c, live, old, &set, &first)) {
+        return true;
+    }
+    for (int32_t i = 0; i < set.count; i++) {
+        join_request_add_blocker(c, blockers, set.names[i],
+                                 MEMBER_ID(live->slot->facts->members[first.at[i]]));
     }
     join_request_log_misfit(c, call,
                             "No assignor of this client is supported by all classic members: "
