@@ -222,6 +222,7 @@ add_library(core STATIC
     store/key.c
     store/names.c
     store/packed.c
+    store/paged.c
     store/repeated.c
     store/roll.c
     store/shared.c

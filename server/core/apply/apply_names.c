@@ -192,9 +192,9 @@ void apply_shards_freed(struct apply *apply, const void *body)
             state_touch_topics(state); /* its children wait for it no more */
         }
         set_label(state, topic, partition, label);
-        state_rehash_topic(state, topic,
-                           -topic_high_hash(topic->id, partition, topic->high_offsets[partition]));
-        topic->high_offsets[partition] = 0;
+        int64_t *high = topic_edit_high(&state->editions, topic, partition);
+        state_rehash_topic(state, topic, -topic_high_hash(topic->id, partition, *high));
+        *high = 0;
         apply->verdict.id++;
     }
 }

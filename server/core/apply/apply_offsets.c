@@ -53,14 +53,14 @@ static const struct topic *raise_high(struct state *state,
                                       int64_t offset)
 {
     uint64_t topic_id = topic->id;
-    int64_t high = topic->high_offsets[partition];
+    int64_t high = topic_high(topic, partition);
     if (offset <= high) {
         return topic;
     }
     struct topic *edited = state_edit_topic(state, topic);
     uint64_t change =
         topic_high_hash(topic_id, partition, offset) - topic_high_hash(topic_id, partition, high);
-    edited->high_offsets[partition] = offset;
+    *topic_edit_high(&state->editions, edited, partition) = offset;
     state_rehash_topic(state, edited, change);
     return edited;
 }

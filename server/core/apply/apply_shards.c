@@ -10,7 +10,7 @@ static struct topic *edit_topic(struct state *state, const struct topic *topic)
 {
     struct topic *edited = state_edit_topic(state, topic);
     if (edited->lineage == NULL) {
-        edited->lineage = lineage_new(edited->partitions_count);
+        edited->lineage = memory_new(sizeof *edited->lineage);
         state_renew_outline(state, edited);
     }
     return edited;
@@ -18,7 +18,7 @@ static struct topic *edit_topic(struct state *state, const struct topic *topic)
 
 static void set_shard(struct state *state, struct topic *topic, int32_t partition, struct shard to)
 {
-    struct shard *shard = &topic->lineage->shards[partition];
+    struct shard *shard = lineage_edit(&state->editions, topic, partition);
     uint64_t change =
         lineage_hash(topic->id, partition, &to) - lineage_hash(topic->id, partition, shard);
     topic->lineage->sealed_count += to.state == SHARD_SEALED;
@@ -77,9 +77,9 @@ static void add_children(struct state *state,
     }
     state_grow_topic(state, topic, first + record->children);
     for (int32_t i = 0; i < record->children; i++) {
-        lineage_add_child(topic->lineage, first + i, parents, record->shards_count);
+        lineage_add_child(&state->editions, topic, first + i, parents, record->shards_count);
         state_rehash_topic(state, topic,
-                           lineage_hash(topic->id, first + i, &topic->lineage->shards[first + i]));
+                           lineage_hash(topic->id, first + i, lineage_shard(topic, first + i)));
     }
 }
 
@@ -100,7 +100,7 @@ struct topic *apply_seal(struct apply *apply,
     struct topic *edited = edit_topic(state, topic);
     for (int32_t i = 0; i < record->shards_count; i++) {
         int32_t partition = (int32_t)record->shards[i].partition;
-        struct shard shard = edited->lineage->shards[partition];
+        struct shard shard = *lineage_shard(edited, partition);
         shard.state = SHARD_SEALED;
         shard.end = record->shards[i].end;
         shard.version = state->totals.index;
@@ -143,7 +143,7 @@ void apply_ends_reported(struct apply *apply, const void *body)
     struct topic *edited = edit_topic(state, topic);
     for (int32_t i = 0; i < record->shards_count; i++) {
         int32_t partition = (int32_t)record->shards[i].partition;
-        struct shard shard = edited->lineage->shards[partition];
+        struct shard shard = *lineage_shard(edited, partition);
         shard.end = record->shards[i].end;
         set_shard(state, edited, partition, shard);
     }
@@ -202,7 +202,7 @@ void apply_shard_read(struct state *state,
     if (topic == NULL || topic->lineage == NULL) {
         return;
     }
-    struct shard shard = topic->lineage->shards[partition];
+    struct shard shard = *lineage_shard(topic, partition);
     bool was_past = before != NULL && before->offset >= shard.end;
     bool is_past = offset >= shard.end;
     bool is_moved =

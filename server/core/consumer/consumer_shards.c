@@ -113,9 +113,9 @@ static void hand_out(struct look *look, const struct topic *topic, int32_t epoch
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         if (ready != NULL && (ready[i / 64] >> i % 64 & 1) != 0) {
             record.partitions[record.partitions_count++] = (uint64_t)i;
-        } else if (topic->lineage->shards[i].parents[0] >= 0 &&
+        } else if (lineage_at(topic->lineage, i)->parents[0] >= 0 &&
                    !group_shards_was_handed_out(look->group, topic->id, i)) {
-            note_waiting(look, topic, &topic->lineage->shards[i]);
+            note_waiting(look, topic, lineage_at(topic->lineage, i));
         }
     }
     if (record.partitions_count > 0) {

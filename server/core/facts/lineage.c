@@ -5,6 +5,8 @@
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/topic.h"
 
+const struct shard lineage_plain = {.end = -1, .parents = {-1, -1}, .first_child = -1};
+
 const char *lineage_state_name(enum shard_state state)
 {
     static const char *const names[] = {
@@ -17,14 +19,13 @@ const char *lineage_state_name(enum shard_state state)
 
 const struct shard *lineage_shard(const struct topic *topic, int32_t partition)
 {
-    static const struct shard plain = {.end = -1, .parents = {-1, -1}, .first_child = -1};
     ensure(partition >= 0 && partition < topic->partitions_count);
-    return topic->lineage == NULL ? &plain : &topic->lineage->shards[partition];
+    return topic->lineage == NULL ? &lineage_plain : lineage_at(topic->lineage, partition);
 }
 
 int64_t lineage_latest(const struct topic *topic, int32_t partition)
 {
-    int64_t high = topic->high_offsets[partition];
+    int64_t high = topic_high(topic, partition);
     int64_t end = lineage_shard(topic, partition)->end;
     int64_t latest = end > high ? end : high;
     return latest > 0 ? latest : 0;
@@ -147,7 +148,7 @@ const uint64_t *lineage_ready(const struct group *group,
     uint64_t *reached = new_bits(topic, has_ended(topic), arena);
     uint64_t *ready = new_bits(topic, has_ended(topic), arena);
     for (int32_t i = 0; ready != NULL && i < topic->partitions_count; i++) {
-        const struct shard *shard = &topic->lineage->shards[i];
+        const struct shard *shard = lineage_at(topic->lineage, i);
         uint64_t bit = UINT64_C(1) << i % 64;
         if (all_retired(topic, shard) || was_handed_out(group, topic, i)) {
             reached[i / 64] |= bit;

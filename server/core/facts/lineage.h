@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "rpc/arena.h"
+#include "server/core/store/paged.h"
 
 struct group;
 struct topic;
@@ -35,12 +36,20 @@ struct shard {
     enum shard_state state;
 };
 
-/* The lineage of a topic: one shard per partition, in one allocation. */
+/* The lineage of a topic: one shard per partition. */
 struct lineage {
     int32_t sealed_count; /* sealed, not retired */
     int32_t ended_count;  /* sealed or retired */
-    struct shard shards[];
+    struct paged shards;
 };
+
+extern const struct shard lineage_plain; /* one of which nothing is known */
+#define LINEAGE_SHARDS ((struct paged_kind){sizeof lineage_plain, &lineage_plain})
+
+static inline const struct shard *lineage_at(const struct lineage *lineage, int32_t partition)
+{
+    return paged_at(&lineage->shards, LINEAGE_SHARDS, partition);
+}
 
 /* "active", "sealed" or "retired". */
 const char *lineage_state_name(enum shard_state state);

@@ -1,43 +1,31 @@
 /* Changes lineages. The caller has its own version of the topic, from state_edit_topic(). */
-#include <stdlib.h>
-
 #include "rpc/ensure.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
-static size_t size_of(int32_t count)
-{
-    return sizeof(struct lineage) + (size_t)count * sizeof(struct shard);
-}
-
-static void init_shards(struct shard *shards, int32_t from, int32_t to)
-{
-    for (int32_t i = from; i < to; i++) {
-        shards[i] = (struct shard){.end = -1, .parents = {-1, -1}, .first_child = -1};
-    }
-}
-
-struct lineage *lineage_new(int32_t partitions_count)
-{
-    struct lineage *lineage = memory_new(size_of(partitions_count));
-    init_shards(lineage->shards, 0, partitions_count);
-    return lineage;
-}
-
-struct lineage *lineage_copy(const struct lineage *lineage, int32_t partitions_count)
-{
-    return lineage == NULL ? NULL : memory_copy(lineage, size_of(partitions_count));
-}
-
-struct lineage *lineage_grow(struct lineage *lineage, int32_t from, int32_t to)
+struct lineage *lineage_copy(const struct lineage *lineage)
 {
     if (lineage == NULL) {
         return NULL;
     }
-    lineage = memory_resize(lineage, size_of(to));
-    init_shards(lineage->shards, from, to);
-    return lineage;
+    struct lineage *copy = memory_copy(lineage, sizeof *lineage);
+    copy->shards = paged_copy(&lineage->shards);
+    return copy;
+}
+
+void lineage_drop_version(struct editions *editions, struct lineage *lineage, uint32_t made)
+{
+    if (lineage != NULL) {
+        paged_drop_version(editions, &lineage->shards, made);
+        editions_drop(editions, lineage, made);
+    }
+}
+
+struct shard *lineage_edit(struct editions *editions, struct topic *topic, int32_t partition)
+{
+    return paged_edit(editions, &topic->lineage->shards, LINEAGE_SHARDS, partition,
+                      topic->partitions_count);
 }
 
 static bool is_plain(const struct shard *shard)
@@ -62,14 +50,15 @@ uint64_t lineage_hash(uint64_t topic, int32_t partition, const struct shard *sha
     return hash_end(hash);
 }
 
-void lineage_add_child(struct lineage *lineage,
+void lineage_add_child(struct editions *editions,
+                       struct topic *topic,
                        int32_t child,
                        const int32_t *parents,
                        int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        struct shard *parent = &lineage->shards[parents[i]];
-        lineage->shards[child].parents[i] = parents[i];
+        lineage_edit(editions, topic, child)->parents[i] = parents[i];
+        struct shard *parent = lineage_edit(editions, topic, parents[i]);
         if (parent->children_count++ == 0) {
             parent->first_child = child;
         }
@@ -80,48 +69,57 @@ void lineage_add_child(struct lineage *lineage,
 
 /* Checks that the parents exist before the child and have ended, and that a split or a merge could
  * have given them these children. */
-static bool link_child(struct lineage *lineage, int32_t child)
+static bool link_child(struct editions *editions,
+                       struct topic *topic,
+                       int32_t child,
+                       const int32_t parents[SHARD_PARENTS])
 {
-    const int32_t *parents = lineage->shards[child].parents;
     int32_t count = parents[0] < 0 ? 0 : parents[1] < 0 ? 1 : 2;
     if ((count == 0 && parents[1] >= 0) || (count == 2 && parents[0] >= parents[1])) {
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
-        if (parents[i] >= child || lineage->shards[parents[i]].state == SHARD_ACTIVE) {
+        if (parents[i] >= child || lineage_shard(topic, parents[i])->state == SHARD_ACTIVE) {
             return false;
         }
-        const struct shard *parent = &lineage->shards[parents[i]];
+        const struct shard *parent = lineage_shard(topic, parents[i]);
         bool is_second = count == 1 && parent->children_count == 1 &&
                          parent->first_child == child - 1 &&
-                         lineage->shards[child - 1].parents[1] < 0;
+                         lineage_shard(topic, child - 1)->parents[1] < 0;
         if (parent->children_count != 0 && !is_second) {
             return false;
         }
     }
-    lineage_add_child(lineage, child, parents, count);
+    lineage_add_child(editions, topic, child, parents, count);
     return true;
 }
 
-bool lineage_link(struct lineage *lineage, int32_t partitions_count)
+bool lineage_restore(struct editions *editions,
+                     struct topic *topic,
+                     int32_t partition,
+                     const struct shard *from)
 {
-    lineage->sealed_count = 0;
-    lineage->ended_count = 0;
-    for (int32_t i = 0; i < partitions_count; i++) {
-        struct shard *shard = &lineage->shards[i];
-        shard->first_child = -1;
-        shard->children_count = 0;
-        lineage->sealed_count += shard->state == SHARD_SEALED;
-        lineage->ended_count += shard->state != SHARD_ACTIVE;
-        if (shard->end < -1 || (shard->end < 0 && shard->state != SHARD_ACTIVE) ||
-            !link_child(lineage, i)) {
-            return false;
-        }
+    if (topic->lineage == NULL) {
+        topic->lineage = memory_new(sizeof *topic->lineage);
     }
-    for (int32_t i = 0; i < partitions_count; i++) {
-        const struct shard *shard = &lineage->shards[i];
+    if (!is_plain(from)) {
+        struct shard *shard = lineage_edit(editions, topic, partition);
+        shard->state = from->state;
+        shard->end = from->end;
+        shard->version = from->version;
+    }
+    topic->lineage->sealed_count += from->state == SHARD_SEALED;
+    topic->lineage->ended_count += from->state != SHARD_ACTIVE;
+    return from->end >= -1 && (from->end >= 0 || from->state == SHARD_ACTIVE) &&
+           link_child(editions, topic, partition, from->parents);
+}
+
+bool lineage_has_all_children(const struct topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct shard *shard = lineage_shard(topic, i);
         bool is_split =
-            shard->children_count > 0 && lineage->shards[shard->first_child].parents[1] < 0;
+            shard->children_count > 0 && lineage_shard(topic, shard->first_child)->parents[1] < 0;
         if (is_split && shard->children_count != 2) {
             return false;
         }
@@ -134,8 +132,20 @@ void lineage_check(const struct topic *topic)
     if (topic->lineage == NULL) {
         return;
     }
-    struct lineage *again = lineage_copy(topic->lineage, topic->partitions_count);
-    ensure(lineage_link(again, topic->partitions_count));
-    ensure(memcmp(again, topic->lineage, size_of(topic->partitions_count)) == 0);
-    free(again);
+    struct editions editions = {0};
+    struct topic *again =
+        topic_new(&editions, topic->id, topic->name, &topic->uuid, topic->partitions_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        ensure(lineage_restore(&editions, again, i, lineage_shard(topic, i)));
+    }
+    ensure(lineage_has_all_children(again) &&
+           again->lineage->sealed_count == topic->lineage->sealed_count &&
+           again->lineage->ended_count == topic->lineage->ended_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct shard *a = lineage_shard(topic, i);
+        const struct shard *b = lineage_shard(again, i);
+        ensure(a->first_child == b->first_child && a->children_count == b->children_count);
+    }
+    topic_drop(&editions, again);
+    editions_close(&editions);
 }

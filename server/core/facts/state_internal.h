@@ -251,6 +251,14 @@ struct topic *topic_copy(struct editions *editions, const struct topic *topic);
 void topic_drop_version(struct editions *editions, struct topic *topic);
 void topic_drop(struct editions *editions, struct topic *topic);
 void topic_grow(const struct editions *editions, struct topic *topic, int32_t partitions_count);
+/* The caller accounts for the hash. */
+static inline int64_t *topic_edit_high(struct editions *editions,
+                                       struct topic *topic,
+                                       int32_t partition)
+{
+    return paged_edit(editions, &topic->high_offsets, TOPIC_HIGHS, partition,
+                      topic->partitions_count);
+}
 uint64_t topic_hash(const struct topic *topic);
 /* The part of that hash that no single partition adds. */
 uint64_t topic_head_hash(const struct topic *topic);
@@ -292,20 +300,26 @@ void group_shards_check(const struct group *group);
 /* ---- lineage_edit.c ---- */
 
 struct shard;
-struct lineage *lineage_new(int32_t partitions_count);
-/* NULL gives NULL, here and in lineage_grow(). */
-struct lineage *lineage_copy(const struct lineage *lineage, int32_t partitions_count);
-struct lineage *lineage_grow(struct lineage *lineage, int32_t from, int32_t to);
+/* NULL is fine for these two. */
+struct lineage *lineage_copy(const struct lineage *lineage);
+void lineage_drop_version(struct editions *editions, struct lineage *lineage, uint32_t made);
+/* The topic must have a lineage. Pointers to its other shards are not good afterwards. */
+struct shard *lineage_edit(struct editions *editions, struct topic *topic, int32_t partition);
 /* The part of one shard in the topic's hash. */
 uint64_t lineage_hash(uint64_t topic, int32_t partition, const struct shard *shard);
 /* Gives parents to [child], which is the last shard but for its siblings. */
-void lineage_add_child(struct lineage *lineage,
+void lineage_add_child(struct editions *editions,
+                       struct topic *topic,
                        int32_t child,
                        const int32_t *parents,
                        int32_t count);
-/* Computes what follows from states and parents. Returns false if no splits and merges can have led
- * to them. */
-bool lineage_link(struct lineage *lineage, int32_t partitions_count);
+/* Gives a new topic its shards, one after the other. Their children follow from their parents. Both
+ * functions return false if no splits and merges can have led to these shards. */
+bool lineage_restore(struct editions *editions,
+                     struct topic *topic,
+                     int32_t partition,
+                     const struct shard *from);
+bool lineage_has_all_children(const struct topic *topic);
 /* Aborts if the bookkeeping is wrong. */
 void lineage_check(const struct topic *topic);
 

@@ -15,15 +15,13 @@ bool topic_name_is_legal(struct span name)
         span_equal(name, SPAN_LITERAL(".")) || span_equal(name, SPAN_LITERAL(".."))) {
         return false;
     }
-    for (size_t i = 0; i < name.len; i++) {
+    bool is_legal = true;
+    for (size_t i = 0; i < name.len; i++) { /* without branches, which names would mislead */
         uint8_t c = name.data[i];
-        bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-        bool is_digit = c >= '0' && c <= '9';
-        if (!is_letter && !is_digit && c != '.' && c != '_' && c != '-') {
-            return false;
-        }
+        is_legal &= ((uint8_t)((c | 32) - 'a') < 26) | ((uint8_t)(c - '0') < 10) | (c == '.') |
+                    (c == '_') | (c == '-');
     }
-    return true;
+    return is_legal;
 }
 
 struct topic *topic_new(struct editions *editions,
@@ -39,7 +37,6 @@ struct topic *topic_new(struct editions *editions,
     topic->uuid = *uuid;
     topic->made = editions->current;
     topic->partitions_count = partitions_count;
-    topic->high_offsets = memory_new((size_t)partitions_count * sizeof *topic->high_offsets);
     return topic;
 }
 
@@ -51,9 +48,8 @@ struct topic *topic_copy(struct editions *editions, const struct topic *topic)
     copy->is_kafkas = topic->is_kafkas;
     copy->version = topic->version;
     copy->hash = topic->hash;
-    memcpy(copy->high_offsets, topic->high_offsets,
-           (size_t)topic->partitions_count * sizeof *topic->high_offsets);
-    copy->lineage = lineage_copy(topic->lineage, topic->partitions_count);
+    copy->high_offsets = paged_copy(&topic->high_offsets);
+    copy->lineage = lineage_copy(topic->lineage);
     copy->labels = shard_labels_copy(topic);
     return copy;
 }
@@ -61,8 +57,8 @@ struct topic *topic_copy(struct editions *editions, const struct topic *topic)
 void topic_drop_version(struct editions *editions, struct topic *topic)
 {
     uint32_t made = topic->made;
-    editions_drop(editions, topic->high_offsets, made);
-    editions_drop(editions, topic->lineage, made);
+    paged_drop_version(editions, &topic->high_offsets, made);
+    lineage_drop_version(editions, topic->lineage, made);
     editions_drop(editions, topic->labels, made);
     editions_drop(editions, topic, made);
 }
@@ -70,17 +66,16 @@ void topic_drop_version(struct editions *editions, struct topic *topic)
 void topic_drop(struct editions *editions, struct topic *topic)
 {
     shard_labels_drop(editions, topic);
+    paged_drop_pages(editions, &topic->high_offsets);
+    if (topic->lineage != NULL) {
+        paged_drop_pages(editions, &topic->lineage->shards);
+    }
     topic_drop_version(editions, topic);
 }
 
 void topic_grow(const struct editions *editions, struct topic *topic, int32_t partitions_count)
 {
-    size_t old = (size_t)topic->partitions_count;
-    size_t count = (size_t)partitions_count;
-    ensure(count >= old);
-    topic->high_offsets = memory_resize(topic->high_offsets, count * sizeof *topic->high_offsets);
-    memset(topic->high_offsets + old, 0, (count - old) * sizeof *topic->high_offsets);
-    topic->lineage = lineage_grow(topic->lineage, topic->partitions_count, partitions_count);
+    ensure(partitions_count >= topic->partitions_count);
     topic->partitions_count = partitions_count;
     if (topic->labels != NULL) {
         shard_labels_grow(editions, topic);
@@ -101,11 +96,12 @@ uint64_t topic_head_hash(const struct topic *topic)
 uint64_t topic_hash(const struct topic *topic)
 {
     uint64_t hash = topic_head_hash(topic) + (topic->labels == NULL ? 0 : topic->labels->hash);
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        hash += topic_high_hash(topic->id, i, topic->high_offsets[i]);
+    const struct paged *highs = &topic->high_offsets;
+    for (int32_t i = paged_next(highs, 0); i < INT32_MAX; i = paged_next(highs, i + 1)) {
+        hash += topic_high_hash(topic->id, i, topic_high(topic, i));
     }
     for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {
-        hash += lineage_hash(topic->id, i, &topic->lineage->shards[i]);
+        hash += lineage_hash(topic->id, i, lineage_shard(topic, i));
     }
     return hash;
 }

@@ -8,6 +8,7 @@
 
 #include "rpc/span.h"
 #include "rpc/uuid.h"
+#include "server/core/store/paged.h"
 
 struct lineage;
 struct shard_labels;
@@ -25,7 +26,7 @@ struct topic {
     int32_t partitions_count;
     /* The highest offset that any group ever committed, per partition; 0: none above 0. ListOffsets
      * tells it to the clients that drop a committed offset above the latest one. */
-    int64_t *high_offsets; /* indexed by partition */
+    struct paged high_offsets; /* topic_high() */
     /* lineage.h; NULL: no partition was ever split, merged or sealed, or had its end reported. */
     struct lineage *lineage;
     struct shard_labels *labels; /* shard_names.h; NULL: it is a numbered topic */
@@ -36,6 +37,14 @@ struct topic {
     uint64_t hash;
     uint32_t made; /* in which edition (copy on write) */
 };
+
+static const int64_t topic_no_high = 0;
+#define TOPIC_HIGHS ((struct paged_kind){sizeof topic_no_high, &topic_no_high})
+
+static inline int64_t topic_high(const struct topic *topic, int32_t partition)
+{
+    return *(const int64_t *)paged_at(&topic->high_offsets, TOPIC_HIGHS, partition);
+}
 
 /* 1-249 of [a-zA-Z0-9._-], not "." or "..". */
 bool topic_name_is_legal(struct span name);

@@ -77,7 +77,7 @@ static void fill_shards(struct encoding *e, const struct topic *topic, struct sn
     row->shards_count = topic->partitions_count;
     row->shards = arena_alloc(&e->arena, (size_t)row->shards_count * sizeof *row->shards);
     for (int32_t i = 0; i < row->shards_count; i++) {
-        const struct shard *shard = &topic->lineage->shards[i];
+        const struct shard *shard = lineage_at(topic->lineage, i);
         row->shards[i] = (struct snapshot_shard){
             .state = (int8_t)shard->state,
             .end = shard->end,
@@ -105,6 +105,10 @@ static void fill_labels(struct encoding *e, const struct topic *topic, struct sn
 
 static void put_topic(struct encoding *e, const struct topic *topic)
 {
+    int64_t *highs = arena_alloc_raw(&e->arena, (size_t)topic->partitions_count * sizeof *highs);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        highs[i] = topic_high(topic, i);
+    }
     struct snapshot_topic row = {
         .id = topic->id,
         .name = topic->name,
@@ -112,7 +116,7 @@ static void put_topic(struct encoding *e, const struct topic *topic)
         .is_kafkas = topic->is_kafkas,
         .uuid = topic->uuid,
         .version = topic->version,
-        .high_offsets = topic->high_offsets,
+        .high_offsets = highs,
         .high_offsets_count = topic->partitions_count,
     };
     if (topic->lineage != NULL) {

@@ -80,37 +80,40 @@ static bool is_partition_or_none(int64_t partition, int32_t count)
     return partition >= -1 && partition < count;
 }
 
-/* Returns false if the row cannot be a lineage. [out] is NULL if the row has none. */
-static bool restore_lineage(const struct snapshot_topic *row, struct lineage **out)
+static void restore_highs(struct editions *editions,
+                          const struct snapshot_topic *row,
+                          struct topic *topic)
 {
-    int32_t count = row->high_offsets_count;
-    *out = NULL;
-    if (row->shards_count == 0) {
-        return true;
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (row->high_offsets[i] != 0) {
+            *topic_edit_high(editions, topic, i) = row->high_offsets[i];
+        }
     }
+}
+
+/* Returns false if the row cannot be a lineage. */
+static bool restore_lineage(struct editions *editions,
+                            const struct snapshot_topic *row,
+                            struct topic *topic)
+{
+    int32_t count = topic->partitions_count;
     if (row->shards_count != count) {
-        return false;
+        return row->shards_count == 0;
     }
-    struct lineage *lineage = lineage_new(count);
-    bool is_sound = true;
-    for (int32_t i = 0; i < count && is_sound; i++) {
+    for (int32_t i = 0; i < count; i++) {
         const struct snapshot_shard *from = &row->shards[i];
-        struct shard *shard = &lineage->shards[i];
-        is_sound = from->state >= SHARD_ACTIVE && from->state <= SHARD_RETIRED &&
-                   is_partition_or_none(from->parent, count) &&
-                   is_partition_or_none(from->other_parent, count);
-        shard->state = (enum shard_state)from->state;
-        shard->end = from->end;
-        shard->version = from->version;
-        shard->parents[0] = (int32_t)from->parent;
-        shard->parents[1] = (int32_t)from->other_parent;
+        struct shard shard = {.state = (enum shard_state)from->state,
+                              .end = from->end,
+                              .version = from->version,
+                              .parents = {(int32_t)from->parent, (int32_t)from->other_parent}};
+        if (from->state < SHARD_ACTIVE || from->state > SHARD_RETIRED ||
+            !is_partition_or_none(from->parent, count) ||
+            !is_partition_or_none(from->other_parent, count) ||
+            !lineage_restore(editions, topic, i, &shard)) {
+            return false;
+        }
     }
-    if (!is_sound || !lineage_link(lineage, count)) {
-        free(lineage);
-        return false;
-    }
-    *out = lineage;
-    return true;
+    return lineage_has_all_children(topic);
 }
 
 static bool restore_labels(struct editions *editions,
@@ -148,17 +151,13 @@ static bool restore_topic(struct restoring *r, const void *body)
         state_topic_by_uuid(state, &row->uuid) != NULL) {
         return false;
     }
-    struct lineage *lineage;
-    if (!restore_lineage(row, &lineage)) {
-        return false;
-    }
     struct topic *topic = topic_new(&state->editions, row->id, row->name, &row->uuid, count);
     topic->creator = row->creator;
     topic->is_kafkas = row->is_kafkas;
     topic->version = row->version;
-    topic->lineage = lineage;
-    memcpy(topic->high_offsets, row->high_offsets, (size_t)count * sizeof *topic->high_offsets);
-    bool is_sound = restore_labels(&state->editions, row, topic);
+    restore_highs(&state->editions, row, topic);
+    bool is_sound = restore_lineage(&state->editions, row, topic) &&
+                    restore_labels(&state->editions, row, topic);
     state_add_topic(state, topic);
     return is_sound;
 }

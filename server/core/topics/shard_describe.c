@@ -18,7 +18,7 @@ static void fill_shard(struct call *call,
     out->partition = partition;
     out->state = (int8_t)shard->state;
     out->end_offset = shard->end;
-    out->high_offset = topic->high_offsets[partition];
+    out->high_offset = topic_high(topic, partition);
     out->parents = arena_alloc(call->arena, SHARD_PARENTS * sizeof *out->parents);
     for (int32_t i = 0; i < SHARD_PARENTS && shard->parents[i] >= 0; i++) {
         out->parents[out->parents_count++] = shard->parents[i];

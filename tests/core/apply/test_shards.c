@@ -73,9 +73,9 @@ Test(shards, are_split_without_a_look_at_the_others)
     struct record_shards_sealed record = {topic, ENDS({1, 10}), 1, 2};
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_SHARDS_SEALED, &record);
-    facts()->high_offsets[3] = 7;
+    *topic_edit_high(&t.state->editions, state_edit_topic(t.state, facts()), 3) = 7;
     state_apply(t.state, ++t.index, t.term, t.stamp_ms, buf_span(&records), NULL, 0);
-    facts()->high_offsets[3] = 0;
+    *topic_edit_high(&t.state->editions, state_edit_topic(t.state, facts()), 3) = 0;
     cr_assert_eq(facts()->partitions_count, 6);
     cr_assert_eq(facts()->hash, topic_hash(facts()));
     buf_close(&records);
@@ -213,15 +213,14 @@ Test(shards, grow_to_the_limit)
 /* Shards as a snapshot's row may have them, and whether the restore accepts them. */
 static bool links(int32_t count, const struct shard *shards)
 {
-    struct lineage *lineage = lineage_new(count);
-    for (int32_t i = 0; i < count; i++) {
-        lineage->shards[i].state = shards[i].state;
-        lineage->shards[i].end = shards[i].end;
-        lineage->shards[i].parents[0] = shards[i].parents[0];
-        lineage->shards[i].parents[1] = shards[i].parents[1];
+    struct editions editions = {0};
+    struct topic *restored = topic_new(&editions, 1, SPAN_LITERAL("t"), &(struct uuid){{1}}, count);
+    bool is_sound = true;
+    for (int32_t i = 0; i < count && is_sound; i++) {
+        is_sound = lineage_restore(&editions, restored, i, &shards[i]);
     }
-    bool is_sound = lineage_link(lineage, count);
-    free(lineage);
+    is_sound = is_sound && lineage_has_all_children(restored);
+    topic_drop(&editions, restored);
     return is_sound;
 }
 
@@ -287,10 +286,10 @@ Test(shards, are_in_hash_and_snapshot)
     state_check(other);
     cr_assert_eq(state_totals(other)->hash, state_totals(t.state)->hash);
     const struct topic *restored = state_topic_by_id(other, topic);
-    cr_assert_eq(restored->lineage->shards[5].parents[0], 1);
-    cr_assert_eq(restored->lineage->shards[1].children_count, 2);
-    cr_assert_eq(restored->lineage->shards[1].version, shard(1)->version);
-    cr_assert_eq(restored->lineage->shards[3].end, 11);
+    cr_assert_eq(lineage_shard(restored, 5)->parents[0], 1);
+    cr_assert_eq(lineage_shard(restored, 1)->children_count, 2);
+    cr_assert_eq(lineage_shard(restored, 1)->version, shard(1)->version);
+    cr_assert_eq(lineage_shard(restored, 3)->end, 11);
     state_free(other);
     buf_close(&bytes);
 }

@@ -144,7 +144,7 @@ static void look_at_group(struct seen *seen, const struct group *group)
 
 static void look_at_topic(struct seen *seen, const struct topic *topic)
 {
-    seen->has_high |= topic->high_offsets[0] > 0;
+    seen->has_high |= topic_high(topic, 0) > 0;
     for (int32_t p = 0; p < topic->partitions_count; p++) {
         struct shard_label label = shard_names_label(topic, p);
         seen->has_ending |= label.phase == SHARD_ENDING;
