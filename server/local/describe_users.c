@@ -45,9 +45,7 @@ static void describe_named(const struct local_context *ctx,
     int32_t count = request->users_count;
     struct span *names = arena_alloc(call->arena, (size_t)count * sizeof *names);
     for (int32_t i = 0; i < count; i++) {
-        names[i] = request->users[i].name; /* one that is too long is cut, and still too long */
-        names[i].len =
-            names[i].len > LIMIT_USER_NAME_BYTES ? LIMIT_USER_NAME_BYTES + 1 : names[i].len;
+        names[i] = request->users[i].name;
     }
     const uint8_t *is_repeated = repeated_names(call->arena, names, count);
     response->results = codec_new(call->arena, describe_users_response_result_schema(), count);
@@ -65,7 +63,7 @@ static void describe_named(const struct local_context *ctx,
         } else {
             describe(call->arena, user, result);
         }
-        pace_steps(call->pace, 4);
+        pace_steps(call->pace, 4 + (int64_t)names[i].len / PACE_STEP_BYTES);
     }
 }
 

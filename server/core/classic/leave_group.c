@@ -50,6 +50,14 @@ static int32_t portion_end(const struct call *call)
     return end < departures_count(call) ? end : departures_count(call);
 }
 
+/* An id that is too long is cut, so that it is quickly looked up. It is still too long then. */
+static struct span cut(struct span id)
+{
+    enum { MOST_BYTES = LIMIT_CLIENT_ID_BYTES + 64 };
+    id.len = id.len < MOST_BYTES ? id.len : MOST_BYTES;
+    return id;
+}
+
 static struct departure departure_at(const struct call *call, int32_t i)
 {
     const struct leave_group_request *request = call->request;
@@ -58,8 +66,8 @@ static struct departure departure_at(const struct call *call, int32_t i)
     }
     const struct leave_group_request_member *member = &request->members[i];
     return (struct departure){
-        .member_id = member->member_id,
-        .instance_id = member->group_instance_id,
+        .member_id = cut(member->member_id),
+        .instance_id = cut(member->group_instance_id),
         .reason = member->reason,
     };
 }
@@ -223,6 +231,7 @@ static void dismiss_portion(struct coordinator *c,
                             struct call *call,
                             struct progress *progress)
 {
+    const struct leave_group_request *request = call->request;
     for (int32_t i = portion_begin(call); i < portion_end(call); i++) {
         struct departure departure = departure_at(call, i);
         int16_t error;
@@ -240,8 +249,8 @@ static void dismiss_portion(struct coordinator *c,
             break;
         }
         progress->response->members[i] = (struct leave_group_response_member){
-            .member_id = departure.member_id,
-            .group_instance_id = departure.instance_id,
+            .member_id = request->members[i].member_id,
+            .group_instance_id = request->members[i].group_instance_id,
             .error_code = error,
         };
     }

@@ -42,6 +42,7 @@ const uint8_t *repeated_names(struct arena *arena, const struct span *names, int
     struct repeated_key *keys = arena_alloc(arena, (size_t)count * sizeof *keys);
     for (int32_t i = 0; i < count; i++) {
         keys[i] = (struct repeated_key){.text = names[i], .at = i};
+        keys[i].text.len = names[i].len < REPEATED_NAME_BYTES ? names[i].len : REPEATED_NAME_BYTES;
     }
     return repeated_mark(arena, keys, count, NULL);
 }

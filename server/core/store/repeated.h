@@ -27,7 +27,9 @@ const uint8_t *repeated_mark(struct arena *arena,
                              int32_t count,
                              struct pace *pace);
 
-/* The same for items that only have a name. */
+/* The same for items that only have a name. It compares only so many bytes, which are more than a
+ * topic or a user may have. */
+enum { REPEATED_NAME_BYTES = 256 };
 const uint8_t *repeated_names(struct arena *arena, const struct span *names, int32_t count);
 
 #endif
