@@ -84,8 +84,10 @@ static int32_t remember(struct board *board, const struct topic *topic, struct r
         buf_put_uvarint(changes, (uint64_t)run.first);
     }
     board->all->changes_bytes += changes->len - before;
+    board->all->entry_bytes += changes->len - before + WORKERS_CHANGE_COST;
     board->newer_count += count;
-    if (board->newer_count == WORKERS_CHANGES) {
+    if (board->newer_count == WORKERS_CHANGES ||
+        changes->len - board->older_bytes >= WORKERS_GROUP_BYTES) {
         forget_older(board);
     }
     return count;
@@ -102,6 +104,9 @@ static bool remember_runs(struct board *board, const struct run *runs, size_t co
             return false;
         }
         for (int32_t i = 0; i < run->count;) {
+            if (board->all->entry_bytes >= WORKERS_ENTRY_BYTES) {
+                return false;
+            }
             i += remember(board, topic, (struct run){run->topic, run->first + i, run->count - i});
         }
     }
@@ -168,6 +173,8 @@ static void on_changed(void *ctx, const struct group *group, const struct run *r
     all->events.moved(all);
     if (board != NULL) {
         board->version = state_totals(all->state)->index;
+        all->entry_bytes = all->entry == board->version ? all->entry_bytes : 0;
+        all->entry = board->version;
         if (!remember_runs(board, runs, count)) {
             forget_all(board);
         }

@@ -56,6 +56,8 @@ struct boards {
     TAILQ_HEAD(, board) idle; /* the oldest first */
     size_t idle_count;
     size_t changes_bytes;
+    uint64_t entry;     /* the index of the last change, ... */
+    size_t entry_bytes; /* ... and what that entry has taken of WORKERS_ENTRY_BYTES */
 };
 
 /* Returns the observer that [state] must get. */

@@ -15,6 +15,12 @@ enum {
      * A watcher that is further behind gets the whole list. */
     WORKERS_CHANGES = 10000,
     WORKERS_CHANGES_BYTES = 32 << 20,
+    /* With long names it remembers fewer: those that have at least so many bytes. */
+    WORKERS_GROUP_BYTES = 1 << 20,
+    /* What a node remembers of one entry of the log, in all groups together. Each change counts
+     * WORKERS_CHANGE_COST bytes more than it has. Beyond it, watchers get whole lists. */
+    WORKERS_ENTRY_BYTES = 512 << 10,
+    WORKERS_CHANGE_COST = 24,
     /* Lists of owners that are written at once. For further ones the groups take turns. */
     WORKERS_LISTINGS = 8,
     /* After the deletion of a topic, a node looks through so many topics of a group. The watchers

@@ -122,3 +122,47 @@ Test(board, forgets_by_shards_also_within_a_run)
     expect_numbers(&place, 40000, 1);
     cr_assert_eq(place.change, board_end(board));
 }
+
+enum { LONG_NAMES = 9000, NAME_BYTES = 200 };
+
+/* Adds the topic "l" with long names. Returns the bytes that a change of one of them takes. */
+static size_t add_long_names(void)
+{
+    struct span *names = arena_alloc(&arena, LONG_NAMES * sizeof *names);
+    for (int i = 0; i < LONG_NAMES; i++) {
+        char *text = arena_alloc(&arena, NAME_BYTES + 1);
+        snprintf(text, NAME_BYTES + 1, "%0*d", NAME_BYTES, i);
+        names[i] = span_from_cstr(text);
+    }
+    apply(RECORD_SHARDS_NAMED, &(struct record_shards_named){.topic = SPAN_LITERAL("l"),
+                                                             .uuid = {{3}},
+                                                             .weight = -1,
+                                                             .names = names,
+                                                             .names_count = LONG_NAMES});
+    change("l", 0, 1);
+    return all.changes_bytes;
+}
+
+Test(board, copies_only_so_much_of_one_entry)
+{
+    size_t cost = add_long_names() + WORKERS_CHANGE_COST;
+    int32_t most = (int32_t)((WORKERS_ENTRY_BYTES + cost - 1) / cost);
+    uint64_t floor = board->floor;
+    change("l", 0, most);
+    uint64_t version = change("l", 0, most);
+    cr_assert_eq(board->floor, floor);
+    struct run one_more = {state_topic(state, SPAN_LITERAL("l"))->id, most, 1};
+    observer.changed(observer.ctx, state_group(state, SPAN_LITERAL("g"))->facts, &one_more, 1);
+    cr_assert_eq(board->floor, version);
+    cr_assert_eq(all.changes_bytes, 0);
+}
+
+Test(board, remembers_fewer_changes_of_long_names)
+{
+    size_t bytes = add_long_names();
+    for (int i = 0; i < 2 * WORKERS_CHANGES / 1000; i++) {
+        change("l", 0, 1000);
+        cr_assert_lt(all.changes_bytes, 2 * (WORKERS_GROUP_BYTES + bytes));
+    }
+    cr_assert_geq(all.changes_bytes, WORKERS_GROUP_BYTES);
+}
