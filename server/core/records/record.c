@@ -40,15 +40,34 @@ static void read_offset(struct reader *reader, void *out)
     offset->metadata = codec_read_string(reader);
 }
 
-static const struct codec_shortcut offsets = {record_offset_schema, read_offset};
+static void read_run(struct reader *reader, void *out)
+{
+    struct record_run *run = out;
+    run->topic = reader_large_uvarint(reader);
+    run->first = reader_large_uvarint(reader);
+    run->count = reader_uvarint(reader);
+}
+
+/* The elements of which a record may have the most. */
+static const struct codec_shortcut *shortcut_of(unsigned type)
+{
+    static const struct codec_shortcut offsets = {record_offset_schema, read_offset};
+    static const struct codec_shortcut runs = {record_run_schema, read_run};
+    bool has_runs = type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_TARGET_STAGED ||
+                    type == RECORD_CONSUMER_CURRENT || type == RECORD_CONSUMER_STEP ||
+                    type == RECORD_CONSUMER_UPGRADE;
+    return has_runs ? &runs : &offsets;
+}
 
 static const void *decode(const struct kafka_schema *schema,
+                          unsigned type,
                           uint8_t version,
                           struct reader *reader,
                           struct arena *arena)
 {
     void *body = arena_alloc(arena, schema->size);
-    enum codec_error error = codec_decode_quickly(schema, version, reader, arena, body, &offsets);
+    enum codec_error error =
+        codec_decode_quickly(schema, version, reader, arena, body, shortcut_of(type));
     return error == CODEC_OK ? body : NULL;
 }
 
@@ -64,7 +83,7 @@ int record_read(struct reader *reader, struct arena *arena, struct record *recor
     if (schema == NULL || reader_is_failed(reader)) {
         return -1;
     }
-    const void *body = decode(schema, version, reader, arena);
+    const void *body = decode(schema, type, version, reader, arena);
     if (body == NULL) {
         return -1;
     }
@@ -84,7 +103,7 @@ const void *record_decode(enum record_type type,
 {
     const struct kafka_schema *schema = record_schema((unsigned)type);
     struct reader reader = reader_of(bytes);
-    const void *body = schema == NULL ? NULL : decode(schema, version, &reader, arena);
+    const void *body = schema == NULL ? NULL : decode(schema, type, version, &reader, arena);
     return body != NULL && reader_left(&reader) == 0 ? body : NULL;
 }
 
