@@ -125,11 +125,11 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
                                          const struct group *group,
                                          int32_t generation,
                                          enum record_type type);
-/* Adds the body of one chunk to a rehearsal. */
+/* Adds a chunk, whose body this is, to a rehearsal. */
 void apply_rehearse(struct state *state,
                     const struct group *group,
                     struct rehearsal *rehearsal,
-                    enum record_type type,
+                    const struct staged *staged,
                     const void *body);
 
 #endif

@@ -8,22 +8,24 @@
 #include "server/core/facts/rehearsal.h"
 
 /* Adds those of [list] to [next] that may be members of the new generation. [group] still has the
- * members of the old one. */
+ * members of the old one. [first_id] is that of list[0] if it is new; 0: new ones get none yet. */
 static void add_members(struct state *state,
                         const struct group *group,
                         struct group *next,
                         const struct record_member *list,
-                        int32_t count)
+                        int32_t count,
+                        uint64_t first_id)
 {
     for (int32_t i = 0; i < count; i++) {
         const struct record_member *from = &list[i];
         const struct member *old = from->id == 0 ? NULL : group_member_by_id(group, from->id);
         bool is_dead = old == NULL && (from->id != 0 || from->is_kept);
-        if (is_dead || (old != NULL && group_member_by_id(next, old->id) != NULL)) {
+        uint64_t id = from->id == 0 && first_id != 0 ? first_id + (uint64_t)i : from->id;
+        if (is_dead || (id != 0 && group_member_by_id(next, id) != NULL)) {
             continue;
         }
         struct member_facts facts =
-            from->is_kept ? MEMBER_FACTS(old) : apply_member_facts(from, from->id);
+            from->is_kept ? MEMBER_FACTS(old) : apply_member_facts(from, id);
         if (span_is_empty(facts.member_id) || group_find_member(next, facts.member_id) != NULL ||
             group_member_by_instance(next, facts.instance_id) != NULL) {
             continue;
@@ -55,12 +57,13 @@ static void add_shares(struct state *state,
 void apply_rehearse(struct state *state,
                     const struct group *group,
                     struct rehearsal *rehearsal,
-                    enum record_type type,
+                    const struct staged *staged,
                     const void *body)
 {
-    if (type == RECORD_MEMBERS_STAGED) {
+    if (staged->type == RECORD_MEMBERS_STAGED) {
         const struct record_members_staged *chunk = body;
-        add_members(state, group, &rehearsal->next, chunk->members, chunk->members_count);
+        add_members(state, group, &rehearsal->next, chunk->members, chunk->members_count,
+                    chunk->is_numbered ? staged->id + 1 : 0);
     } else {
         const struct record_assignments_staged *chunk = body;
         add_shares(state, group, rehearsal->shares, chunk->assignments, chunk->assignments_count);
@@ -120,7 +123,7 @@ void apply_generation(struct apply *apply, const void *body)
     int32_t before = group->members_count;
     struct rehearsal *rehearsal =
         apply_staged_rehearsal(state, group, record->generation, RECORD_MEMBERS_STAGED);
-    add_members(state, group, &rehearsal->next, record->members, record->members_count);
+    add_members(state, group, &rehearsal->next, record->members, record->members_count, 0);
     admit_members(apply, group, &rehearsal->next);
     chronicle_generation(state, group, &rehearsal->next, record);
     group_adopt_members(&state->editions, group, &rehearsal->next);

@@ -46,7 +46,7 @@ struct rehearsal *apply_staged_rehearsal(struct state *state,
         if (staged->group == group->id && is_of(staged, generation, type)) {
             struct arena arena; /* all chunks together may exceed the limit of the state's arena */
             arena_init(&arena, SIZE_MAX);
-            apply_rehearse(state, group, rehearsal, type, apply_staged_body(staged, &arena));
+            apply_rehearse(state, group, rehearsal, staged, apply_staged_body(staged, &arena));
             arena_close(&arena);
         }
     }
@@ -91,8 +91,12 @@ static void stage_and_rehearse(struct apply *apply,
     if (first->next == NULL) { /* the new chunk stands last, so it is the group's first */
         first->rehearsal = rehearsal_new(group, type);
     }
+    const struct staged *last = first;
+    while (last->next != NULL) {
+        last = last->next;
+    }
     if (rehearsal_holds(first->rehearsal, group)) {
-        apply_rehearse(state, group, first->rehearsal, type, body);
+        apply_rehearse(state, group, first->rehearsal, last, body);
     }
 }
 
@@ -109,6 +113,7 @@ void apply_members_staged(struct apply *apply, const void *body)
         apply->verdict.error = KAFKA_ILLEGAL_GENERATION;
     } else {
         stage_and_rehearse(apply, slot->facts, record->generation, RECORD_MEMBERS_STAGED, body);
+        apply->state->next_id += record->is_numbered ? (uint64_t)record->members_count : 0;
     }
 }
 

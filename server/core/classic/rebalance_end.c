@@ -16,6 +16,7 @@
 #include "server/core/live/live.h"
 #include "server/core/live/protocols.h"
 #include "server/core/live/seat_view.h"
+#include "server/core/records/feature_level.h"
 
 /* ---- After apply ---- */
 
@@ -227,6 +228,7 @@ static void propose_chunk(struct coordinator *c,
         .generation = record->generation,
         .members = record->members,
         .members_count = record->members_count,
+        .is_numbered = state_totals(c->state)->feature_level >= FEATURE_LEVEL_SLICES,
     };
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_MEMBERS_STAGED, &staged);

@@ -170,8 +170,13 @@ static bool restore_staged(struct restoring *r, const void *body)
         (row->type != RECORD_MEMBERS_STAGED && row->type != RECORD_ASSIGNMENTS_STAGED &&
          row->type != RECORD_PART && row->type != RECORD_CONSUMER_UPGRADE &&
          row->type != RECORD_CONSUMER_DOWNGRADE) ||
-        row->version < 0 ||
-        record_decode(type, (uint8_t)row->version, row->body, &r->state->arena) == NULL) {
+        row->version < 0) {
+        return false;
+    }
+    const void *chunk = record_decode(type, (uint8_t)row->version, row->body, &r->state->arena);
+    const struct record_members_staged *members = type == RECORD_MEMBERS_STAGED ? chunk : NULL;
+    if (chunk == NULL || (members != NULL && members->is_numbered &&
+                          (uint64_t)members->members_count >= r->state->next_id - row->id)) {
         return false;
     }
     struct staged facts = {

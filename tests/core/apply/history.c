@@ -116,6 +116,7 @@ static void put_generation(struct history *h, const struct group *group, struct 
     bool is_emptied = history_random(h, 8) == 0;
     if (history_random(h, 3) == 0) {
         struct record_members_staged chunk = {.group = group->id, .generation = generation};
+        chunk.is_numbered = h->index % 2 == 0;
         chunk.members = members;
         chunk.members_count = choose_members(h, group, &texts, &protocol, members, 30);
         record_append(out, RECORD_MEMBERS_STAGED, &chunk);

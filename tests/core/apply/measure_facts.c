@@ -190,7 +190,7 @@ static void measure_group(struct state *state, uint64_t n, int32_t count, bool d
         };
     }
     for (int32_t i = 0; i + 1000 < count; i += 1000) {
-        struct record_members_staged chunk = {group, 1, members + i, 1000};
+        struct record_members_staged chunk = {group, 1, members + i, 1000, true};
         apply(state, RECORD_MEMBERS_STAGED, &chunk);
     }
     int32_t staged = (count - 1) / 1000 * 1000;

@@ -75,7 +75,7 @@ Test(consumer_member, records_of_the_other_kind_have_no_effect)
     uint64_t id = 1;
     struct record_members_removed removed = {g, &id, 1, CAUSE_LEAVE};
     struct record_member_replaced replaced = {g, 1, NULL, 0};
-    struct record_members_staged members = {g, 9, NULL, 0};
+    struct record_members_staged members = {g, 9, NULL, 0, false};
     struct record_assignment assignment = {.group = g, .generation = 1};
     struct record_assignments_staged assignments = {.group = g, .generation = 1};
     uint64_t hash = trial_facts(&t, g)->hash;

@@ -27,7 +27,7 @@ TestSuite(staging, .init = begin, .fini = end);
 static struct verdict stage(uint64_t group, int32_t generation, const char *member_id)
 {
     struct record_member member = {.member_id = text(member_id)};
-    struct record_members_staged record = {group, generation, &member, 1};
+    struct record_members_staged record = {group, generation, &member, 1, false};
     return trial_put(&t, RECORD_MEMBERS_STAGED, &record);
 }
 
@@ -56,6 +56,20 @@ Test(staging, chunks_come_before_the_closing_record)
     cr_assert_eq(trial_facts(&t, g)->members_count, 1, "chunks are used once");
 }
 
+Test(staging, a_numbered_chunk_takes_the_ids_of_its_members)
+{
+    uint64_t g = trial_group(&t, "g");
+    struct record_member members[] = {{.member_id = text("a")}, {.member_id = text("b")}};
+    trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 1, members, 2, true});
+    cr_assert_eq(trial_group(&t, "other"), g + 4);
+    stage(g, 1, "c");
+    close_generation(g, 1, "d");
+    const uint64_t ids[] = {g + 2, g + 3, g + 6, g + 7};
+    for (int i = 0; i < 4; i++) {
+        cr_assert_eq(trial_facts(&t, g)->members[i]->id, ids[i]);
+    }
+}
+
 Test(staging, a_later_term_drops_them)
 {
     uint64_t g = trial_group(&t, "g");
@@ -82,7 +96,7 @@ Test(staging, another_beginning_drops_them)
     close_generation(g, 4, "c");
     cr_assert_eq(trial_facts(&t, g)->members_count, 1, "neither of them");
     stage(g, 5, "a");
-    struct record_members_staged anew = {g, 5, NULL, 0};
+    struct record_members_staged anew = {g, 5, NULL, 0, false};
     trial_put(&t, RECORD_MEMBERS_STAGED, &anew);
     close_generation(g, 5, "c");
     cr_assert_eq(trial_facts(&t, g)->members_count, 1);
@@ -205,7 +219,7 @@ Test(staging, a_member_that_goes_between_the_chunks_stays_away)
     uint64_t a = trial_member(&t, g, "a")->id;
     struct record_member kept[] = {{.id = a, .is_kept = true},
                                    {.id = trial_member(&t, g, "b")->id, .is_kept = true}};
-    trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 2, kept, 2});
+    trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 2, kept, 2, false});
     trial_put(&t, RECORD_MEMBERS_REMOVED,
               &(struct record_members_removed){.group = g, .members = &a, .members_count = 1});
     stage(g, 2, "c");
@@ -246,7 +260,8 @@ Test(staging, a_restored_node_reads_chunks_of_any_size)
     }
     uint64_t g = trial_group(&t, "g");
     for (int i = 0; i < CHUNKS; i++) {
-        trial_put(&t, RECORD_MEMBERS_STAGED, &(struct record_members_staged){g, 1, members, count});
+        trial_put(&t, RECORD_MEMBERS_STAGED,
+                  &(struct record_members_staged){g, 1, members, count, false});
     }
     struct buf snapshot = trial_snapshot(&t);
     cr_assert_eq(state_restore(t.state, buf_span(&snapshot)), 0);

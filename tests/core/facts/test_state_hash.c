@@ -115,7 +115,7 @@ static bool vary_staged(struct trial *t, int n)
     /* Group 0 shows that the chunk itself does not name its group. */
     struct record_group_created found = {.name = text(n == 2 ? "h" : "g")};
     struct record_member member = {.member_id = text(n == 1 ? "x" : "m")};
-    struct record_members_staged record = {0, n == 3 ? 2 : 1, &member, 1};
+    struct record_members_staged record = {0, n == 3 ? 2 : 1, &member, 1, false};
     record_append(&t->records, RECORD_GROUP_CREATED, &found);
     trial_put(t, RECORD_MEMBERS_STAGED, &record);
     return n <= 3;
