@@ -103,7 +103,7 @@ target_link_libraries(check_slices PRIVATE core)
 add_test(NAME core.consumer.slices COMMAND check_slices)
 
 add_executable(check_giants consumer/check_giants.c)
-target_link_libraries(check_giants PRIVATE core)
+target_link_libraries(check_giants PRIVATE core core_allocations)
 add_test(NAME core.consumer.giants COMMAND check_giants)
 add_executable(check_scattered consumer/check_scattered.c)
 target_link_libraries(check_scattered PRIVATE core)

@@ -4,7 +4,7 @@ To add an attack, write a function that takes the Estate, and mark it with @atta
 it needs, and does what is to be measured inside `with measured():`. It leaves topics and members
 as it found them, and raises RuntimeError if the cluster does not do what it must. If it is one
 request that is sent 16 times, a row in REQUESTS or ROUTES is enough. The numbers in the texts are
-those of the full form.
+those of the full form. Bytes that reach the log should be random, since entries are packed.
 """
 
 import collections
@@ -13,6 +13,7 @@ import contextlib
 import functools
 import http.client
 import json
+import os
 import random
 import socket
 import struct
@@ -23,7 +24,8 @@ import consumers
 import groups
 import logins
 import quotas
-from estate import AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, offsets, skim
+from estate import (AT_ONCE, CHANGES, LONG_MS, PATIENCE_S, at_once, commit, creation, noise,
+                    offsets, skim)
 from groups import data, int64
 from wire import array, compact_array, compact_string, int16, int32, string, tags, uvarint
 
@@ -152,10 +154,26 @@ def _(e, measured):
         e.send(3, 1, [body])
 
 
+def send_longest(key, version, make, e, measured):
+    body = make([f"{LONGEST}{i:03}" for i in range(CHANGES)])
+    with measured():
+        e.send(key, version, [body] * 3)
+
+
+for api, *rest in (
+        ("LeaveGroup", 13, 3,
+         lambda names: string("crowd") + array(string(name) + string(None) for name in names)),
+        ("CreateTopics", 19, 4, lambda names: creation(names, 1))):
+    attack(api, "three requests with 1,000 names of 32 kB", is_long=True)(
+        functools.partial(send_longest, *rest))
+
+
+ENTITIES = [{"user": noise(256), "client-id": noise(256)} for _ in range(10_000)]
+
+
 def change_quotas(e, value):
     """Returns the requests that give [value] to as many entities as there may be."""
-    entries = [({"user": f"{i:0256}", "client-id": "c" * 256}, {"request_percentage": value})
-               for i in range(e.part(10_000))]
+    entries = [(entity, {"request_percentage": value}) for entity in ENTITIES[:e.part(10_000)]]
     return [quotas.alter_body(entries[at:at + CHANGES]) for at in range(0, len(entries), CHANGES)]
 
 
@@ -202,6 +220,61 @@ def _(e, measured):
             raise RuntimeError("the small commit has overtaken the large one")
 
 
+def commit_metadata(count, length, e, measured):
+    names = [e.new_name() for _ in range(AT_ONCE)]
+    rows = array(int32(i) + int64(1) + string(noise(length)) for i in range(count))
+    with measured():
+        for _ in range(2):
+            e.send(groups.OFFSET_COMMIT, 2, [commit(name, [(e.wide[0], rows)]) for name in names])
+        e.send(groups.DELETE_GROUPS, 0, [array(map(string, names))])
+
+
+attack("OffsetCommit", "2,000 offsets with 1 MB of metadata", is_long=True)(
+    functools.partial(commit_metadata, 2000, 500))
+
+
+def pipeline_commits(make, e, measured):
+    """These requests are too small to wait for their admission."""
+    def run(client, frames):
+        with client:
+            client.socket.sendall(b"".join(frames))
+            for _ in frames:
+                skim(client)
+
+    clients = [e.connect() for _ in range(64)]
+    frames = [[client.frame(groups.OFFSET_COMMIT, 2, make(e)) for _ in range(64)]
+              for client in clients]
+    with measured(), concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        list(pool.map(run, clients, frames))
+
+
+def scattered_commit(e):
+    rows = array(int32(p) + int64(5) + string("") for p in random.sample(range(e.width), 250))
+    return commit("rich", [(random.choice(e.wide), rows)])
+
+
+attack("OffsetCommit", "64 connections send 64 each, of 250 scattered offsets", is_long=True)(
+    functools.partial(pipeline_commits, scattered_commit))
+
+
+@attack("OffsetCommit", "64 connections send 64 each, while 500,000 deleted offsets are freed",
+        is_long=True)
+def _(e, measured):
+    names, rows = [e.new_name() for _ in range(2000)], offsets(250, "m")
+    e.add("groups", len(names), groups.OFFSET_COMMIT, 2,
+          [commit(name, [(e.wide[0], rows)]) for name in names], window=20)
+
+    @contextlib.contextmanager
+    def after_deletion():
+        with measured():
+            e.send(groups.DELETE_GROUPS, 0,
+                   [array(map(string, half)) for half in (names[:CHANGES], names[CHANGES:])])
+            yield
+
+    pipeline_commits(lambda e: commit(random.choice(e.groups), [(e.topics[0], offsets(1))]), e,
+                     after_deletion)
+
+
 # Topics and groups come and go
 
 
@@ -214,11 +287,37 @@ def delete_topics(e, lists):
     e.send(groups.DELETE_TOPICS, 1, [array(map(string, names)) + int32(0) for names in lists])
 
 
-@attack("CreateTopics", "1,000 topics each")
+@attack("CreateTopics", "1,000 topics each, with the longest names")
 def _(e, measured):
+    lists = batches(e, [noise(249) for _ in range(AT_ONCE * e.part(CHANGES))])
     delete_topics(e, batches(e, e.topics[1:]))
     with measured():
-        e.send(19, 4, [creation(names, 1) for names in batches(e, e.topics[1:])])
+        e.send(19, 4, [creation(names, 1) for names in lists])
+    delete_topics(e, lists)
+    e.send(19, 4, [creation(names, 1) for names in batches(e, e.topics[1:])])
+
+
+@contextlib.contextmanager
+def room_for_partitions(e):
+    """All wide topics but the first are gone meanwhile."""
+    delete_topics(e, [e.wide[1:]])
+    yield
+    e.add_topics(e.wide[1:], e.width)
+    for topic in e.wide[1:]:
+        e.send(groups.OFFSET_COMMIT, 2, [commit("rich", [(topic, offsets(e.width))])])
+
+
+@attack("CreateTopics", "800,000 partitions, which get scattered offsets and ends", is_long=True)
+def _(e, measured):
+    names, group = [e.new_name() for _ in range(8)], e.new_name()
+    rows = array(int32(p) + int64(1) + string("") for p in range(0, e.width, e.width // 250))
+    ends = {"shards": [{"partition": p, "end": 5} for p in range(0, e.width, 100)]}
+    with room_for_partitions(e):
+        with measured():
+            e.add_topics(names, e.width)
+            e.send(groups.OFFSET_COMMIT, 2, [commit(group, [(name, rows) for name in names])])
+            at_once(lambda t: ask_admin(e, "POST", f"/v1/topics/{t}/shards/end", [ends]), names)
+            delete_topics(e, [names])
 
 
 @attack("DeleteTopics", "1,000 topics each, one with offsets in 200,000 groups")
@@ -265,18 +364,21 @@ def _(e, measured):
 
 
 def with_acls(what, e, measured):
-    """Each new ACL comes before all others, which is the longest way into their array."""
-    names = [f"{i:05}".rjust(249, "t") for i in reversed(range(AT_ONCE * e.part(CHANGES)))]
-    lists = [array(acls.encode(acls.allow("u" * 500, acls.READ, acls.TOPIC, name)) for name in some)
-             for some in batches(e, names)]
+    """They come in no order, and a comparison of two has to read far."""
+    rules = [acls.allow("u" * 300 + noise(450), acls.READ, acls.TOPIC,
+                        f"{random.randrange(100):t>249}") for _ in range(AT_ONCE * e.part(CHANGES))]
+    lists, shuffled = ([array(map(acls.encode, some)) for some in batches(e, order)]
+                       for order in (rules, random.sample(rules, len(rules))))
     nothing = acls.encode(acls.Acl(name="t" * 249, pattern=acls.MATCH))
     for step, key, bodies in (
             ("1,000 ACLs each", acls.CREATE_ACLS, lists),
             ("16,000 ACLs", acls.DESCRIBE_ACLS, acls.encode(acls.Acl())),
             ("1,000 filters that look at all", acls.DELETE_ACLS, array([nothing] * CHANGES)),
-            ("1,000 ACLs each", acls.DELETE_ACLS, lists[::-1])):
+            ("1,000 ACLs each", acls.DELETE_ACLS, shuffled)):
         with measured() if (key, step) == what else contextlib.nullcontext():
-            e.send(key, 1, bodies)
+            replies = e.send(key, 1, bodies)
+        if key == acls.CREATE_ACLS and all(reply.take(10)[-2:] != int16(0) for reply in replies):
+            raise RuntimeError("the cluster does not take the ACLs")
 
 
 for api, *what in (("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
@@ -290,7 +392,7 @@ for api, *what in (("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
 
 
 def life_of_classic(api, count, size, e, measured):
-    group, content = e.new_name(), bytes(size)
+    group, content = e.new_name(), os.urandom(size)
     with measured(api == "JoinGroup"):
         joined = e.gather(group, max(6, e.part(count)), content)
     with measured(api == "SyncGroup"):
@@ -304,6 +406,20 @@ for name in "JoinGroup", "SyncGroup", "LeaveGroup":
 for name in "JoinGroup", "SyncGroup":
     attack(name, "23 members with 700 kB each")(
         functools.partial(life_of_classic, name, 23, 700_000))
+
+
+def vote(count, length, e, measured):
+    """Each member has the same 32 protocols, in an order of its own."""
+    group, protocols = e.new_name(), [(f"{i:p>{length}}", b"") for i in range(32)]
+    with measured():
+        joined = e.gather(group, count, lambda: random.sample(protocols, len(protocols)))
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
+for what, *sizes in ("9,000 members", 9000, 50), ("20 members", 20, 24_000):
+    attack("JoinGroup", f"{what} with 32 protocols, whose names have 15 MB", is_long=True)(
+        functools.partial(vote, *sizes))
 
 
 @attack("JoinGroup", "9,000 members join again")
@@ -337,7 +453,7 @@ def _(e, measured):
             if any(client.sync_end() != (0, share) for client in clients):
                 raise RuntimeError("a member has not got its assignment")
 
-    group, share = e.new_name(), bytes(1000)
+    group, share = e.new_name(), os.urandom(1000)
     joined = e.gather(group, e.part(9000), b"", sync_all)
     with e.connect() as client:
         client.leave(group, [(member, None) for member in joined.members])
@@ -607,10 +723,7 @@ def _(e, measured):
         delete_topics(e, [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)])
         e.add_topics(names, partitions)
 
-    group, names = e.new_name(), e.topics[-40_000:]
-    delete_topics(e, [e.wide[1:]])  # for room
-    replace_topics(18)
-    with measured():
+    def share_out():
         epochs = dict(e.subscribe(group, [{"names": names, "assignor": "range"}] * 18))
         lacking, deadline = set(epochs), time.monotonic() + PATIENCE_S
         while lacking and time.monotonic() < deadline:
@@ -620,12 +733,39 @@ def _(e, measured):
                 epochs[member] = epochs[member] if error else epoch
                 lacking -= {member} if topics == len(names) else set()
         e.dismiss(group, epochs.items())
-    replace_topics(1)
-    e.add_topics(e.wide[1:], e.width)
-    for topic in e.wide[1:]:
-        e.send(groups.OFFSET_COMMIT, 2, [commit("rich", [(topic, offsets(e.width))])])
-    if lacking or len(epochs) != 18:
+        return not lacking and len(epochs) == 18
+
+    group, names = e.new_name(), e.topics[-40_000:]
+    with room_for_partitions(e):
+        replace_topics(18)
+        with measured():
+            is_served = share_out()
+        replace_topics(1)
+    if not is_served:
         raise RuntimeError("not all members have got their shares")
+
+
+@attack("ConsumerGroupHeartbeat", "one member gets 400,000 shards that lie between sealed ones",
+        is_long=True)
+def _(e, measured):
+    names, group = [e.new_name() for _ in range(8)], e.new_name()
+    with room_for_partitions(e):
+        e.add_topics(names, e.width)
+        for name in names:
+            ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
+                {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
+                for at in range(0, e.width, 2000)])
+        port = e.cluster.ports[e.cluster.wait_leader()]
+        with measured(), consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+            answer = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
+            deadline = time.monotonic() + 30
+            while not answer.assigned and not answer.error and time.monotonic() < deadline:
+                time.sleep(0.05)
+                answer = client.beat(group, "m", answer.epoch)
+            client.beat(group, "m", consumers.LEAVE)
+        delete_topics(e, [names])
+    if not answer.assigned:
+        raise RuntimeError(f"the member gets no share: error {answer.error}")
 
 
 @attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while another one changes",
@@ -739,7 +879,7 @@ def classic_among_subscribers(make_names, e, measured):
         raise RuntimeError(f"its join is refused with error {joined.error}")
 
 
-for what, maker in (("700 kB of topics", lambda e: (f"{i:0240}" for i in range(2900))),
+for what, maker in (("700 kB of topics", lambda e: (noise(240) for _ in range(2900))),
                     ("40,000 topics", lambda e: random.sample(e.topics, e.part(40_000)))):
     attack("JoinGroup", f"a classic member names {what} in a server-assigned group")(
         functools.partial(classic_among_subscribers, maker))

@@ -7,7 +7,7 @@ import json
 import uuid
 
 from attacks import attack, delete_topics
-from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once
+from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"
@@ -64,8 +64,8 @@ def crew(e, count, shards):
 def _(e, measured):
     with crew(e, AT_ONCE, e.part(5000)) as workers, measured():
         at_once(lambda one: one.beat(version=0, progress={
-            name: {**at, "offset": 1, "text": "\n" * 50} for name, at in one.shards.items()}),
-                workers)
+            name: {**at, "offset": 1, "text": "\n" * 20 + noise(60)}
+            for name, at in one.shards.items()}), workers)
 
 
 @attack("workers", f"PUT {MEMBER}, with 1 MiB of tiny items", is_sliced=True)
@@ -93,6 +93,18 @@ def _(e, measured):
             at_once(Worker.leave, workers)
 
 
+@attack("workers", f"DELETE {MEMBER}, each with 9,900 long names that are watched", is_long=True)
+def _(e, measured):
+    topic = noise(249)
+    for _ in range(3):
+        ask(e, "POST", f"/v1/topics/{topic}/shards", {"create": [noise(249) for _ in range(3300)]})
+    workers = at_once(lambda _: Worker(e, topic, 9900), range(AT_ONCE))
+    at_once(lambda one: ask(e, "GET", OWNERS.format(**one.who) + "/t/0"), workers)
+    with measured():
+        at_once(Worker.leave, workers)
+    delete_topics(e, [[topic]])
+
+
 @attack("workers", f"GET {OWNERS}, of 90,000 shards", is_sliced=True)
 def _(e, measured):
     with crew(e, 1, e.part(90_000)) as (one,), measured():
@@ -114,7 +126,7 @@ for row in (("GET", OWNERS + "/{topic}/{name}", 200), ("GET", "/leaderz", 200),
 @attack("workers", "POST /v1/topics/{topic}/shards, each with 10,000 long names", is_sliced=True)
 def _(e, measured):
     topics = [e.new_name() for _ in range(AT_ONCE // 2)]  # the cluster has room for no more
-    names = [f"{i:x>100}" for i in range(e.part(10_000))]
+    names = [noise(100) for _ in range(e.part(10_000))]
     with measured():
         for body in ({"create": names}, {"delete": names}):
             at_once(lambda t: ask(e, "POST", f"/v1/topics/{t}/shards", body), topics * 2)

@@ -1,7 +1,9 @@
 """The large state that tests/load/hostile attacks, and the means to send many requests at once."""
 
+import base64
 import concurrent.futures
 import contextlib
+import os
 import struct
 import time
 
@@ -16,6 +18,11 @@ AT_ONCE = 16
 CHANGES = 1000  # LIMIT_CHANGES
 PATIENCE_S = 300
 LONG_MS = 1_800_000  # the longest session
+
+
+def noise(length):
+    """A legal name that does not shrink when its entry of the log is packed."""
+    return base64.urlsafe_b64encode(os.urandom(length)).decode()[:length]
 
 
 def creation(names, partitions):
@@ -144,7 +151,9 @@ class Estate:
 
     def gather(self, group, count, metadata, then=None):
         """Lets [count] static members join a classic group. Returns the reply of the leader of the
-        generation that has all. [then] gets that reply, and the clients of all other members."""
+        generation that has all. [then] gets that reply, and the clients of all other members.
+        [metadata] may also be a function that returns a member's protocols."""
+        protocols = metadata if callable(metadata) else lambda: [("range", metadata)]
         port = self.cluster.ports[self.cluster.wait_leader()]
         with contextlib.ExitStack() as stack:
             clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
@@ -152,7 +161,7 @@ class Estate:
 
             def join(i, member=""):
                 clients[i].join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
-                                      rebalance_ms=LONG_MS, protocols=[("range", metadata)])
+                                      rebalance_ms=LONG_MS, protocols=protocols())
 
             join(0)  # the next generation waits for this member
             first = clients[0].join_end()

@@ -4,6 +4,7 @@
 #include "server/core/facts/consumer_protocol.h"
 #include "server/core/live/gate.h"
 #include "server/core/topics/reclaim.h"
+#include "tests/core/allocations.h"
 #include "tests/core/consumer/giants.h"
 
 /* ---- A member with many topics ---- */
@@ -269,6 +270,37 @@ static void check_upgrade(int members, size_t bytes, int records)
     ensure(committed[RECORD_CONSUMER_UPGRADE] == records);
     ensure(group("g")->consumer->classic_count == members);
     end();
+}
+
+/* The most allocations of one input, from the first heartbeat to its answer. Whatever makes a
+ * member, a seat or a share allocates, so this counts the work. */
+static uint64_t busiest_input_of_upgrade(int members)
+{
+    begin(1);
+    add_classic(members, 10, true);
+    for (int i = 0; i < 100; i++) {
+        step();
+    }
+    struct consumer_group_heartbeat_request *request = first_beat(1);
+    uint64_t before = allocations_made();
+    uint64_t most = 0;
+    for (send_call(API_ConsumerGroupHeartbeat, 1, request); reply == NULL; step()) {
+        most = allocations_made() - before > most ? allocations_made() - before : most;
+        before = allocations_made();
+    }
+    most = allocations_made() - before > most ? allocations_made() - before : most;
+    ensure(group("g")->consumer->classic_count == members);
+    end();
+    return most;
+}
+
+/* No input of an upgrade does more for a larger group. */
+static void check_upgrade_work(void)
+{
+    uint64_t few = busiest_input_of_upgrade(2 * LIMIT_CHUNK_MEMBERS);
+    uint64_t many = busiest_input_of_upgrade(10 * LIMIT_CHUNK_MEMBERS);
+    printf("upgrade allocations=%d,%d\n", (int)few, (int)many);
+    ensure(few >= LIMIT_CHUNK_MEMBERS && many <= few + LIMIT_CHUNK_MEMBERS / 10);
 }
 
 static void check_upgrade_refused(void)
@@ -720,6 +752,7 @@ int main(void)
     check_upgrade(1, LIMIT_UPGRADE_BYTES, 1 + 1 + 1);
     check_former_members(LIMIT_SLICE_BLOCKS, 0);
     check_former_members(LIMIT_SLICE_BLOCKS + 1, 2);
+    check_upgrade_work();
     check_upgrade_refused();
     check_upgrade_of_deleted_shard();
     check_upgrade_scattered(LIMIT_UPGRADE_RUNS, KAFKA_NONE);
