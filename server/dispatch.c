@@ -61,13 +61,18 @@ static void decide(void *ctx, struct call *call)
     bill(dispatch, &shares, began_us);
 }
 
-static uint64_t open_batch(void *ctx)
+static struct raftlog_stats stats_of_log(const struct dispatch *dispatch)
 {
-    const struct dispatch *dispatch = ctx;
     struct raftlog_stats stats = {0};
     if (dispatch->driver->log != NULL) {
         raftlog_stats(dispatch->driver->log, &stats);
     }
+    return stats;
+}
+
+static uint64_t open_batch(void *ctx)
+{
+    struct raftlog_stats stats = stats_of_log(ctx);
     return stats.queue_bytes == 0 ? 0 : stats.batches_submitted + 1;
 }
 
@@ -365,6 +370,17 @@ static void take_in(struct errand *errand, struct pace *pace)
     }
 }
 
+/* A few bytes name a hundred users, and each of them is a record. Small commits wait, too, while
+ * the log's queue is long. There a client would wait behind whole pipelines of others, and here it
+ * waits behind one call of each. */
+static bool needs_admission(const struct dispatch *dispatch, const struct call *call)
+{
+    enum { LONG_QUEUE_BYTES = 64 << 10 };
+    return call->is_large || call->api_key == CALL_CHANGE_USERS ||
+           (call->api_key == API_OffsetCommit &&
+            stats_of_log(dispatch).queue_bytes >= LONG_QUEUE_BYTES);
+}
+
 static void hand_over(const struct errand *errand)
 {
     struct request *request = errand->request;
@@ -373,8 +389,7 @@ static void hand_over(const struct errand *errand)
     } else if (coordinator_serves(request->call.api_key)) {
         request->conn->is_members = true;
         conn_account_charge(request);
-        /* A few bytes name a hundred users, and each of them is a record. */
-        if (request->call.is_large || request->call.api_key == CALL_CHANGE_USERS) {
+        if (needs_admission(errand->dispatch, &request->call)) {
             admit(errand->dispatch, request);
         } else {
             driver_request(errand->dispatch->driver, &request->call);

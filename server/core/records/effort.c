@@ -2,7 +2,7 @@
 
 #include "server/core/records/record.h"
 
-enum { PROPOSAL_US = 2, COPIED_PER_US = 128, OFFSETS_PER_US = 2, SHORT_BYTES = 128 };
+enum { PROPOSAL_US = 2, COPIED_PER_US = 128, SHORT_BYTES = 128 };
 
 /* What a proposal costs that begins with a record of this type. */
 struct rate {
@@ -40,7 +40,8 @@ static struct rate rate_of(int type)
     }
 }
 
-/* A commit may have thousands of offsets, or as many bytes of metadata for one. */
+/* A commit may have thousands of offsets, or as many bytes of metadata for one. Each offset and
+ * topic counts a microsecond. */
 static size_t count_offsets(struct span records)
 {
     enum { NUMBERS = 4 }; /* with which the record begins, and each of its offsets */
@@ -69,7 +70,7 @@ size_t effort_us(struct span records)
 {
     int type = records.len == 0 ? 0 : records.data[0];
     if (type == RECORD_OFFSETS && records.len > SHORT_BYTES) {
-        return PROPOSAL_US + records.len / COPIED_PER_US + count_offsets(records) / OFFSETS_PER_US;
+        return PROPOSAL_US + records.len / COPIED_PER_US + count_offsets(records);
     }
     struct rate rate = rate_of(type);
     return rate.least_us + records.len / rate.bytes_per_us;

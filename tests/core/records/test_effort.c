@@ -30,9 +30,9 @@ static size_t effort_of_commit(int32_t topics, int32_t offsets, size_t metadata_
 
 Test(effort, a_commit_counts_by_its_offsets_and_topics)
 {
-    cr_assert_eq(effort_of_commit(1, 1, METADATA_BYTES), 2 + 1);
-    cr_assert_eq(effort_of_commit(1, MOST - 1, 0), 2 + MOST / 2);
-    cr_assert_eq(effort_of_commit(MOST, 3, 200), 2 + 4 * MOST / 2);
+    cr_assert_eq(effort_of_commit(1, 1, METADATA_BYTES), 2 + 2);
+    cr_assert_eq(effort_of_commit(1, MOST - 1, 0), 2 + MOST);
+    cr_assert_eq(effort_of_commit(MOST, 3, 200), 2 + 4 * MOST);
 }
 
 Test(effort, a_deletion_counts_more_than_as_many_bytes_of_a_member)
