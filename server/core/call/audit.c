@@ -62,7 +62,9 @@ static void add(struct audit *audit, int32_t item, enum record_type type, const 
         buf_reserve(&audit->records, LIMIT_PROPOSAL_BYTES / 2 - DOUBLED_BYTES);
     }
     audit->changes[audit->count++] = (struct audit_change){.at = audit->records.len, .item = item};
-    record_append(&audit->records, type, record);
+    if (audit->records.len <= LIMIT_PROPOSAL_BYTES) { /* otherwise the audit is refused anyway */
+        record_append(&audit->records, type, record);
+    }
 }
 
 void audit_add(struct audit *audit,

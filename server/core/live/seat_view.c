@@ -77,11 +77,13 @@ void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at)
     } else {
         memory_fetch(far->member, AHEAD_BYTES);
     }
-    if (views[at + 2 * AHEAD].request != NULL) {
-        __builtin_prefetch(views[at + 2 * AHEAD].request->protocols);
+    const struct join_group_request *request = views[at + 2 * AHEAD].request;
+    if (request != NULL) {
+        memory_fetch(request->protocols,
+                     (size_t)request->protocols_count * sizeof *request->protocols);
     }
-    if (seat_view_protocols(&views[at + AHEAD]) > 0) {
-        __builtin_prefetch(seat_view_name(&views[at + AHEAD], 0).data);
+    for (int32_t i = 0; i < seat_view_protocols(&views[at + AHEAD]); i++) {
+        __builtin_prefetch(seat_view_name(&views[at + AHEAD], i).data);
     }
 }
 

@@ -2,6 +2,8 @@
  *
  * Version notes: v1 texts for errors, and validate_only; v5 the reply describes the topic; v6
  * THROTTLING_QUOTA_EXCEEDED; v7 topic ids. */
+#include <stdio.h>
+
 #include "rpc/codec.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
@@ -77,6 +79,13 @@ static struct refusal check_topic(struct coordinator *c,
     return refusal;
 }
 
+static void describe(struct effects *effects, const void *body, char line[AUDIT_SENTENCE_BYTES])
+{
+    const struct record_topic_created *record = body;
+    snprintf(line, AUDIT_SENTENCE_BYTES, "topic_created topic=%s partitions=%d",
+             effect_text(effects, record->name), record->partitions);
+}
+
 static void create(struct coordinator *c,
                    struct call *call,
                    struct audit *audit,
@@ -91,8 +100,7 @@ static void create(struct coordinator *c,
         .partitions = result->num_partitions,
         .creator = room_creator(c, call),
     };
-    audit_add(audit, item, RECORD_TOPIC_CREATED, &record, "topic_created topic=%s partitions=%d",
-              effect_text(&c->effects, result->name), result->num_partitions);
+    audit_add_described(audit, item, RECORD_TOPIC_CREATED, &record, describe);
 }
 
 /* Somebody else has created the topic since the check. */
