@@ -234,6 +234,6 @@ bool raftlog_recover(struct raftlog *log, char *message, size_t len)
         !number_disk(log, message, len) || !remove_torn(log, &found, message, len)) {
         return false;
     }
-    raft_dir_remove_unused(log->data.raft_dir);
+    raft_dir_remove_unused(log->data.raft_dir, &found);
     return true;
 }

@@ -63,6 +63,11 @@ static int inspect_segments(const char *path,
         }
         struct raft_segment segment;
         raft_segment_inspect(bytes->data, bytes->len, &segment);
+        if (!segment.is_unused) {
+            found->unused[0] = '\0';
+        } else if (found->unused[0] == '\0') {
+            snprintf(found->unused, sizeof found->unused, "%s", files->open[i]);
+        }
         if (segment.is_torn && !has_bad) {
             snprintf(found->torn, sizeof found->torn, "%s", files->open[i]);
         }
@@ -101,22 +106,18 @@ int raft_dir_inspect(const char *path, struct raft_dir *found)
     return rv;
 }
 
-static bool has_only_zeros(const char *path, const char *name)
-{
-    struct buf bytes = BUF_EMPTY;
-    bool has = raft_files_read(path, name, &bytes) == 0 && bytes.len > 0 && bytes.data[0] == 0 &&
-               memcmp(bytes.data, bytes.data + 1, bytes.len - 1) == 0;
-    buf_close(&bytes);
-    return has;
-}
-
-void raft_dir_remove_unused(const char *path)
+void raft_dir_remove_unused(const char *path, const struct raft_dir *found)
 {
     struct raft_files files;
     size_t count = raft_files_list(path, &files) == 0 ? files.open_count : 0;
-    while (count > 0 && has_only_zeros(path, files.open[count - 1]) &&
-           raft_files_remove(path, files.open[count - 1]) == 0) {
-        count--;
+    bool is_unused = false;
+    for (size_t i = 0; i < count; i++) {
+        is_unused = is_unused || strcmp(files.open[i], found->unused) == 0;
+        if (is_unused) {
+            char file[1200];
+            snprintf(file, sizeof file, "%s/%s", path, files.open[i]);
+            unlink(file);
+        }
     }
     raft_files_close(&files);
 }

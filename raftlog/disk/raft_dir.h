@@ -34,15 +34,17 @@ struct raft_dir {
     enum raft_dir_health health;
     char file[RAFT_FILES_NAME_LEN]; /* the one that is damaged, or could not be read */
     char torn[RAFT_FILES_NAME_LEN]; /* the one to remove, as described above; "": none */
+    /* The open segments from this one on have only zeros; "": the last one has more. */
+    char unused[RAFT_FILES_NAME_LEN];
 };
 
 /* 0, or a negative errno, with the file that could not be read. */
 int raft_dir_inspect(const char *path, struct raft_dir *found);
 
-/* Removes the last open segments if they have only zeros. The library would remove them, too, but
- * only after it has checked them. If the disk fails, the files stay. The library must not be
- * open. */
-void raft_dir_remove_unused(const char *path);
+/* Removes the unused segments that raft_dir_inspect() has found in a directory that is not
+ * RAFT_DIR_HOLED. The library would remove them, too, but only after it has checked them.
+ * If the disk or the power fails, the files may stay. The library must not be open. */
+void raft_dir_remove_unused(const char *path, const struct raft_dir *found);
 
 /* Durably writes the library's metadata as its next version. The library must not be open. 0, or a
  * negative errno. */

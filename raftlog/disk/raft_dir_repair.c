@@ -81,14 +81,25 @@ static int read_closed(struct repair *r,
     return rv;
 }
 
+/* Segments that are only prepared have megabytes of zeros, which need not be read here. */
+static bool begins_with_zeros(const struct repair *r, const char *name)
+{
+    static const uint8_t zeros[RAFT_SEGMENT_FORMAT_LEN + RAFT_SEGMENT_BATCH_LEN];
+    uint8_t first[sizeof zeros];
+    return raft_files_read_first(r->path, name, first, sizeof first) == sizeof first &&
+           memcmp(first, zeros, sizeof first) == 0;
+}
+
 static int read_open(struct repair *r)
 {
     r->open = calloc(r->files.open_count + 1, sizeof *r->open);
     ensure(r->open != NULL);
     int rv = 0;
     for (size_t i = 0; rv == 0 && i < r->files.open_count; i++) {
-        rv = read_segment(r, r->files.open[i], &r->open[r->open_count]);
-        r->open_count += r->open[r->open_count].count > 0;
+        if (!begins_with_zeros(r, r->files.open[i])) {
+            rv = read_segment(r, r->files.open[i], &r->open[r->open_count]);
+            r->open_count += r->open[r->open_count].count > 0;
+        }
     }
     return rv;
 }
@@ -187,21 +198,14 @@ static int repair_behind_closed(struct repair *r)
 static int read_snapshot_stamp(const struct repair *r, int64_t *stamp_ms)
 {
     uint8_t header[LOG_SNAPSHOT_HEADER_LEN];
-    char path[1200];
-    snprintf(path, sizeof path, "%s/%s", r->path, r->files.snapshot);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, header, sizeof header);
-    int rv = n < 0 ? -errno : 0;
-    if (fd >= 0) {
-        close(fd);
-    }
+    ssize_t n = raft_files_read_first(r->path, r->files.snapshot, header, sizeof header);
     struct log_snapshot_check check;
     log_snapshot_check_init(&check);
     *stamp_ms = n > 0 && log_snapshot_check_add(&check, span_of(header, (size_t)n))
                     ? check.header.stamp_ms
                     : 0;
     log_snapshot_check_close(&check);
-    return rv;
+    return n < 0 ? (int)n : 0;
 }
 
 /* Open segments that begin before the snapshot ends; none is closed. */

@@ -168,11 +168,28 @@ static int read_all(int fd, struct buf *out)
     return 0;
 }
 
-int raft_files_read(const char *path, const char *name, struct buf *out)
+static int open_to_read(const char *path, const char *name)
 {
     char file[1200];
     snprintf(file, sizeof file, "%s/%s", path, name);
-    int fd = open(file, O_RDONLY | O_CLOEXEC);
+    return open(file, O_RDONLY | O_CLOEXEC);
+}
+
+ssize_t raft_files_read_first(const char *path, const char *name, void *out, size_t len)
+{
+    int fd = open_to_read(path, name);
+    if (fd < 0) {
+        return -errno;
+    }
+    ssize_t n = read(fd, out, len);
+    n = n < 0 ? -errno : n;
+    close(fd);
+    return n;
+}
+
+int raft_files_read(const char *path, const char *name, struct buf *out)
+{
+    int fd = open_to_read(path, name);
     if (fd < 0) {
         return -errno;
     }

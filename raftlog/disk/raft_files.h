@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "rpc/buf.h"
 
@@ -58,6 +59,9 @@ int raft_files_is_in_use(int dir, const char *name);
 
 /* Reads a file of at most 64 MiB, and replaces what is in [out] with it. */
 int raft_files_read(const char *path, const char *name, struct buf *out);
+
+/* Reads the first [len] bytes of a file. Returns how many it has got, or a negative errno. */
+ssize_t raft_files_read_first(const char *path, const char *name, void *out, size_t len);
 
 /* Removes one file, or all, durably. */
 int raft_files_remove(const char *path, const char *name);

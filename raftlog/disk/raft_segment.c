@@ -113,8 +113,8 @@ static bool is_torn_batch(const uint8_t *bytes, size_t len, size_t at)
 
 void raft_segment_inspect(const uint8_t *bytes, size_t len, struct raft_segment *segment)
 {
-    *segment = (struct raft_segment){.has_batches = false};
-    if (len < RAFT_SEGMENT_FORMAT_LEN || is_zero(bytes, len)) {
+    *segment = (struct raft_segment){.is_unused = len > 0 && is_zero(bytes, len)};
+    if (len < RAFT_SEGMENT_FORMAT_LEN || segment->is_unused) {
         return;
     }
     size_t at = RAFT_SEGMENT_FORMAT_LEN;

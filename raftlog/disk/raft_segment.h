@@ -30,6 +30,7 @@ enum {
 };
 
 struct raft_segment {
+    bool is_unused;   /* it has bytes, and all are zeros */
     bool has_batches; /* it begins with sound batches */
     bool is_cut;      /* behind these, one would go on beyond the end of the file */
     bool has_bad;     /* behind these, there is something that is no sound batch */

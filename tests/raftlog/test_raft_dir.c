@@ -216,13 +216,15 @@ Test(raft_dir, only_segments_of_zeros_are_removed_as_unused)
     static const uint8_t zeros[ZEROS], torn[ZEROS] = {[ZEROS - 1] = 1};
     struct raft_files files;
     directory_new();
-    directory_write("open-1", torn, ZEROS);
-    directory_write("open-2", zeros, ZEROS);
-    directory_write("open-3", zeros, ZEROS);
-    raft_dir_remove_unused(directory);
+    directory_write("open-7", zeros, ZEROS);
+    directory_write("open-8", torn, ZEROS);
+    directory_write("open-9", zeros, ZEROS);
+    directory_write("open-10", zeros, ZEROS);
+    struct raft_dir found = inspect();
+    raft_dir_remove_unused(directory, &found);
     cr_assert_eq(raft_files_list(directory, &files), 0);
-    cr_assert_eq(files.open_count, 1);
-    cr_assert_str_eq(files.open[0], "open-1");
+    cr_assert_eq(files.open_count, 2);
+    cr_assert_str_eq(files.open[1], "open-8");
     raft_files_close(&files);
     directory_remove();
 }
