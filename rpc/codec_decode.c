@@ -150,11 +150,11 @@ PER_FIELD void decode_simple(struct decoder *d,
 
 /* Sets the count and returns memory for the items. Returns NULL if there are none, or on
  * failure. */
-static uint8_t *decode_count(struct decoder *d,
-                             const struct kafka_field *f,
-                             uint8_t *out,
-                             size_t bytes_min,
-                             size_t item_size)
+PER_FIELD uint8_t *decode_count(struct decoder *d,
+                                const struct kafka_field *f,
+                                uint8_t *out,
+                                size_t bytes_min,
+                                size_t item_size)
 {
     int64_t n = read_length(d, f, false);
     *value_count(f, out) = n < 0 ? -1 : 0;
@@ -188,6 +188,20 @@ PER_FIELD uint64_t decode_number(struct reader *reader)
                                                          : reader_large_uvarint(reader);
 }
 
+/* Most structs end with a count of no tagged fields. */
+PER_FIELD void decode_end(struct decoder *d,
+                          const struct kafka_field *tagged,
+                          const struct kafka_field *end,
+                          uint8_t *out)
+{
+    struct reader *reader = d->reader;
+    if (d->is_flexible && reader_left(reader) > 0 && *reader->at == 0) {
+        reader->at++;
+    } else if (d->is_flexible) {
+        decode_tagged_section(d, tagged, end, out);
+    }
+}
+
 /* Reads a struct that value_is_numbers(). */
 PER_FIELD void decode_numbers(struct decoder *d, const struct kafka_schema *schema, uint8_t *out)
 {
@@ -195,26 +209,7 @@ PER_FIELD void decode_numbers(struct decoder *d, const struct kafka_schema *sche
     for (uint64_t *at = (void *)out, *end = at + schema->field_count; at < end; at++) {
         *at = decode_number(reader);
     }
-    if (d->is_flexible && reader_left(reader) > 0 && *reader->at == 0) {
-        reader->at++;
-    } else if (d->is_flexible) {
-        decode_tagged_section(d, schema->fields, schema->fields, out);
-    }
-}
-
-/* Returns how many of the [count] elements it has read. */
-static int32_t take_shortcut(struct decoder *d, uint8_t *item, size_t size, int32_t count)
-{
-    struct reader reader = *d->reader;
-    int32_t n = 0;
-    for (; n < count; n++, item += size) {
-        d->shortcut->decode(&reader, item);
-        if (reader_left(&reader) == 0 || *reader.at++ != 0) { /* the count of tagged fields */
-            break;
-        }
-        d->reader->at = reader.at;
-    }
-    return n;
+    decode_end(d, schema->fields, schema->fields, out);
 }
 
 static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t *out)
@@ -226,7 +221,7 @@ static void decode_array(struct decoder *d, const struct kafka_field *f, uint8_t
     }
     int32_t left = *value_count(f, out);
     if (d->shortcut != NULL && d->shortcut->element == f->element) {
-        int32_t taken = take_shortcut(d, item, element->size, left);
+        int32_t taken = d->shortcut->decode(d->reader, item, left);
         item += (size_t)taken * element->size;
         left -= taken;
     }
@@ -402,9 +397,7 @@ static void decode_fields(struct decoder *d, const struct kafka_schema *schema, 
             value_set_initial(tagged, out);
         }
     }
-    if (d->is_flexible) {
-        decode_tagged_section(d, f, end, out);
-    }
+    decode_end(d, f, end, out);
 }
 
 static enum codec_error decode(struct decoder *d, const struct kafka_schema *schema, void *out)

@@ -50,7 +50,8 @@ uint64_t reader_be64(struct reader *r);
 
 /* Times and offsets take up to eight bytes, which this reads as one word. False: it has read
  * nothing, since the number is longer, near the end, or may have more bytes than it needs. */
-static inline bool reader_leb128_in_word(struct reader *r, uint64_t *out)
+static inline __attribute__((always_inline)) bool reader_leb128_in_word(struct reader *r,
+                                                                        uint64_t *out)
 {
     uint64_t word;
     if (reader_left(r) < sizeof word) {

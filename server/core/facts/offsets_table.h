@@ -74,21 +74,11 @@ static inline struct offset_row offsets_new_row(uint64_t topic, int32_t partitio
                                .partition = (uint32_t)partition & OFFSETS_PARTITION_MAX};
 }
 
-/* Whether one more row needs neither memory nor an index. */
+/* Whether one more row needs neither memory nor an index: it may just be written and counted. */
 static inline bool offsets_has_room(const struct offsets *offsets)
 {
     return offsets->many == NULL && offsets->count < offsets->cap &&
            offsets->count < OFFSETS_SEARCHED_MAX;
-}
-
-/* Does what offsets_add() does, if offsets_has_room(). */
-static inline struct offset_row *offsets_add_in_room(struct offsets *offsets,
-                                                     uint64_t topic,
-                                                     int32_t partition)
-{
-    struct offset_row *row = &offsets->rows[offsets->count++];
-    *row = offsets_new_row(topic, partition);
-    return row;
 }
 
 #endif

@@ -26,24 +26,32 @@ struct offsets_sums state_sum_offsets(const struct group *group)
     return sums;
 }
 
-/* Adds a row to the hashes, or takes it away ([sign] -1). Returns the change in weight. */
-PER_ROW int64_t count_row(struct state *state,
-                          const struct offsets_pen *pen,
-                          const struct offset_row *row,
-                          int sign)
+/* Adds a row's hash and weight to the sums, or takes them away ([sign] -1). */
+PER_ROW void count_sums(struct state *state,
+                        struct offsets_pen *pen,
+                        struct offsets_sums sums,
+                        int sign)
 {
-    bool is_plain = offset_row_is_plain(row);
-    uint64_t hash =
-        is_plain ? offset_row_hash_plainly(pen->head, row) : offset_row_hash(pen->group->id, row);
-    int64_t weight = sign * (is_plain ? weight_of_offset(SPAN_EMPTY) : weight_of_row(row));
     struct offsets_many *many = pen->group->offsets.many;
-    hash *= (uint64_t)(int64_t)sign;
-    state->rows_hash += hash;
+    sums.hash *= (uint64_t)(int64_t)sign;
+    sums.weight *= sign;
+    state->rows_hash += sums.hash;
+    pen->more.stored_weight += sums.weight;
     if (many != NULL) {
-        many->sums.hash += hash;
-        many->sums.weight += weight;
+        many->sums.hash += sums.hash;
+        many->sums.weight += sums.weight;
     }
-    return weight;
+}
+
+PER_ROW struct offsets_sums sums_of_plain(const struct offsets_pen *pen, struct offset_row row)
+{
+    return (struct offsets_sums){offset_row_hash_plainly(pen->head, &row),
+                                 weight_of_offset(SPAN_EMPTY)};
+}
+
+static struct offsets_sums sums_of(const struct offsets_pen *pen, const struct offset_row *row)
+{
+    return (struct offsets_sums){offset_row_hash(pen->group->id, row), weight_of_row(row)};
 }
 
 struct offsets_pen state_open_pen(struct group *group, uint64_t topic)
@@ -59,17 +67,23 @@ void state_close_pen(struct state *state, const struct offsets_pen *pen)
     state_count_usage(state, pen->group->creator, pen->more, 1);
 }
 
+/* Writes all of [row]. A plain one is made in registers. */
 PER_ROW void fill_row(struct state *state,
                       struct offsets_pen *pen,
                       struct offset_row *row,
+                      int32_t partition,
                       const struct offset_value *value)
 {
-    if (offset_row_fits_plainly(value)) {
-        offset_row_set_plainly(row, value);
+    struct offset_row made = offsets_new_row(pen->topic, partition);
+    if (__builtin_expect(offset_row_fits_plainly(value), 1)) {
+        offset_row_set_plainly(&made, value);
+        *row = made;
+        count_sums(state, pen, sums_of_plain(pen, made), 1);
     } else {
+        *row = made;
         offset_row_set(&state->editions, row, value);
+        count_sums(state, pen, sums_of(pen, row), 1);
     }
-    pen->more.stored_weight += count_row(state, pen, row, 1);
 }
 
 /* This is not inlined, so that state_add_offset() stays short. */
@@ -80,7 +94,8 @@ static __attribute__((noinline)) void add_slowly(struct state *state,
 {
     struct offsets *offsets = &pen->group->offsets;
     const struct offsets_many *many = offsets->many;
-    fill_row(state, pen, offsets_add(&state->editions, offsets, pen->topic, partition), value);
+    struct offset_row *row = offsets_add(&state->editions, offsets, pen->topic, partition);
+    fill_row(state, pen, row, partition, value);
     if (offsets->many != many) {
         offsets->many->sums = state_sum_offsets(pen->group);
     }
@@ -97,7 +112,7 @@ void state_add_offset(struct state *state,
         pen->new_from = (uint32_t)partition + 1;
     }
     if (offsets_has_room(offsets)) {
-        fill_row(state, pen, offsets_add_in_room(offsets, pen->topic, partition), value);
+        fill_row(state, pen, &offsets->rows[offsets->count++], partition, value);
     } else {
         add_slowly(state, pen, partition, value);
     }
@@ -124,20 +139,23 @@ struct offset_before state_put_offset(struct state *state,
     struct offset_row *row =
         at < OFFSETS_FIRST_ROWS ? &offsets->rows[at] : offsets_edit(&state->editions, offsets, at);
     struct offset_before old = {true, row->offset, (int64_t)row->stamp};
-    pen->more.stored_weight += count_row(state, pen, row, -1);
-    if (!offset_row_is_plain(row)) {
+    if (__builtin_expect(offset_row_is_plain(row), 1)) {
+        count_sums(state, pen, sums_of_plain(pen, *row), -1);
+    } else {
+        count_sums(state, pen, sums_of(pen, row), -1);
         old.commit_ms = offset_row_commit_ms(row);
         offset_row_drop(&state->editions, row);
     }
-    fill_row(state, pen, row, value);
+    fill_row(state, pen, row, partition, value);
     return old;
 }
 
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row)
 {
     struct offsets_pen pen = state_open_pen(group, row->topic);
-    struct usage less = {.offsets = 1, .stored_weight = -count_row(state, &pen, row, -1)};
-    state_count_usage(state, group->creator, less, -1);
+    pen.more.offsets = -1;
+    count_sums(state, &pen, sums_of(&pen, row), -1);
+    state_close_pen(state, &pen);
     offset_row_drop(&state->editions, row);
     offsets_remove(&state->editions, &group->offsets, row);
 }

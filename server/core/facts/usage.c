@@ -59,6 +59,9 @@ static bool has_creator(const void *account, const void *creator)
 
 static struct usage_account *find(const struct usage_ledger *ledger, uint64_t creator)
 {
+    if (ledger->recent != NULL && ledger->recent->creator == creator) {
+        return ledger->recent;
+    }
     return table_find(&ledger->by_creator, hash_of_id(creator), has_creator, &creator);
 }
 
@@ -82,6 +85,7 @@ static void close_account(struct usage_ledger *ledger, struct usage_account *acc
         account->next->prev = account->prev;
     }
     table_remove(&ledger->by_creator, hash_of_id(account->creator), account);
+    ledger->recent = NULL;
     free(account);
 }
 
@@ -94,6 +98,7 @@ void usage_ledger_add(struct usage_ledger *ledger, uint64_t creator, struct usag
     if (account == NULL) {
         account = open_account(ledger, creator);
     }
+    ledger->recent = account;
     usage_add(&account->usage, more, sign);
     if (is_nothing(account->usage)) {
         close_account(ledger, account);

@@ -31,6 +31,7 @@ void usage_add(struct usage *sum, struct usage more, int sign);
 /* The usage of each creator. Zeroed, it is empty. */
 struct usage_ledger {
     struct table by_creator;
+    struct usage_account *recent; /* which was changed last, or NULL */
     struct usage_account *first;
 };
 

@@ -30,29 +30,43 @@ void record_append(struct buf *out, enum record_type type, const void *body)
     codec_encode(schema, schema->max_version, body, out);
 }
 
-static void read_offset(struct reader *reader, void *out)
+static int32_t read_offsets(struct reader *reader, void *out, int32_t count)
 {
-    struct record_offset *offset = out;
-    offset->partition = reader_uvarint(reader);
-    offset->offset = reader_signed(reader_large_uvarint(reader));
-    offset->leader_epoch = reader_varint(reader);
-    offset->commit_ms = reader_varint(reader);
-    offset->metadata = codec_read_string(reader);
+    struct reader copy = *reader;
+    int32_t n = 0;
+    for (struct record_offset *offset = out; n < count; n++, offset++) {
+        offset->partition = codec_read_number(&copy);
+        offset->offset = reader_signed(codec_read_number(&copy));
+        offset->leader_epoch = reader_signed(codec_read_number(&copy));
+        offset->commit_ms = reader_signed(codec_read_number(&copy));
+        offset->metadata = codec_read_string(&copy);
+        if (!codec_read_end(&copy, reader)) {
+            break;
+        }
+    }
+    return n;
 }
 
-static void read_run(struct reader *reader, void *out)
+static int32_t read_runs(struct reader *reader, void *out, int32_t count)
 {
-    struct record_run *run = out;
-    run->topic = reader_large_uvarint(reader);
-    run->first = reader_large_uvarint(reader);
-    run->count = reader_uvarint(reader);
+    struct reader copy = *reader;
+    int32_t n = 0;
+    for (struct record_run *run = out; n < count; n++, run++) {
+        run->topic = codec_read_number(&copy);
+        run->first = codec_read_number(&copy);
+        run->count = codec_read_number(&copy);
+        if (!codec_read_end(&copy, reader)) {
+            break;
+        }
+    }
+    return n;
 }
 
 /* The elements of which a record may have the most. */
 static const struct codec_shortcut *shortcut_of(unsigned type)
 {
-    static const struct codec_shortcut offsets = {record_offset_schema, read_offset};
-    static const struct codec_shortcut runs = {record_run_schema, read_run};
+    static const struct codec_shortcut offsets = {record_offset_schema, read_offsets};
+    static const struct codec_shortcut runs = {record_run_schema, read_runs};
     bool has_runs = type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_TARGET_STAGED ||
                     type == RECORD_CONSUMER_CURRENT || type == RECORD_CONSUMER_STEP ||
                     type == RECORD_CONSUMER_UPGRADE;

@@ -262,19 +262,38 @@ static bool can_follow(const struct restoring *r, unsigned row)
     return ranks[row] >= ranks[r->last_row] && (!is_of_group(row) || is_of_group(r->last_row));
 }
 
-static void read_offset(struct reader *reader, void *out)
+/* Offsets of one commit end with the same bytes, from the time on. These are decoded once. */
+static int32_t read_offsets(struct reader *reader, void *out, int32_t count)
 {
-    struct snapshot_offset *offset = out;
-    offset->partition = reader_uvarint(reader);
-    offset->leader_epoch = reader_varint(reader);
-    offset->offset = reader_signed(reader_large_uvarint(reader));
-    offset->commit_ms = reader_signed(reader_large_uvarint(reader));
-    offset->expire_ms = reader_varint(reader);
-    offset->version = reader_large_uvarint(reader);
-    offset->metadata = codec_read_string(reader);
+    struct reader copy = *reader;
+    struct span ending = SPAN_EMPTY;
+    int32_t n = 0;
+    for (struct snapshot_offset *offset = out; n < count; n++, offset++) {
+        offset->partition = codec_read_number(&copy);
+        offset->leader_epoch = reader_signed(codec_read_number(&copy));
+        offset->offset = reader_signed(codec_read_number(&copy));
+        const uint8_t *at = copy.at;
+        if (n > 0 && ending.len <= reader_left(&copy) && memcmp(at, ending.data, ending.len) == 0) {
+            offset->commit_ms = offset[-1].commit_ms;
+            offset->expire_ms = offset[-1].expire_ms;
+            offset->version = offset[-1].version;
+            offset->metadata = offset[-1].metadata;
+            copy.at += ending.len;
+        } else {
+            offset->commit_ms = reader_signed(codec_read_number(&copy));
+            offset->expire_ms = reader_signed(codec_read_number(&copy));
+            offset->version = codec_read_number(&copy);
+            offset->metadata = codec_read_string(&copy);
+            ending = span_of(at, (size_t)(copy.at - at));
+        }
+        if (!codec_read_end(&copy, reader)) {
+            break;
+        }
+    }
+    return n;
 }
 
-static const struct codec_shortcut offsets = {snapshot_offset_schema, read_offset};
+static const struct codec_shortcut offsets = {snapshot_offset_schema, read_offsets};
 
 static bool restore_row(struct restoring *r, struct reader *reader)
 {
