@@ -86,13 +86,14 @@ static void apply_batch(struct fsm *fsm, struct batch *batch)
     }
 }
 
-/* A snapshot is due before the threshold if a start would have more to read in the log than in the
- * snapshot. Unpacked bytes count for that, since entries may be compressed many times over. */
+/* A snapshot is due before the threshold if a start would spend about half as long on the log as on
+ * the snapshot. Unpacked bytes count for that, since entries may be compressed many times over. */
 static bool is_snapshot_due(const struct fsm *fsm)
 {
     return fsm->log_bytes >= fsm->threshold_bytes ||
            (fsm->replay_bytes >= FSM_REPLAY_BYTES_MIN &&
-            fsm->replay_bytes >= fsm->threshold_bytes / 4 && fsm->replay_bytes >= fsm->state_bytes);
+            fsm->replay_bytes >= fsm->threshold_bytes / 8 &&
+            fsm->replay_bytes >= fsm->state_bytes / 3);
 }
 
 static int on_apply(struct raft_fsm *raft, const struct raft_buffer *buf, void **result)
@@ -250,6 +251,15 @@ bool fsm_read_ahead(struct fsm *fsm, size_t bytes)
            events->read_ahead(fsm->report->ctx, buf_span(&fsm->ahead.state), bytes);
 }
 
+static void free_large(const struct fsm *fsm, void *memory, size_t bytes)
+{
+    if (fsm->is_started && bytes >= MAPPED_BYTES) {
+        fsm->dispose(fsm->dispose_ctx, memory);
+    } else {
+        free(memory);
+    }
+}
+
 void fsm_forget_ahead(struct fsm *fsm)
 {
     const struct raftlog_events *events = fsm->report->events;
@@ -257,7 +267,8 @@ void fsm_forget_ahead(struct fsm *fsm)
         events->read_ahead(fsm->report->ctx, SPAN_NULL, 0);
     }
     fsm->ahead.stored = SPAN_EMPTY;
-    buf_close(&fsm->ahead.state);
+    free_large(fsm, fsm->ahead.state.data, fsm->ahead.state.len);
+    fsm->ahead.state = BUF_EMPTY;
 }
 
 /* Returns what is wrong with the snapshot, or NULL. */
@@ -307,7 +318,7 @@ static int on_restore(struct raft_fsm *raft, struct raft_buffer *buf)
     report_log(fsm->report, RAFTLOG_INFO,
                "raftlog_snapshot_restored index=%" PRIu64 " bytes=%zu installed=%d", fsm->index,
                buf->len, fsm->is_started);
-    raft_free(buf->base);
+    free_large(fsm, buf->base, buf->len); /* the library allocates by malloc() */
     return 0;
 }
 

@@ -20,7 +20,7 @@ enum { FSM_ENTRY_OVERHEAD = 160 };
 enum { FSM_PROPOSAL_COST = 512, FSM_COST_PER_US = 256 };
 
 /* No snapshot is taken early for fewer bytes of proposals than this. */
-enum { FSM_REPLAY_BYTES_MIN = 16 << 20 };
+enum { FSM_REPLAY_BYTES_MIN = 8 << 20 };
 
 /* The sizes of the latest entries: as many entries as the log should keep behind a snapshot. */
 struct fsm_trail {
@@ -57,6 +57,9 @@ struct fsm {
     const char *remedy;                                   /* raftlog_remedy() */
     void (*apply_closing)(void *ctx, struct span record); /* gets the closing entry of an era */
     void *closing_ctx;
+    /* Frees the bytes of a leader's snapshot, for which the loop has no time. */
+    void (*dispose)(void *ctx, void *memory);
+    void *dispose_ctx;
     size_t threshold_bytes;
     size_t trailing_bytes;
     uint64_t snapshot_bytes_max;       /* fsm_init() sets it; tests lower it */

@@ -1,5 +1,7 @@
 #include "raftlog/install.h"
 
+#include <stdlib.h>
+
 #include "raftlog/internal.h"
 #include "rpc/ensure.h"
 
@@ -46,8 +48,29 @@ static int put_snapshot(struct raft_io *io,
     return install->put(io, 0, &install->request, snapshot, on_written);
 }
 
+static void free_in_thread(uv_work_t *work)
+{
+    free(work->data);
+}
+
+static void on_freed(uv_work_t *work, int status)
+{
+    (void)status;
+    free(work);
+}
+
+static void dispose(void *loop, void *memory)
+{
+    uv_work_t *work = calloc(1, sizeof *work);
+    ensure(work != NULL);
+    work->data = memory;
+    ensure(uv_queue_work(loop, work, free_in_thread, on_freed) == 0);
+}
+
 void raftlog_install_attach(struct raftlog *log)
 {
+    log->fsm.dispose = dispose;
+    log->fsm.dispose_ctx = log->loop;
     log->install.put = log->io.snapshot_put;
     log->io.snapshot_put = put_snapshot;
 }

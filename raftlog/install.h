@@ -1,7 +1,8 @@
 /* Reads a snapshot that the leader has sent, while the loop goes on. The library would have it
  * restored in one call, as soon as it is on the disk. So the library hears of that write only when
  * a thread of the pool has unpacked the snapshot and the owner has read it, a part in each turn.
- * For the library and the guard that is a write which takes longer. */
+ * For the library and the guard that is a write which takes longer. The pool also frees its bytes.
+ */
 #ifndef RAFTLOG_INSTALL_H
 #define RAFTLOG_INSTALL_H
 
@@ -11,7 +12,7 @@
 
 #include "rpc/span.h"
 
-enum { INSTALL_TURN_BYTES = 256 << 10 }; /* of the unpacked snapshot */
+enum { INSTALL_TURN_BYTES = 64 << 10 }; /* of the unpacked snapshot */
 
 /* The library installs one snapshot at a time. */
 struct install {

@@ -3,6 +3,8 @@
 #include <raft.h>
 #include <string.h>
 
+#include "rpc/mapping.h"
+
 void peer_frame_reader_init(struct peer_frame_reader *reader,
                             uint64_t peer_id,
                             struct span configuration)
@@ -19,17 +21,25 @@ void peer_frame_reader_close(struct peer_frame_reader *reader)
     log_snapshot_check_close(&reader->snapshot);
 }
 
-/* Passes on the message that is held, which ends here. */
+/* Passes on the message that is held, which ends here. A long one has taken many turns to arrive,
+ * and one turn has no time to copy it. */
 static void pass(struct peer_frame_reader *reader, struct buf *out)
 {
-    buf_append(out, reader->held.data, reader->held.len);
-    reader->held.len = 0;
+    if (out->len == 0 && reader->held.len >= MAPPING_EARLY_BYTES) {
+        buf_close(out);
+        *out = reader->held;
+        reader->held = BUF_EMPTY;
+    } else {
+        buf_append(out, reader->held.data, reader->held.len);
+        reader->held.len = 0;
+    }
     reader->stage = PEER_FRAME_PREAMBLE;
 }
 
 static void hold(struct peer_frame_reader *reader, size_t len, struct span *in)
 {
     buf_append(&reader->held, in->data, len);
+    mapping_move_early(&reader->held);
     *in = span_of(in->data + len, in->len - len);
 }
 

@@ -15,7 +15,10 @@
 #include "raftlog/peer/peer_frame.h"
 #include "raftlog/peer/peer_socket.h"
 
-enum { PEER_PUMP_BEHIND_BYTES_MAX = 1 << 20, PEER_PUMP_READ_BYTES = 65536 };
+enum {
+    PEER_PUMP_BEHIND_BYTES_MAX = 1 << 20,
+    PEER_PUMP_READ_BYTES = 16 << 10 /* libuv reads up to 32 times in a turn */
+};
 
 struct peer_pump;
 

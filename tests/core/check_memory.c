@@ -11,6 +11,7 @@
 #include "server/core/consumer/loads.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state.h"
+#include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "tests/core/rig.h"
 
@@ -271,6 +272,85 @@ static bool maps_large_buffers(void)
     return is_mapped;
 }
 
+static void add_with_metadata(struct span group, int32_t count)
+{
+    static const uint8_t text[4096];
+    struct offset_commit_request_partition partition = {.committed_metadata = {text, sizeof text}};
+    struct offset_commit_request_topic topic = {
+        .name = SPAN_LITERAL("jobs"), .partitions = &partition, .partitions_count = 1};
+    struct offset_commit_request request = {.group_id = group,
+                                            .generation_id_or_member_epoch = -1,
+                                            .retention_time_ms = -1,
+                                            .topics = &topic,
+                                            .topics_count = 1};
+    for (; partition.partition_index < count; partition.partition_index++) {
+        ask(API_OffsetCommit, 8, &request);
+    }
+}
+
+static uint64_t weight_of(const struct coordinator *core)
+{
+    return weight_of_state(state_totals(coordinator_state(core)));
+}
+
+/* Returns the snapshot of a state to which the limit lets [add] add nothing more. */
+static struct buf fill_state(void (*add)(struct span, int32_t), int32_t per_group, int64_t limit)
+{
+    struct create_topics_request_topic topic = {
+        .name = SPAN_LITERAL("jobs"), .num_partitions = GROUP_MAX, .replication_factor = -1};
+    struct buf snapshot = BUF_EMPTY;
+    rig_init(&rig, on_reply);
+    rig.core->limits.state_bytes_max = limit;
+    arena_init(&arena, SIZE_MAX);
+    ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    for (uint64_t before = 0, i = 0; before < weight_of(rig.core); i++) {
+        char name[32];
+        snprintf(name, sizeof name, "group-%d", (int)i);
+        before = weight_of(rig.core);
+        add(span_from_cstr(name), per_group);
+        arena_reset(&arena, 0);
+    }
+    ensure(weight_of(rig.core) > (uint64_t)limit * 99 / 100);
+    void *frozen = coordinator_freeze(rig.core);
+    coordinator_encode(frozen, &snapshot);
+    coordinator_release(rig.core, frozen);
+    rig_close(&rig);
+    arena_close(&arena);
+    return snapshot;
+}
+
+/* A follower with a full state reads a full snapshot. It holds both states, and the snapshot as it
+ * came and unpacked. Only one state counts for the limit, and all fits into four times its weight.
+ */
+static bool installs(const char *what, void (*add)(struct span, int32_t), int32_t per_group)
+{
+    enum { LIMIT = 4 << 20, STEP = 64 << 10 };
+    struct buf snapshot = fill_state(add, per_group, LIMIT);
+    int64_t empty = heap_bytes();
+    struct state *state = state_new();
+    ensure(state_restore(state, buf_span(&snapshot)) == 0);
+    int64_t one = heap_bytes() - empty;
+    int64_t weight = (int64_t)weight_of_state(state_totals(state));
+    int64_t peak = 0;
+    for (bool has_more = true; has_more;) {
+        has_more = state_read_ahead(state, buf_span(&snapshot), STEP);
+        peak = heap_bytes() - empty > peak ? heap_bytes() - empty : peak;
+        ensure((int64_t)weight_of_state(state_totals(state)) == weight);
+    }
+    ensure(state_restore(state, buf_span(&snapshot)) == 0);
+    while (state_has_leftovers(state)) {
+        state_sweep(state);
+    }
+    ensure((int64_t)weight_of_state(state_totals(state)) == weight);
+    int64_t after = heap_bytes() - empty;
+    int64_t need = peak + 2 * (int64_t)snapshot.len;
+    printf("a snapshot of %s needs %d %% of its weight (at most 400), and then %d %%\n", what,
+           (int)(100 * need / weight), (int)(100 * after / weight));
+    state_free(state);
+    buf_close(&snapshot);
+    return peak > one * 3 / 2 && need <= 4 * weight && after < one * 9 / 8;
+}
+
 int main(void)
 {
     bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 60);
@@ -287,5 +367,8 @@ int main(void)
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
     is_good &= maps_large_buffers();
+    is_good &= installs("offsets", add_offsets, 10);
+    is_good &= installs("metadata", add_with_metadata, 100);
+    is_good &= installs("members", add_members, 10);
     return is_good ? 0 : 1;
 }

@@ -134,12 +134,12 @@ static bool is_due(uint64_t replay_bytes, uint64_t state_bytes, size_t threshold
     return library.snapshot.threshold == 1;
 }
 
-Test(fsm, a_start_replays_no_more_than_it_restores)
+Test(fsm, a_start_replays_a_third_of_what_it_restores)
 {
     for (uint64_t less = 0; less <= 1; less++) {
         cr_assert_eq(is_due(FSM_REPLAY_BYTES_MIN - less, 0, 1 << 20), less == 0);
-        cr_assert_eq(is_due((30 << 20) - less, 30 << 20, 64 << 20), less == 0);
-        cr_assert_eq(is_due((50 << 20) - less, 30 << 20, 200 << 20), less == 0);
+        cr_assert_eq(is_due((10 << 20) - less, 30 << 20, 64 << 20), less == 0);
+        cr_assert_eq(is_due((25 << 20) - less, 30 << 20, 200 << 20), less == 0);
     }
 }
 
@@ -240,6 +240,37 @@ Test(fsm, a_snapshot_read_ahead_counts_only_if_it_is_sound_and_the_librarys)
     cr_assert(restore_after(8, 0, 0) == 0 && kept == 1 && machine.index == 7);
     cr_assert(restore_after(7, 0, 1) == 0 && kept == 1 && restores == 4);
     cr_assert_eq(restore_after(7, 1, 0), RAFT_CORRUPT);
+    fsm_close(&machine);
+}
+
+static int disposed;
+
+static void on_dispose(void *ctx, void *memory)
+{
+    (void)ctx;
+    disposed++;
+    free(memory);
+}
+
+Test(fsm, the_loop_does_not_free_a_large_snapshot_of_the_leader)
+{
+    static const struct raftlog_events events = {
+        .restore = on_restore, .state_hash = on_state_hash, .log = on_log};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    struct buf state = BUF_EMPTY;
+    struct buf out = BUF_EMPTY;
+    for (uint64_t noise = 1; state.len < 1 << 20; noise = noise * 6364136223846793005 + 1) {
+        buf_put_u8(&state, (uint8_t)(noise >> 56));
+    }
+    log_snapshot_encode(&(struct log_snapshot_header){.index = 7}, buf_span(&state), &out);
+    buf_close(&state);
+    machine = (struct fsm){
+        .library = &library, .report = &report, .dispose = on_dispose, .is_started = true};
+    fsm_init(&machine);
+    cr_assert(restore(0) == 0 && disposed == 0);
+    cr_assert_eq(machine.raft.restore(&machine.raft, &(struct raft_buffer){out.data, out.len}), 0);
+    cr_assert_eq(disposed, 2, "as it came, and unpacked");
     fsm_close(&machine);
 }
 

@@ -230,6 +230,25 @@ Test(peer_frame, nothing_follows_the_entry_that_fills_a_message)
     cr_assert_eq(two_batches(8, full * 2), PEER_MESSAGE_OK);
 }
 
+Test(peer_frame, a_long_message_is_passed_on_without_a_copy)
+{
+    struct buf batch = batch_of(300 << 10);
+    struct buf message = append(4, 7, 3, &(struct entry){4, RAFT_COMMAND, buf_span(&batch)}, 1);
+    struct buf out = BUF_EMPTY;
+    struct peer_frame_reader reader;
+    peer_frame_reader_init(&reader, PEER, configuration);
+    cr_assert_eq(peer_frame_feed(&reader, span_of(message.data, message.len - 1), &out), 0);
+    const uint8_t *held = reader.held.data;
+    cr_assert_eq(peer_frame_feed(&reader, span_of(message.data + message.len - 1, 1), &out), 0);
+    cr_assert(out.data == held && span_equal(buf_span(&out), buf_span(&message)));
+    cr_assert_eq(peer_frame_feed(&reader, buf_span(&message), &out), 0);
+    cr_assert(span_equal(span_of(out.data + message.len, out.len / 2), buf_span(&message)));
+    peer_frame_reader_close(&reader);
+    buf_close(&out);
+    buf_close(&message);
+    buf_close(&batch);
+}
+
 Test(peer_frame, entry_limit_is_seen_before_memory_is_taken)
 {
     struct buf message = BUF_EMPTY;

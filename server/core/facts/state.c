@@ -59,6 +59,19 @@ static bool drop_groups(struct state *state, struct editions *editions, uint64_t
     return false;
 }
 
+/* The same for topics, of which each counts as one row. */
+static bool drop_topics(struct state *state, struct editions *editions, size_t most)
+{
+    for (size_t rows = 0; rows < most; rows++) {
+        struct topic *topic = roll_next(&state->topics, &state->dropped_at);
+        if (topic == NULL) {
+            return true;
+        }
+        topic_drop(editions, topic);
+    }
+    return false;
+}
+
 /* Drops the other rows, and the tables that find them. */
 static void drop_rest(struct state *state, struct editions *editions)
 {
@@ -69,11 +82,8 @@ static void drop_rest(struct state *state, struct editions *editions)
     shelf_drop(editions, &state->group_facts);
     table_close(&state->groups_by_name);
     user_clear(state, editions);
+    drop_topics(state, editions, SIZE_MAX);
     uint64_t at = 0;
-    for (struct topic *topic; (topic = roll_next(&state->topics, &at)) != NULL;) {
-        topic_drop(editions, topic);
-    }
-    at = 0;
     for (struct node *node; (node = roll_next(&state->nodes, &at)) != NULL;) {
         editions_drop(editions, node, node->made);
     }
@@ -107,7 +117,8 @@ void state_retire(struct state *state, struct state *former)
 void state_sweep_former(struct state *state, size_t most)
 {
     if (state->former != NULL &&
-        drop_groups(state->former, &state->editions, &state->former_at, most)) {
+        drop_groups(state->former, &state->editions, &state->former_at, most) &&
+        drop_topics(state->former, &state->editions, most)) {
         drop_rest(state->former, &state->editions);
         free(state->former);
         state->former = NULL;

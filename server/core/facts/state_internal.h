@@ -64,6 +64,7 @@ struct state {
     struct restoring *ahead;    /* state_read_ahead() */
     struct state *former;       /* the rows that a snapshot has replaced, until they are swept */
     uint64_t former_at;         /* in its roll of groups */
+    uint64_t dropped_at;        /* a state that ends has dropped the topics before this one */
 
     struct editions editions;
     struct state_events events;

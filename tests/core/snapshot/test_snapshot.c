@@ -436,19 +436,25 @@ Test(snapshot, is_read_ahead_in_steps_while_the_old_facts_stay)
     }
 }
 
-/* How many sweeps follow when a snapshot has replaced so many groups. */
-static int count_sweeps(int groups)
+/* How many sweeps follow when a snapshot has replaced so many groups, or topics. */
+static int count_sweeps(int count, bool are_topics)
 {
     struct trial t;
     trial_init(&t);
     struct buf empty = encode(t.state);
-    for (int i = 0; i < groups; i++) {
+    for (int i = 0; i < count; i++) {
         char name[16];
         snprintf(name, sizeof name, "%d", i);
-        record_append(&t.records, RECORD_GROUP_CREATED,
-                      &(struct record_group_created){.name = text(name)});
+        struct record_topic_created topic = {.name = text(name), .partitions = 1};
+        memcpy(topic.uuid.bytes, &(int){i + 1}, sizeof i);
+        if (are_topics) {
+            record_append(&t.records, RECORD_TOPIC_CREATED, &topic);
+        } else {
+            record_append(&t.records, RECORD_GROUP_CREATED,
+                          &(struct record_group_created){.name = topic.name});
+        }
     }
-    cr_assert_eq(state_apply(t.state, 1, 1, 1, buf_span(&t.records), NULL, 0), groups);
+    cr_assert_eq(state_apply(t.state, 1, 1, 1, buf_span(&t.records), NULL, 0), count);
     struct buf before = encode(t.state);
     struct buf frozen_bytes = BUF_EMPTY;
     void *frozen = state_freeze(t.state);
@@ -468,11 +474,13 @@ static int count_sweeps(int groups)
     return sweeps;
 }
 
-Test(snapshot, the_groups_that_it_replaces_are_freed_in_slices)
+Test(snapshot, the_groups_and_topics_that_it_replaces_are_freed_in_slices)
 {
-    cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER - 1), 0);
-    cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER), 1);
-    cr_assert_eq(count_sweeps(2 * LIMIT_SLICE_FORMER + 1), 2);
+    for (int are_topics = 0; are_topics <= 1; are_topics++) {
+        cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER - 1, are_topics), 0);
+        cr_assert_eq(count_sweeps(LIMIT_SLICE_FORMER, are_topics), 1);
+        cr_assert_eq(count_sweeps(2 * LIMIT_SLICE_FORMER + 1, are_topics), 2);
+    }
 }
 
 Test(snapshot, with_any_bit_flipped_is_refused)
