@@ -22,6 +22,7 @@ enum {
     SMALL_BYTES = 2 << 20,
     AHEAD_BYTES = 6 << 20,
     AHEAD_PAUSE_NS = 1000000,
+    AHEAD_HOLES_MAX = 1000,
     START_BYTES = 96 << 20 /* only what a start touches becomes memory; see rpc/mapping.c */
 };
 
@@ -94,12 +95,17 @@ static void advise(int advice)
     }
 }
 
-/* Keeps AHEAD_BYTES of pages ready at the free top, as soon as the heap is not small any more. */
+/* Keeps AHEAD_BYTES of pages ready at the free top, as soon as the heap is not small any more.
+ * mallinfo2() visits every hole while nobody can allocate, so this ends when there are many. */
 static void *fill_ahead(void *end)
 {
     uintptr_t at = huge_from;
     while (is_filling && at + SMALL_BYTES <= (uintptr_t)end) {
-        uintptr_t top = (uintptr_t)end - mallinfo2().keepcost;
+        struct mallinfo2 heap = mallinfo2();
+        if (heap.ordblks > AHEAD_HOLES_MAX) {
+            break;
+        }
+        uintptr_t top = (uintptr_t)end - heap.keepcost;
         if (top > huge_from && at < top + AHEAD_BYTES) {
             madvise((void *)at, SMALL_BYTES, MADV_POPULATE_WRITE);
             at += SMALL_BYTES;
