@@ -73,6 +73,22 @@ class Portions(base.ClusterTest):
             self.assertEqual(set(self.client.commit_end().values()), {0})
         self.assertEqual(self.client.fetch("g")[1]["b", 19_999], 5)
 
+    def test_small_commits_keep_their_order_while_they_wait_for_admission(self):
+        clients = {f"g{i}": self.enterContext(groups.connect(self.cluster, 1, timeout_s=120))
+                   for i in range(60)}
+        for group, client in clients.items():
+            client.commit(group, {("a", 0): 0})
+        self.cluster.kill(1, signal.SIGSTOP)  # so that all come at once, and fill the log's queue
+        for group, client in clients.items():
+            for i in range(1, 9):  # each overwrites one offset of the commit before it
+                client.commit_begin(group, {("a", i - 1): (i, -1, "x" * 3500), ("a", i): 0})
+        self.cluster.kill(1, signal.SIGCONT)
+        for group, client in clients.items():
+            for _ in range(8):
+                self.assertEqual(set(client.commit_end().values()), {0})
+            stored = client.fetch(group)[1]
+            self.assertEqual([stored["a", p] for p in range(9)], [*range(1, 9), 0])
+
     def test_the_rest_is_refused_once_the_client_has_given_up(self):
         self.cluster.kill(1, signal.SIGSTOP)  # so that the end has come before the first portion
         self.client.commit_begin("g", offsets("b", PARTITIONS + 1, 1))
