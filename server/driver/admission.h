@@ -2,7 +2,8 @@
  *
  * Every node applies a batch of the log in one turn, and to apply a decision costs about as much as
  * to make it. So large calls get a fixed time for each batch, and the others wait here in order.
- * Small calls pass them, and do not wait in the log's queue behind their records either. */
+ * Small calls pass them, and do not wait in the log's queue behind their records either. But a
+ * small commit waits here, too, if it comes while that queue is long (server/dispatch.c). */
 #ifndef SERVER_ADMISSION_H
 #define SERVER_ADMISSION_H
 

@@ -12,7 +12,8 @@
 
 struct rehearsal {
     uint32_t members_changes; /* of the group, when the rehearsal began */
-    /* Of a generation: its members so far. New ones have the id 0 until the closing record. */
+    /* Of a generation: its members so far. The new ones of a chunk that is not numbered have the
+     * id 0 until the closing record. */
     struct group next;
     /* Of an assignment: by the positions of the members; zeroed for those not named so far. */
     struct member_share *shares;

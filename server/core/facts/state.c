@@ -246,9 +246,6 @@ const struct topic *state_topic(const struct state *state, struct span name)
     if (name.len > LIMIT_TOPIC_NAME_BYTES) {
         return NULL; /* without reading it: a request may have 100 MB of such names */
     }
-    if (name.len > LIMIT_TOPIC_NAME_BYTES) { /* a request may have a thousand names of 32 kB */
-        return NULL;
-    }
     return table_find(&state->topics_by_name, key_hash(name), topic_has_name, &name);
 }
 
