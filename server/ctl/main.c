@@ -209,7 +209,11 @@ static const struct command *find_command(const struct line *line, int *argc, ch
         *argc -= words;
         *argv += words;
         if (*argc < command->least || *argc > command->most) {
-            ctl_complain("usage: rosterctl %s %s", command->words, command->operands);
+            ctl_complain("usage: rosterctl %s%s%s", command->words, command->most > 0 ? " " : "",
+                         command->operands);
+            if (command->most == 0) { /* the operand may be the mistyped word of another command */
+                suggestion_print(command->words, (*argv)[0]);
+            }
             return NULL;
         }
         for (int k = 0; k < OPTION_TIMEOUT - OPTION_PREFIX; k++) {
