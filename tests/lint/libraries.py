@@ -1,4 +1,4 @@
-"""Each library for workers can be read in about ten minutes (rpc/clients/README.md)."""
+"""Each library for workers stays small (rpc/clients/README.md)."""
 
 WORDS_MAX = {".py": 2500, ".js": 2500, ".go": 2700, ".java": 2700}
 COLUMNS_MAX = 100
