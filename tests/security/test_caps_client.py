@@ -1,6 +1,7 @@
 """A real consumer meets limits on connections. It is never told that its login has failed, and it
 comes in by itself when there is room."""
 
+import contextlib
 import logging
 import threading
 
@@ -9,6 +10,18 @@ import kafka
 import quotas
 import timing
 from figures import Figures
+
+
+def register_open_sockets(client, register=kafka.KafkaClient._register_send_sockets):
+    """kafka-python 2.0.2 raises ValueError if one of its threads queues a request while the other
+    sees the end of that connection. The request has failed by then, and the library sends it again
+    if the connection is passed over."""
+    while client._sending:
+        with contextlib.suppress(ValueError):
+            register(client)
+
+
+kafka.KafkaClient._register_send_sockets = register_open_sockets
 
 
 class Consumer(threading.Thread, logging.Handler):
