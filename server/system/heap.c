@@ -1,12 +1,9 @@
 #include "server/system/heap.h"
 
 #include <malloc.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <time.h>
 #include <unistd.h>
 
 #ifndef MADV_POPULATE_WRITE /* older headers lack it */
@@ -20,17 +17,12 @@ enum {
     TOP_PAD_BYTES = 128 << 10, /* glibc's default */
     /* A node with a small state touches no huge page, since these begin behind that many bytes. */
     SMALL_BYTES = 2 << 20,
-    AHEAD_BYTES = 6 << 20,
-    AHEAD_PAUSE_NS = 1000000,
-    AHEAD_HOLES_MAX = 1000,
     START_BYTES = 96 << 20 /* only what a start touches becomes memory; see rpc/mapping.c */
 };
 
 static uintptr_t huge_from;
 static uintptr_t heap_from;
 static uintptr_t filled_to; /* the reserve has its pages up to this address */
-static pthread_t filler;
-static atomic_bool is_filling;
 
 void heap_init(void)
 {
@@ -95,27 +87,6 @@ static void advise(int advice)
     }
 }
 
-/* Keeps AHEAD_BYTES of pages ready at the free top, as soon as the heap is not small any more.
- * mallinfo2() visits every hole while nobody can allocate, so this ends when there are many. */
-static void *fill_ahead(void *end)
-{
-    uintptr_t at = huge_from;
-    while (is_filling && at + SMALL_BYTES <= (uintptr_t)end) {
-        struct mallinfo2 heap = mallinfo2();
-        if (heap.ordblks > AHEAD_HOLES_MAX) {
-            break;
-        }
-        uintptr_t top = (uintptr_t)end - heap.keepcost;
-        if (top > huge_from && at < top + AHEAD_BYTES) {
-            madvise((void *)at, SMALL_BYTES, MADV_POPULATE_WRITE);
-            at += SMALL_BYTES;
-        } else {
-            nanosleep(&(struct timespec){.tv_nsec = AHEAD_PAUSE_NS}, NULL);
-        }
-    }
-    return NULL;
-}
-
 void heap_begin_start(void)
 {
     huge_from = ((uintptr_t)sbrk(0) / SMALL_BYTES + 2) * SMALL_BYTES;
@@ -124,17 +95,10 @@ void heap_begin_start(void)
     mallopt(M_TOP_PAD, TOP_PAD_BYTES);
     free(block);
     advise(MADV_HUGEPAGE);
-    is_filling = true;
-    if (pthread_create(&filler, NULL, fill_ahead, sbrk(0)) != 0) {
-        is_filling = false;
-    }
 }
 
 void heap_end_start(void)
 {
-    if (atomic_exchange(&is_filling, false)) {
-        pthread_join(filler, NULL);
-    }
     advise(MADV_NOHUGEPAGE);
     malloc_trim(0);
 }

@@ -29,9 +29,8 @@ bool heap_fill_reserve(void);
 
 /* Between these two calls the heap grows in huge pages, if the kernel has them. A start builds the
  * whole state at once, and would spend a fifth of its time on faults of small pages. A running node
- * must not ask for huge ones, since the kernel may keep it waiting while it makes one. Meanwhile a
- * thread gets the pages a little before they are needed; the caller must hold all signals that it
- * handles. The second call gives back all that is free. */
+ * must not ask for huge ones, since the kernel may keep it waiting while it makes one. The second
+ * call gives back all that is free. */
 void heap_begin_start(void);
 void heap_end_start(void);
 

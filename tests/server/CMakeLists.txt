@@ -35,11 +35,8 @@ add_test(NAME server.heap_sweep COMMAND check_heap_sweep)
 
 add_executable(check_growth check_growth.c)
 target_link_libraries(check_growth PRIVATE shell)
-add_executable(check_heap_start check_heap_start.c ${PROJECT_SOURCE_DIR}/server/system/heap.c)
-target_link_libraries(check_heap_start PRIVATE roster_options rpc)
 if(NOT ROSTER_SANITIZE) # a sanitizer has an allocator of its own
     add_test(NAME server.growth COMMAND check_growth)
-    add_test(NAME server.heap_start COMMAND check_heap_start)
 endif()
 
 # One live node each, by its command line, its sockets and its signals.
