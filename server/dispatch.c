@@ -29,12 +29,33 @@ struct errand {
     struct local_reply reply;
 };
 
+/* This clock leaves out the time that has been billed, since one bill may begin within another. */
+static int64_t unbilled_us(const struct dispatch *dispatch)
+{
+    return clock_monotonic_us() - dispatch->billed_us;
+}
+
 /* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */
 static inline void bill(struct dispatch *dispatch, const struct shares *shares, int64_t began_us)
 {
     if (shares_are_on(shares)) {
-        meter_charge(&dispatch->meter, shares, clock_monotonic_us() - began_us,
-                     driver_now_ms(dispatch->driver));
+        int64_t used_us = unbilled_us(dispatch) - began_us;
+        dispatch->billed_us += used_us;
+        meter_charge(&dispatch->meter, shares, used_us, driver_now_ms(dispatch->driver));
+    }
+}
+
+/* R12 (order on a connection): a commit that its client has given up must not undo a later one. */
+static void ask_coordinator(struct dispatch *dispatch, struct request *request)
+{
+    struct call *call = &request->call;
+    const struct offset_commit_request *commit = call->request;
+    if (call->api_key == API_OffsetCommit &&
+        overtaking_note(&dispatch->overtaking, commit->group_id, request->arrival) &&
+        request->conn->is_shut) {
+        conn_reply_refuse(request);
+    } else {
+        driver_request(dispatch->driver, call);
     }
 }
 
@@ -56,8 +77,8 @@ static void decide(void *ctx, struct call *call)
     }
     conn_pipeline_hold(request->conn, request->portions != NULL);
     struct shares shares = request->shares;
-    int64_t began_us = shares_are_on(&shares) ? clock_monotonic_us() : 0;
-    driver_request(dispatch->driver, call);
+    int64_t began_us = shares_are_on(&shares) ? unbilled_us(dispatch) : 0;
+    ask_coordinator(dispatch, request);
     bill(dispatch, &shares, began_us);
 }
 
@@ -375,10 +396,9 @@ static void take_in(struct errand *errand, struct pace *pace)
  * waits behind one call of each. */
 static bool needs_admission(const struct dispatch *dispatch, const struct call *call)
 {
-    enum { LONG_QUEUE_BYTES = 64 << 10 };
     return call->is_large || call->api_key == CALL_CHANGE_USERS ||
            (call->api_key == API_OffsetCommit &&
-            stats_of_log(dispatch).queue_bytes >= LONG_QUEUE_BYTES);
+            stats_of_log(dispatch).queue_bytes >= DISPATCH_LONG_QUEUE_BYTES);
 }
 
 static void hand_over(const struct errand *errand)
@@ -392,7 +412,7 @@ static void hand_over(const struct errand *errand)
         if (needs_admission(errand->dispatch, &request->call)) {
             admit(errand->dispatch, request);
         } else {
-            driver_request(errand->dispatch->driver, &request->call);
+            ask_coordinator(errand->dispatch, request);
         }
     } else if (is_for_gateway(errand) && errand->reply.response == NULL) {
         conn_account_charge(request);
@@ -436,7 +456,7 @@ static void begin(struct errand *errand)
                                         errand->call->principal, errand->call->client_id);
     int64_t began_us = 0;
     if (shares_are_on(&shares)) {
-        began_us = clock_monotonic_us() - METER_REQUEST_US;
+        began_us = unbilled_us(dispatch) - METER_REQUEST_US;
         request->shares = shares;
         throttle(dispatch, request);
     }

@@ -17,6 +17,7 @@
 #include "server/driver/admission.h"
 #include "server/driver/driver.h"
 #include "server/driver/meter.h"
+#include "server/driver/overtaking.h"
 #include "server/local/local.h"
 #include "server/net/request.h"
 #include "server/net/turn.h"
@@ -25,8 +26,10 @@
 
 struct node;
 
-/* A frame of this size or more is large. */
-enum { DISPATCH_LARGE_BYTES = 4096 };
+enum {
+    DISPATCH_LARGE_BYTES = 4096,         /* a frame of this size or more is large */
+    DISPATCH_LONG_QUEUE_BYTES = 64 << 10 /* a queue of the log of this size or more is long */
+};
 
 /* What login/ adds. A node without it has no listener with SASL, and changes no users. */
 struct dispatch_login {
@@ -67,6 +70,8 @@ struct dispatch {
     struct turn *turn; /* of the connections; the owner sets it */
     struct turn_wait chores_wait, admission_wait, tick_wait;
     struct meter meter;
+    int64_t billed_us; /* all that requests have been charged outside of chores */
+    struct overtaking overtaking;
 };
 
 void dispatch_init(struct dispatch *dispatch,

@@ -11,7 +11,7 @@ void conn_requests_push(struct conn *conn, struct request *request)
     *conn->last = request;
     conn->last = &request->next;
     conn->pending++;
-    conn->conns->counters.requests++;
+    request->arrival = ++conn->conns->counters.requests;
     if (conn->todo == NULL) {
         conn->todo = request;
     }

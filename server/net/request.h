@@ -42,6 +42,7 @@ struct request {
     const struct api *api;
     int32_t correlation_id;
     int64_t arrived_ms; /* by the loop's clock */
+    uint64_t arrival;   /* counts the requests of all connections */
     enum request_state state;
     bool is_refused;      /* DONE: the connection is closed after the replies to earlier requests */
     struct outbuf *reply; /* HELD and DONE; NULL: the request gets no reply */

@@ -58,6 +58,10 @@ void stage_answer(size_t i)
 
 static void on_request(void *ctx, struct request *request)
 {
+    if (stage.receiver != NULL) {
+        stage.receiver(stage.receiver_ctx, request);
+        return;
+    }
     struct reader reader = reader_of(
         span_of(request->frame.data + FRAME_PREFIX_BYTES, request->frame.len - FRAME_PREFIX_BYTES));
     struct request_header header;

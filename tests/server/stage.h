@@ -26,6 +26,10 @@ struct stage {
     struct conns_limits limits;
     uint16_t port;
 
+    /* If this is set, it gets the requests instead of the test. */
+    void (*receiver)(void *ctx, struct request *request);
+    void *receiver_ctx;
+
     /* The requests that the connections have handed to the test, in order. */
     struct request *running[STAGE_RUNNING_MAX];
     size_t started;
