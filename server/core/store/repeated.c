@@ -41,8 +41,9 @@ const uint8_t *repeated_names(struct arena *arena, const struct span *names, int
 {
     struct repeated_key *keys = arena_alloc(arena, (size_t)count * sizeof *keys);
     for (int32_t i = 0; i < count; i++) {
-        keys[i] = (struct repeated_key){.text = names[i], .at = i};
-        keys[i].text.len = names[i].len < REPEATED_NAME_BYTES ? names[i].len : REPEATED_NAME_BYTES;
+        keys[i] = names[i].len <= REPEATED_NAME_BYTES
+                      ? (struct repeated_key){.text = names[i], .number = -1, .at = i}
+                      : (struct repeated_key){.text = SPAN_EMPTY, .number = i, .at = i};
     }
     return repeated_mark(arena, keys, count, NULL);
 }

@@ -27,8 +27,8 @@ const uint8_t *repeated_mark(struct arena *arena,
                              int32_t count,
                              struct pace *pace);
 
-/* The same for items that only have a name. It compares only so many bytes, which are more than a
- * topic or a user may have. */
+/* The same for items that only have a name. No topic or user has a name of more than so many bytes.
+ * Such a name is not read and gets REPEATED_NOT, so the caller refuses it for what it is. */
 enum { REPEATED_NAME_BYTES = 256 };
 const uint8_t *repeated_names(struct arena *arena, const struct span *names, int32_t count);
 
