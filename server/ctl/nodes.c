@@ -36,6 +36,9 @@ static bool make_url(char *url, const char *item, size_t len, int port)
         len -= (size_t)(nodes_address(item) - item);
         item = nodes_address(item);
     }
+    if (len > 0 && item[len - 1] == '/') {
+        len--;
+    }
     if (len == 0 || strspn(item, plain) < len || item[len - 1] == ':') {
         return false;
     }

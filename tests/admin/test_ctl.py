@@ -86,6 +86,8 @@ class Alone(unittest.TestCase):
                               (("--timeout", "0", "cluster"), "from 1"),
                               (("-b", "a b", "cluster"), "separated by commas"),
                               (("-b", "a,,b", "cluster"), "separated by commas"),
+                              (("-b", "http://a/v1", "cluster"), "separated by commas"),
+                              (("-b", "http:///", "cluster"), "separated by commas"),
                               (("-b", ",".join(["h"] * 65), "cluster"), "more than 64"),
                               (("topic", "create", "t", "--partitions", "0"), "above 0"),
                               (("topic", "split", "t", "x/y"), "PARTITION=END"),
@@ -156,6 +158,10 @@ class Ctl(ask.AdminTest):
                                         *table[i][8:]])
         self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +secret +- +\d+\.\d+")
         self.assertEqual(self.json("cluster")["leader"], self.leader)
+
+    def test_a_url_may_end_with_a_slash(self):
+        self.ctl("cluster", bootstrap=",".join(f"http://127.0.0.1:{port}/"
+                                               for port in self.cluster.admin_ports.values()))
 
     def test_mistakes_of_a_new_user(self):
         kafka = f"127.0.0.1:{self.cluster.ports[self.leader]}"
