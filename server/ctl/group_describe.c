@@ -1,5 +1,5 @@
 /* rosterctl group describe: prints the columns of kafka-consumer-groups.sh --describe, and then
- * Roster's own. */
+ * Roster's own. For a group of workers the columns have the names of their protocol. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -117,19 +117,35 @@ static void print_row(struct table *table, const char *group, const struct group
     table_cell(table, strcmp(state, "dismissed") == 0 ? "leaving" : state);
 }
 
+static bool has_only_workers(const json_t *members)
+{
+    size_t i;
+    const json_t *member;
+    json_array_foreach(members, i, member)
+    {
+        if (strcmp(ctl_text(member, "protocol"), "worker") != 0) {
+            return false;
+        }
+    }
+    return json_array_size(members) > 0;
+}
+
+#define OWN_COLUMNS " OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE"
+
 static void print(const json_t *group, const struct group_rows *rows)
 {
+    const json_t *members = json_object_get(group, "members");
     const char *name = ctl_text(group, "group");
     struct table table;
-    if (json_array_size(json_object_get(group, "members")) == 0) {
-        fprintf(stderr, "Consumer group '%s' has no active members.\n", name);
+    if (json_array_size(members) == 0) {
+        fprintf(stderr, "Group '%s' has no active members.\n", name);
     } else if (strcmp(ctl_text(group, "state"), "Stable") != 0) {
-        fprintf(stderr, "Consumer group '%s' is rebalancing (%s).\n", name,
-                ctl_text(group, "state"));
+        fprintf(stderr, "Group '%s' is rebalancing (%s).\n", name, ctl_text(group, "state"));
     }
-    table_open(&table,
-               "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST "
-               "CLIENT-ID OWNER-EPOCH TIME-LAG COMMIT-AGE MEMBER-STATE");
+    table_open(&table, has_only_workers(members)
+                           ? "GROUP TOPIC SHARD OFFSET END LAG MEMBER HOST CLIENT" OWN_COLUMNS
+                           : "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID "
+                             "HOST CLIENT-ID" OWN_COLUMNS);
     for (size_t i = 0; i < rows->count; i++) {
         print_row(&table, name, &rows->rows[i]);
     }

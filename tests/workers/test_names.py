@@ -52,6 +52,8 @@ class Names(Case):
         self.assertEqual(member.take(held.answer().json)["release"], {"bots/alice": epoch})
         member.beat(progress=last, released={})
         self.assertRegex(self.ctl("group", "describe", "g"), r"g +bots +alice +17 ")
+        self.assertRegex(self.ctl("group", "describe", "g"),
+                         r"^GROUP +TOPIC +SHARD +OFFSET +END +LAG +MEMBER +HOST +CLIENT +OWNER-EP")
         cluster.kill(1)
         cluster.spawn(1)
         self.assertIn("may still work", self.ask(409, "PUT", BOTS + "/alice")["message"])
