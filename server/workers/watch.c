@@ -6,6 +6,7 @@
 #include "rpc/errors.h"
 #include "server/core/call/access.h"
 #include "server/core/coordinator.h"
+#include "server/core/worker/shard_id.h"
 #include "server/http/answer.h"
 #include "server/http/caller.h"
 #include "server/http/clearance.h"
@@ -96,14 +97,22 @@ static void answer_briefly(const struct watcher *watcher)
                  asks_for_one(exchange) ? 0 : watcher->known,
                  raftlog_behind_ms(exchange->server->driver.log));
     writer_begin_object(&exchange->text);
+    bool is_missing = false;
     if (asks_for_one(exchange)) {
+        const struct state *state = board->all->state;
         struct buf *shard = &exchange->scratch;
         buf_append(shard, exchange->parts[1].data, exchange->parts[1].len);
         buf_put_u8(shard, '/');
         buf_append(shard, exchange->parts[2].data, exchange->parts[2].len);
-        owner_write(&exchange->text, board->all->state, board->group, buf_span(shard));
+        is_missing = !owner_write(&exchange->text, state, board->group, buf_span(shard)) &&
+                     shard_id_read(state, buf_span(shard)).topic == NULL;
     }
-    buf_append(&exchange->text, "}}", 2);
+    writer_end_object(&exchange->text);
+    if (is_missing) {
+        writer_name(&exchange->text, SPAN_LITERAL("missing"));
+        buf_append(&exchange->text, "true", strlen("true"));
+    }
+    writer_end_object(&exchange->text);
 }
 
 /* This may run as a chore. */

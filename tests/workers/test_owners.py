@@ -52,9 +52,12 @@ class Alone(door.Case):
         router.take(held.answer())
         self.assertGreater(time.monotonic() - began, 0.05, "WORKERS_WATCH_PAUSE_MS")
         self.assertEqual(router.owners, owners_of([one]))
-        for shard in "jobs/1", "jobs/4", "other/1":
-            self.assertEqual(ask.send(self.port, "GET", f"{OWNERS}/{shard}").json["owners"],
-                             {k: v for k, v in router.owners.items() if k == shard})
+        for shard, missing in ("jobs/1", None), ("jobs/4", True), ("other/1", True):
+            told = ask.send(self.port, "GET", f"{OWNERS}/{shard}").json
+            self.assertEqual(told["owners"], {k: v for k, v in router.owners.items() if k == shard})
+            self.assertIs(told.get("missing"), missing)
+        told = ask.send(self.port, "GET", "/v1/groups/idle/owners/jobs/1").json
+        self.assertEqual((told["owners"], "missing" in told), ({}, False))
 
         held = [router.hold(self.port) for _ in range(200)]
         self.settle([door.Member(self.cluster, "other")], [4])
