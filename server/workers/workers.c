@@ -44,7 +44,8 @@ bool workers_listen(struct workers *workers,
         workers->fd = listen_open("workers.listen", &config->workers, message, message_len);
     }
     if (workers->fd < 0 && config->is_workers_auto) {
-        log_event(LOG_LEVEL_INFO, "no_workers_port reason=\"%s\"", message);
+        log_event(config->has_workers ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
+                  "no_workers_port reason=\"%s\"", message);
         config->has_workers = false;
     }
     return workers->fd >= 0 || !config->has_workers;
