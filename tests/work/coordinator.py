@@ -47,6 +47,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         self.offsets, self.texts = {}, {}
         self.mute = self.closed = False  # requests get no answer; their connections end
         self.deny, self.message, self.leader = 0, "no", None
+        self.error = None  # Kafka's name for what is denied
         self.refusal = None  # why progress is refused
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
@@ -74,7 +75,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
                     else "denied" if deny else "beat")
             self.events.append(Event(kind, came, path.split("/")[-1], query, body))
             if kind == "denied":
-                return deny, {"message": self.message}
+                return deny, {"error": self.error, "message": self.message}
             if kind != "beat":
                 return 204, None
             refused = self.store(body)

@@ -295,6 +295,14 @@ class Life(rig.WorkTest):
         self.assertEqual(worker.wait(), 4)
         self.assertIn("not_saved shard=jobs/0 offset=77", worker.log())
 
+    def test_topic_is_not_there_yet(self):
+        """The worker says what to do, and waits."""
+        self.coordinator.error, self.coordinator.deny = "UNKNOWN_TOPIC_OR_PARTITION", 404
+        worker = self.work("true")
+        worker.wait_log('hint="rosterctl topic create')
+        self.coordinator.deny = 0
+        self.coordinator.wait(lambda: self.coordinator.of("beat"), "the worker has given up")
+
     def test_topic_is_deleted(self):
         """The topic was deleted, so nobody needs the progress, and nothing is lost. The status is
         0."""
