@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -66,7 +67,8 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, answer 
 	defer cancel()
 	node, told := (*c.nodes.Load())[0], new(Error)
 	err := exchange(ctx, method, node+path, body, answer, told)
-	if errors.As(err, new(*fs.PathError)) {
+	lacksFiles := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+	if errors.As(err, new(*fs.PathError)) && !lacksFiles {
 		return &Error{Status: 401, Message: fmt.Sprint("unreadable credentials: ", err)}
 	} else if err != nil {
 		told.Status, told.Message = 503, err.Error()

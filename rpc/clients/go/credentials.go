@@ -16,6 +16,7 @@ import (
 var transport = http.Transport{DialTLSContext: dialTLS}
 
 func urlOf(node string) string {
+	node = strings.TrimRight(node, "/")
 	if !regexp.MustCompile(`:\d+$`).MatchString(node) {
 		node += ":9095"
 	}

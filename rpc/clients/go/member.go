@@ -34,18 +34,18 @@ type answer struct {
 type member struct {
 	Worker
 	sync.Mutex
-	changed         sync.Cond
-	ctx             context.Context // It ends for leaving.
-	hasJoined       bool
-	path            string
-	keeper          keeper
-	told            answer
-	beats, answered int
-	stopAt, end     time.Duration // the promise
-	pauseTimer      *time.Timer
-	shards          map[string]*Shard
-	running         map[string]context.CancelFunc
-	urgent          chan *Error
+	changed                  sync.Cond
+	staying                  context.Context // It ends for leaving.
+	hasJoined                bool
+	path                     string
+	keeper                   keeper
+	lastAnswer               answer
+	beatsSent, beatsAnswered int
+	stopAt, promiseEnd       time.Duration
+	pauseTimer               *time.Timer
+	shards                   map[string]*Shard
+	running                  map[string]context.CancelFunc
+	urgent                   chan *Error
 }
 
 // live returns when the membership and all its work have ended.
@@ -60,7 +60,7 @@ func (m *member) live(ctx context.Context) error {
 		return fmt.Errorf("the keeper did not start: %w", err)
 	}
 	ctx, leave := context.WithCancel(ctx)
-	m.ctx, m.changed.L, m.urgent = ctx, m, make(chan *Error, 1)
+	m.staying, m.changed.L, m.urgent = ctx, m, make(chan *Error, 1)
 	m.shards, m.running = map[string]*Shard{}, map[string]context.CancelFunc{}
 	m.pauseTimer = time.AfterFunc(never, m.pause)
 	go func() {
@@ -80,22 +80,24 @@ func (m *member) live(ctx context.Context) error {
 	if !m.isDone() {
 		m.beat() // Progress counts even after 410.
 	}
-	m.keeper.dismiss(within(restTime, m.end-now(), never))
+	m.keeper.dismiss(within(restTime, m.promiseEnd-now(), never))
 	return err
 }
 
 func (m *member) keepBeating() error {
 	for !m.isDone() {
-		told := m.beat()
-		if told.Status == 200 || told.Status == 503 {
+		outcome := m.beat()
+		switch outcome.Status {
+		case 200, 503:
 			continue
+		case 404, 409, 410, 429: // These pass.
+		default:
+			if outcome.Status != 401 || !m.hasJoined {
+				return outcome
+			}
 		}
-		mayPass := map[int]bool{401: m.hasJoined, 404: true, 409: true, 410: true, 429: true}
-		if !mayPass[told.Status] {
-			return told
-		}
-		log.Print("roster: a beat was refused: ", told)
-		if told.Status == 410 {
+		log.Print("roster: a beat was refused: ", outcome)
+		if outcome.Status == 410 {
 			break
 		}
 		m.Unlock()
@@ -106,7 +108,7 @@ func (m *member) keepBeating() error {
 }
 
 func (m *member) isDone() bool {
-	return m.ctx.Err() != nil && (len(m.shards) == 0 || now() >= m.end)
+	return m.staying.Err() != nil && (len(m.shards) == 0 || now() >= m.promiseEnd)
 }
 
 // hurry lets the next beat go now, and the held one count as lost.
@@ -120,10 +122,9 @@ func (m *member) hurry() {
 func (m *member) beat() (outcome *Error) {
 	sent := now()
 	left := within(0, m.stopAt-sent, 2*holdTime)
-	wait, timeout, lost := left/2, within(time.Second, left/4, never), m.urgent
+	wait, patience, lost := left/2, within(time.Second, left/4, never), m.urgent
 	if left == 0 {
-		timeout = answerTime
-		m.hurry()
+		patience, lost = answerTime, nil
 	}
 	if len(m.urgent) > 0 {
 		<-m.urgent
@@ -132,7 +133,7 @@ func (m *member) beat() (outcome *Error) {
 	beat, told, done := m.report(wait), new(answer), make(chan *Error, 1)
 	m.Unlock()
 	go func() {
-		done <- m.Client.attempt(context.Background(), "PUT", m.path, beat, told, wait+timeout)
+		done <- m.Client.attempt(context.Background(), "PUT", m.path, beat, told, wait+patience)
 	}()
 	select {
 	case outcome = <-done:
@@ -150,7 +151,7 @@ func (m *member) beat() (outcome *Error) {
 func (m *member) report(wait time.Duration) object {
 	saved, finished, released, load := object{}, object{}, object{}, object{}
 	for id, s := range m.shards {
-		if s.savedIn > m.answered {
+		if s.savedInBeat > m.beatsAnswered {
 			saved[id] = progress{s.OwnerEpoch, s.position}
 		}
 		if s.isFinished && m.running[id] == nil {
@@ -160,19 +161,19 @@ func (m *member) report(wait time.Duration) object {
 			load[id] = s.load
 		}
 	}
-	for id, epoch := range m.told.Release {
+	for id, epoch := range m.lastAnswer.Release {
 		if m.running[id] == nil {
 			released[id] = epoch
 		}
 	}
-	if now() >= m.end {
-		m.told.Version = 0
+	if now() >= m.promiseEnd {
+		m.lastAnswer.Version = 0
 	}
-	m.beats++
-	return object{"topics": m.Topics, "version": m.told.Version, "wait_ms": wait.Milliseconds(),
+	m.beatsSent++
+	return object{"topics": m.Topics, "version": m.lastAnswer.Version,
 		"address": orNull(m.Address), "session_ms": orNull(m.Session.Milliseconds()),
 		"capacity": orNull(m.Capacity), "name": orNull(m.Name),
-		"leaving":  m.ctx.Err() != nil && m.Back == 0,
+		"wait_ms": wait.Milliseconds(), "leaving": m.staying.Err() != nil && m.Back == 0,
 		"progress": saved, "released": released, "finished": finished, "load": load}
 }
 
@@ -183,46 +184,53 @@ func orNull[T comparable](value T) any {
 	return value
 }
 
-// follow takes the promise, stops the work that the share does not name, and starts the rest.
 func (m *member) follow(told answer, sent time.Duration) {
 	valid := told.ValidMs * time.Millisecond
-	m.stopAt, m.end = sent+valid*2/3, sent+valid
+	m.stopAt, m.promiseEnd = sent+valid*2/3, sent+valid
 	m.pauseTimer.Reset(m.stopAt - now())
-	if m.ctx.Err() != nil {
+	if m.staying.Err() != nil {
 		told.Shards = nil
 	} else if told.Shards == nil {
-		told.Shards = m.told.Shards
+		told.Shards = m.lastAnswer.Shards
 	}
-	m.told, m.answered, m.hasJoined = told, m.beats, true
+	m.lastAnswer, m.beatsAnswered, m.hasJoined = told, m.beatsSent, true
+	m.stopLostShards()
+	m.startIdleShards()
+	m.tellKeeper()
+	m.changed.Broadcast()
+}
+
+func (m *member) stopLostShards() {
 	for id, s := range m.shards {
-		if reason := told.Refused[id]; reason != "" {
+		if reason := m.lastAnswer.Refused[id]; reason != "" {
 			log.Printf("roster: the progress of %s did not count: %s", id, reason)
-			s.refusedIn = m.beats
+			s.refusedInBeat = m.beatsSent
 			s.isFinished = s.isFinished && m.running[id] != nil // No beat says it while work runs.
 		}
-		if told.Shards[id].OwnerEpoch == s.OwnerEpoch {
+		if m.lastAnswer.Shards[id].OwnerEpoch == s.OwnerEpoch {
 			continue
 		} else if m.running[id] != nil {
 			m.running[id]()
-		} else if s.savedIn <= m.answered {
+		} else if s.savedInBeat <= m.beatsAnswered {
 			delete(m.shards, id)
 		}
 	}
-	for id, start := range told.Shards {
+}
+
+func (m *member) startIdleShards() {
+	for id, start := range m.lastAnswer.Shards {
 		if m.shards[id] == nil {
 			topic, name, _ := strings.Cut(id, "/")
 			m.shards[id] = &Shard{ID: id, Topic: topic, Name: name, OwnerEpoch: start.OwnerEpoch,
-				member: m, position: start.Position, refusedIn: -1, load: -1}
+				member: m, position: start.Position, refusedInBeat: -1, load: -1}
 		}
 		s := m.shards[id]
 		isIdle := m.running[id] == nil && !s.isFinished && now() >= s.restsUntil
 		if isIdle && s.OwnerEpoch == start.OwnerEpoch && now() < m.stopAt {
-			s.ctx, m.running[id] = context.WithCancel(m.ctx)
+			s.ctx, m.running[id] = context.WithCancel(m.staying)
 			go m.run(s) // It waits for the lock, so the keeper is told first.
 		}
 	}
-	m.tellKeeper()
-	m.changed.Broadcast()
 }
 
 func (m *member) run(s *Shard) {
@@ -261,9 +269,9 @@ func (m *member) pause() {
 }
 
 func (m *member) tellKeeper() {
-	end := m.end
+	killAt := m.promiseEnd
 	if len(m.running) == 0 {
-		end = never
+		killAt = never
 	}
-	m.keeper.tell(end, *m.Client.nodes.Load())
+	m.keeper.tell(killAt, *m.Client.nodes.Load())
 }

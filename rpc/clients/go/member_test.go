@@ -7,13 +7,14 @@ import (
 	"io"
 	"math"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
 
 func working(stopAt time.Duration) (*member, *Shard) {
-	m := &member{Worker: Worker{Client: NewClient("node")}, ctx: context.Background(), stopAt: stopAt,
-		running: map[string]context.CancelFunc{}, urgent: make(chan *Error, 1)}
+	m := &member{Worker: Worker{Client: NewClient("node")}, staying: context.Background(),
+		stopAt: stopAt, running: map[string]context.CancelFunc{}, urgent: make(chan *Error, 1)}
 	reader, writer := io.Pipe()
 	reader.Close()
 	m.keeper.pipe = writer
@@ -30,9 +31,21 @@ func TestWorkThatNoticesAPauseBeforeTheTimerDoesNotRest(t *testing.T) {
 }
 
 func TestThePortIs9095UnlessOneIsNamed(t *testing.T) {
-	urls := strings.Join(*NewClient("a", "https://b", "[::1]", "[::1]:80").nodes.Load(), " ")
+	urls := strings.Join(*NewClient("a", "https://b/", "[::1]", "[::1]:80/").nodes.Load(), " ")
 	if urls != "http://a:9095 https://b:9095 http://[::1]:9095 http://[::1]:80" {
 		t.Error(urls)
+	}
+}
+
+func TestALackOfOpenFilesPasses(t *testing.T) {
+	t.Setenv("ROSTER_TOKEN_FILE", "/dev/null")
+	var limit syscall.Rlimit
+	syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)
+	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)
+	syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max})
+	told := NewClient("a").attempt(context.Background(), "GET", "/leaderz", nil, nil, answerTime)
+	if told.Status != 503 || !strings.Contains(told.Message, "/dev/null") {
+		t.Error(told)
 	}
 }
 

@@ -19,13 +19,13 @@ type Shard struct {
 	Topic, Name string
 	OwnerEpoch  int64 // Send it along with each write to a store that can compare it.
 
-	member             *member // Its lock guards the rest.
-	ctx                context.Context
-	position           Position
-	savedIn, refusedIn int // numbers of beats
-	load               float64
-	isFinished         bool
-	restsUntil         time.Duration
+	member                     *member // Its lock guards the rest.
+	ctx                        context.Context
+	position                   Position
+	savedInBeat, refusedInBeat int
+	load                       float64
+	isFinished                 bool
+	restsUntil                 time.Duration
 }
 
 // IsMine is asked before each piece of work. If it is false, save and return. Unlike the context,
@@ -51,9 +51,9 @@ func (s *Shard) Position() Position {
 func (s *Shard) Save(p Position) {
 	s.member.Lock()
 	defer s.member.Unlock()
-	s.position, s.savedIn = p, s.member.beats+1
+	s.position, s.savedInBeat = p, s.member.beatsSent+1
 	if s.member.shards[s.ID] != s {
-		s.refusedIn = s.savedIn // It is given up, so no beat takes this.
+		s.refusedInBeat = s.savedInBeat // It is given up, so no beat takes this.
 	}
 }
 
@@ -61,12 +61,12 @@ func (s *Shard) Save(p Position) {
 func (s *Shard) Flush() error {
 	s.member.Lock()
 	defer s.member.Unlock()
-	beat := s.savedIn
+	beat := s.savedInBeat
 	s.member.hurry()
-	for s.member.answered < beat && now() < s.member.stopAt {
+	for s.member.beatsAnswered < beat && now() < s.member.stopAt {
 		s.member.changed.Wait()
 	}
-	if s.member.answered < beat || s.refusedIn >= beat {
+	if s.member.beatsAnswered < beat || s.refusedInBeat >= beat {
 		return errors.New("the progress is not confirmed")
 	}
 	return nil

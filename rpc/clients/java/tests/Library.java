@@ -186,8 +186,8 @@ public class Library {
 
     /** No node speaks TLS there, and the interrupt ends the call after one attempt. */
     static void thePortIs9095UnlessOneIsNamed() {
-        Map.of("https://127.0.0.1", "https://127.0.0.1:9095", "https://[::1]", "https://[::1]:9095",
-                "https://[::1]:1", "https://[::1]:1").forEach((node, url) -> {
+        Map.of("https://127.0.0.1/", "https://127.0.0.1:9095", "https://[::1]", "https://[::1]:9095",
+                "https://[::1]:1/", "https://[::1]:1").forEach((node, url) -> {
             try {
                 Thread.currentThread().interrupt();
                 new Client(List.of(node)).owner(GROUP, "bots/alice");

@@ -32,6 +32,7 @@ class Client {
     }
     const scheme = ['CA_FILE', 'CERT_FILE', 'USER', 'TOKEN_FILE'].some(setting) ? 'https' : 'http';
     this.nodes = nodes.map((node) => (node.includes('://') ? node : `${scheme}://${node}`))
+      .map((url) => url.replace(/\/+$/, ''))
       .map((url) => (/:\d+$/.test(url) ? url : `${url}:9095`));
   }
 
@@ -104,6 +105,7 @@ function file(name) {
   try {
     return setting(name) && readFileSync(setting(name), 'utf8');
   } catch (error) {
+    if (error.code === 'EMFILE' || error.code === 'ENFILE') throw error; // That passes.
     throw Object.assign(error, { unread: `${setting(name)} (${error.code})` });
   }
 }

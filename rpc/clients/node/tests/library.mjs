@@ -1,6 +1,7 @@
 // What the conformance suite does not reach.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { EventEmitter, on } from 'node:events';
 import os from 'node:os';
 import { test } from 'node:test';
@@ -152,8 +153,18 @@ test('an unknown option is an error at once', () => {
 });
 
 test('the port is 9095 unless one is named', () => {
-  assert.deepEqual(new Client(['a', 'https://b', '[::1]', '[::1]:80']).nodes,
+  assert.deepEqual(new Client(['a', 'https://b/', '[::1]', 'http://[::1]:80/']).nodes,
     ['http://a:9095', 'https://b:9095', 'http://[::1]:9095', 'http://[::1]:80']);
+});
+
+test('a lack of open files passes', () => {
+  const program = `
+    const client = new (require('roster-client').Client)(['a']);
+    try { for (;;) fs.openSync('/dev/null'); } catch {}
+    client.attempt('GET', '/leaderz').then((answer) => fs.writeSync(1, JSON.stringify(answer)));`;
+  const said = execFileSync('prlimit', ['--nofile=64', process.execPath, '-e', program],
+    { env: { ...process.env, ROSTER_TOKEN_FILE: '/dev/null' } });
+  assert.match(String(said), /^\[503,.*EMFILE/);
 });
 
 test('a mistake ends the worker', async (t) => {

@@ -2,6 +2,7 @@
 Their files are read for each request or connection, so they can be renewed."""
 
 import base64
+import errno
 import http.client
 import json
 import logging
@@ -36,6 +37,7 @@ class Client:
         is_secured = any(map(setting, ("CA_FILE", "CERT_FILE", "USER", "TOKEN_FILE")))
         scheme = "https://" if is_secured else "http://"
         urls = [node if "://" in node else scheme + node for node in nodes]
+        urls = [url.rstrip("/") for url in urls]
         self.nodes = [url if re.search(r":\d+$", url) else url + ":9095" for url in urls]
         self._links, self._failures = {}, 0
 
@@ -91,7 +93,7 @@ class Client:
             if "code" in told and to.startswith(("https://", node[:len("http://")])):
                 leaders = ["/".join(to.split("/")[:3])]
         except Exception as error:
-            if getattr(error, "filename", None):
+            if getattr(error, "filename", None) and error.errno not in (errno.EMFILE, errno.ENFILE):
                 return 401, {"message": f"unreadable credentials: {error}"}
             failure = f"{node}: {error}"
         others = [other for other in self.nodes if other != node]

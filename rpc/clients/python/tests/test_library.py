@@ -2,6 +2,7 @@
 
 import multiprocessing
 import queue
+import resource
 import signal
 import subprocess
 import sys
@@ -172,8 +173,17 @@ class Library(unittest.TestCase):
 
     def test_the_port_is_9095_unless_one_is_named(self):
         self.assertEqual(
-            roster.Client(["a", "https://b", "[::1]", "[::1]:80"]).nodes,
+            roster.Client(["a", "https://b/", "[::1]", "http://[::1]:80/"]).nodes,
             ["http://a:9095", "https://b:9095", "http://[::1]:9095", "http://[::1]:80"])
+
+    def test_a_lack_of_open_files_passes(self):
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (0, limits[1]))
+        with mock.patch.dict("os.environ", ROSTER_TOKEN_FILE=__file__):
+            status, told = self.client._attempt("GET", "/leaderz", None, 1)
+        self.assertEqual(status, 503)
+        self.assertIn(__file__, told["message"])
 
     def test_a_mistake_ends_the_worker(self):
         with self.assertLogs("roster"), self.assertRaisesRegex(roster.Error, "^400: .*session"):

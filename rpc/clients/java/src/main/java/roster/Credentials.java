@@ -1,6 +1,7 @@
 package roster;
 
 import java.io.*;
+import java.nio.file.AccessDeniedException;
 import java.security.*;
 import java.security.cert.*;
 import java.security.spec.*;
@@ -39,13 +40,14 @@ final class Credentials {
         trusted.load(null);
         keys.load(null);
         if (has("CA_FILE")) {
-            for (var one : certificates(ca)) trusted.setCertificateEntry("" + trusted.size(), one);
+            for (var one : certificates(ca))
+                trusted.setCertificateEntry(String.valueOf(trusted.size()), one);
         }
         if (has("CERT_FILE")) {
-            var key = new PKCS8EncodedKeySpec(blocks(own, "PRIVATE KEY").get(0));
             var chain = certificates(file("CERT_FILE"));
-            var maker = KeyFactory.getInstance(chain[0].getPublicKey().getAlgorithm());
-            keys.setKeyEntry("own", maker.generatePrivate(key), new char[0], chain);
+            var key = KeyFactory.getInstance(chain[0].getPublicKey().getAlgorithm())
+                    .generatePrivate(new PKCS8EncodedKeySpec(blocks(own, "PRIVATE KEY").get(0)));
+            keys.setKeyEntry("own", key, new char[0], chain);
         }
         var trust = TrustManagerFactory.getInstance("PKIX");
         trust.init(has("CA_FILE") ? trusted : null);
@@ -80,8 +82,10 @@ final class Credentials {
 
     private static String file(String name) throws IOException {
         if (!has(name)) return "";
-        try (var file = new FileInputStream(setting(name))) {
-            return new String(file.readAllBytes(), "UTF-8");
+        var file = new File(setting(name));
+        if (!file.canRead() || file.isDirectory()) throw new AccessDeniedException(file.getPath());
+        try (var content = new FileInputStream(file)) { // Other failures pass.
+            return new String(content.readAllBytes(), "UTF-8");
         }
     }
 }

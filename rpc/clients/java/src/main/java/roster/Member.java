@@ -6,7 +6,7 @@ import static roster.Nodes.*;
 import java.util.*;
 import java.util.concurrent.*;
 
-/** One membership, which keeps the rules of a client in docs/WORKERS.md. */
+/** A member keeps the rules of a client in docs/WORKERS.md. */
 final class Member {
     static final int REST_MS = 1000;
 
@@ -15,11 +15,11 @@ final class Member {
     private final Keeper keeper;
     final Map<String, Shard> shards = new HashMap<>();
     private final Set<String> running = new HashSet<>();
-    private Map<String, Object> told = Map.of(), share = Map.of();
+    private Map<String, Object> lastAnswer = Map.of(), share = Map.of();
     private boolean isLeaving, isUrgent;
-    private CompletableFuture<Answer> held;
-    long beats, answered;
-    volatile long stopAt, end; // the promise
+    private CompletableFuture<Answer> heldBeat;
+    long beatsSent, beatsAnswered;
+    volatile long stopAt, promiseEnd;
 
     Member(Worker worker) throws Exception {
         this.worker = worker;
@@ -38,7 +38,7 @@ final class Member {
                 if (status == 200 || status == 503) continue;
                 var message = "a beat was refused: " + answer;
                 boolean mayPass = Set.of(404, 409, 410, 429).contains(status)
-                        || status == 401 && (hasJoined || answered > 0);
+                        || status == 401 && (hasJoined || beatsAnswered > 0);
                 if (!mayPass) throw new java.io.IOException(message);
                 warn(message, null);
                 if (status == 410) break;
@@ -53,18 +53,18 @@ final class Member {
             try {
                 if (!isDone()) beat(); // Progress counts even after 410.
             } finally {
-                keeper.dismiss(Math.max(end - now(), REST_MS));
+                keeper.dismiss(Math.max(promiseEnd - now(), REST_MS));
             }
         }
     }
 
     private synchronized boolean isDone() {
-        return isLeaving && (shards.isEmpty() || now() >= end);
+        return isLeaving && (shards.isEmpty() || now() >= promiseEnd);
     }
 
     private synchronized void leave() {
         isLeaving = true;
-        shards.values().forEach(shard -> shard.dropped.countDown());
+        for (var shard : shards.values()) shard.dropped.countDown();
         hurry();
         notifyAll();
     }
@@ -72,7 +72,7 @@ final class Member {
     /** The next beat goes now, and the held one counts as lost. */
     synchronized void hurry() {
         isUrgent = true;
-        if (held != null) held.complete(new Answer(503, Map.of()));
+        if (heldBeat != null) heldBeat.complete(new Answer(503, Map.of()));
     }
 
     private Answer beat() throws Exception {
@@ -84,58 +84,64 @@ final class Member {
     }
 
     private synchronized CompletableFuture<Answer> send(long sent) {
+        long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * HOLD_MS);
+        long waitMs = isUrgent ? 0 : leftMs / 2;
+        long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : ANSWER_MS;
+
         Map<String, Object> progress = new HashMap<>(), finished = new HashMap<>(),
                 load = new HashMap<>(), beat = new HashMap<>(worker.options()),
-                released = new HashMap<>(Json.object(told.get("release")));
+                released = new HashMap<>(Json.object(lastAnswer.get("release")));
         shards.forEach((id, shard) -> {
-            if (shard.savedIn > answered) progress.put(id, shard.progress);
+            if (shard.savedInBeat > beatsAnswered) progress.put(id, shard.progress);
             if (shard.isFinished && !running.contains(id)) finished.put(id, shard.ownerEpoch());
             if (shard.load != null) load.put(id, shard.load);
         });
         released.keySet().removeAll(running);
-        long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * HOLD_MS);
-        long waitMs = isUrgent ? 0 : leftMs / 2;
-        long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : ANSWER_MS;
         beat.remove("back_ms");
-        beat.putAll(Map.of("version", sent < end ? told.get("version") : 0, "wait_ms", waitMs,
-                "topics", worker.topics(), "leaving", isLeaving && worker.backMs() == 0,
+        beat.putAll(Map.of("topics", worker.topics(), "wait_ms", waitMs,
+                "version", sent < promiseEnd ? lastAnswer.get("version") : 0,
+                "leaving", isLeaving && worker.backMs() == 0,
                 "progress", progress, "released", released, "finished", finished, "load", load));
+
         var answer = CompletableFuture.supplyAsync(
                 () -> worker.nodes().attempt("PUT", path, beat, (int) timeoutMs), Keeper::spawn);
-        held = waitMs > 0 ? answer : null;
+        heldBeat = waitMs > 0 ? answer : null;
         isUrgent = false;
-        beats++;
+        beatsSent++;
         return answer;
     }
 
-    /** Takes the promise, stops the work that the share does not name, and starts the rest. */
     private synchronized void follow(Answer answer, long sent) {
-        told = answer.told();
-        end = sent + (Long) told.get("valid_ms");
-        stopAt = end - (end - sent) / 3;
+        lastAnswer = answer.told();
+        promiseEnd = sent + (Long) lastAnswer.get("valid_ms");
+        stopAt = promiseEnd - (promiseEnd - sent) / 3;
         tellKeeper();
-        answered = beats;
-        share = isLeaving ? Map.of() : Json.object(told.getOrDefault("shards", share));
-        shards.values().removeIf(shard -> {
-            if (Json.object(told.get("refused")).get(shard.id()) instanceof String why) {
-                warn("the progress of %s did not count: %s".formatted(shard.id(), why), null);
-                shard.refusedIn = beats;
-                // No beat says "finished" while work runs.
-                if (!running.contains(shard.id())) shard.isFinished = false;
-            }
-            var epoch = Json.object(share.get(shard.id())).get("owner_epoch");
-            if (Objects.equals(epoch, shard.ownerEpoch())) return false;
-            shard.dropped.countDown();
-            return !running.contains(shard.id()) && shard.savedIn <= answered;
-        });
-        share.forEach((id, start) -> {
-            var shard = shards.computeIfAbsent(id, key -> new Shard(this, id, start));
-            if (!running.contains(id) && shard.isMine() && now() >= shard.restsUntil) {
-                spawn(() -> run(shard));
-                running.add(id);
-            }
-        });
+        beatsAnswered = beatsSent;
+        share = isLeaving ? Map.of() : Json.object(lastAnswer.getOrDefault("shards", share));
+        Map.copyOf(shards).forEach(this::stopIfLost);
+        share.forEach(this::startIfIdle);
         notifyAll();
+    }
+
+    private void stopIfLost(String id, Shard shard) {
+        if (Json.object(lastAnswer.get("refused")).get(id) instanceof String why) {
+            warn("the progress of %s did not count: %s".formatted(id, why), null);
+            shard.refusedInBeat = beatsSent;
+            if (!running.contains(id)) shard.isFinished = false; // Beats say it only then.
+        }
+        if (Objects.equals(Json.object(share.get(id)).get("owner_epoch"),
+                shard.ownerEpoch())) return;
+        shard.dropped.countDown();
+        if (!running.contains(id) && shard.savedInBeat <= beatsAnswered) shards.remove(id);
+    }
+
+    private void startIfIdle(String id, Object start) {
+        shards.putIfAbsent(id, new Shard(this, id, start));
+        var shard = shards.get(id);
+        if (!running.contains(id) && shard.isMine() && now() >= shard.restsUntil) {
+            spawn(() -> run(shard));
+            running.add(id);
+        }
     }
 
     private void run(Shard shard) {
@@ -156,6 +162,6 @@ final class Member {
     }
 
     private synchronized void tellKeeper() {
-        keeper.tell(running.isEmpty() ? Long.MAX_VALUE : end, worker.nodes().urls);
+        keeper.tell(running.isEmpty() ? Long.MAX_VALUE : promiseEnd, worker.nodes().urls);
     }
 }

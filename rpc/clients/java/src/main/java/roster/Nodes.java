@@ -19,7 +19,8 @@ public class Nodes {
     public Nodes(List<String> nodes) {
         if (nodes.isEmpty()) throw new IllegalArgumentException("a client needs a node");
         var scheme = Credentials.areGiven() ? "https://" : "http://";
-        urls = nodes.stream().map(node -> node.contains("://") ? node : scheme + node)
+        urls = nodes.stream()
+                .map(node -> (node.contains("://") ? "" : scheme) + node.replaceAll("/+$", ""))
                 .map(url -> url.matches(".*:\\d+") ? url : url + ":9095").toList();
     }
 
@@ -61,7 +62,7 @@ public class Nodes {
                 var to = link.getHeaderField("Location").split("/v1/")[0];
                 if (to.startsWith("https:") || node.startsWith("http:")) next.add(to);
             }
-        } catch (java.io.FileNotFoundException error) {
+        } catch (java.nio.file.AccessDeniedException error) {
             return new Answer(401,
                     Map.of("message", "unreadable credentials: " + error.getMessage()));
         } catch (Exception error) {

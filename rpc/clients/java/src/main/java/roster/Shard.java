@@ -13,7 +13,7 @@ public final class Shard {
     volatile Map<String, Object> progress;
     volatile boolean isFinished;
     volatile Double load;
-    long savedIn, refusedIn = -1; // numbers of beats
+    long savedInBeat, refusedInBeat = -1;
     long restsUntil;
 
     Shard(Member member, String id, Object start) {
@@ -59,20 +59,20 @@ public final class Shard {
         synchronized (member) {
             progress = Map.of("owner_epoch", ownerEpoch(), "offset", offset, "text", text,
                     "time", timeMs);
-            savedIn = member.beats + 1;
-            if (member.shards.get(id) != this) refusedIn = savedIn; // No beat takes this.
+            savedInBeat = member.beatsSent + 1;
+            if (member.shards.get(id) != this) refusedInBeat = savedInBeat; // No beat takes this.
         }
     }
 
     /** Waits until the cluster has what was saved. Returns false if that is not certain. */
     public boolean flush() throws InterruptedException {
         synchronized (member) {
-            long beat = savedIn;
+            long beat = savedInBeat;
             member.hurry();
-            while (member.answered < beat && now() < member.stopAt) {
+            while (member.beatsAnswered < beat && now() < member.stopAt) {
                 TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - now());
             }
-            return member.answered >= beat && refusedIn < beat;
+            return member.beatsAnswered >= beat && refusedInBeat < beat;
         }
     }
 

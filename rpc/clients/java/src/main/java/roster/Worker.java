@@ -41,7 +41,8 @@ public record Worker(Nodes nodes, String group, List<String> topics, Map<String,
         CompletableFuture<Void> stop = new CompletableFuture<>(), ended = new CompletableFuture<>();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             stop.complete(null);
-            while (!ended.isDone() && !isExitCalled()) Keeper.rest(100);
+            do Keeper.rest(100); // The handover comes first.
+            while (!ended.isDone() && !isExitCalled());
         }));
         try {
             runUntil(stop);
