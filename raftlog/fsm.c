@@ -208,6 +208,15 @@ static int on_encode(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned
     return job->is_too_large ? RAFT_TOOBIG : 0;
 }
 
+static void free_large(const struct fsm *fsm, void *memory, size_t bytes)
+{
+    if (fsm->is_started && bytes >= MAPPED_BYTES) {
+        fsm->dispose(fsm->dispose_ctx, memory);
+    } else {
+        free(memory);
+    }
+}
+
 static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct fsm *fsm = fsm_of(raft);
@@ -226,7 +235,8 @@ static int on_finalize(struct raft_fsm *raft, struct raft_buffer *bufs[], unsign
             job->header.index, job->out.len, job->header.raw_len, fsm->library->snapshot.trailing);
         fsm->snapshots_taken++;
     }
-    buf_close(&job->out);
+    free_large(fsm, job->out.data, job->out.len);
+    job->out = BUF_EMPTY;
     job->is_running = false;
     return 0;
 }
@@ -249,15 +259,6 @@ bool fsm_read_ahead(struct fsm *fsm, size_t bytes)
     const struct raftlog_events *events = fsm->report->events;
     return fsm->ahead.stored.len > 0 && events->read_ahead != NULL &&
            events->read_ahead(fsm->report->ctx, buf_span(&fsm->ahead.state), bytes);
-}
-
-static void free_large(const struct fsm *fsm, void *memory, size_t bytes)
-{
-    if (fsm->is_started && bytes >= MAPPED_BYTES) {
-        fsm->dispose(fsm->dispose_ctx, memory);
-    } else {
-        free(memory);
-    }
 }
 
 void fsm_forget_ahead(struct fsm *fsm)

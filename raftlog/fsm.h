@@ -57,7 +57,7 @@ struct fsm {
     const char *remedy;                                   /* raftlog_remedy() */
     void (*apply_closing)(void *ctx, struct span record); /* gets the closing entry of an era */
     void *closing_ctx;
-    /* Frees the bytes of a leader's snapshot, for which the loop has no time. */
+    /* Frees the bytes of a large snapshot, for which the loop has no time. */
     void (*dispose)(void *ctx, void *memory);
     void *dispose_ctx;
     size_t threshold_bytes;

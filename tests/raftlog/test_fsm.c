@@ -276,10 +276,14 @@ Test(fsm, the_loop_does_not_free_a_large_snapshot_of_the_leader)
 
 /* ---- A state that is too large ---- */
 
+static size_t state_bytes = 1;
+
 static void on_encode(void *frozen, struct buf *out)
 {
     (void)frozen;
-    buf_put_u8(out, 1);
+    for (uint64_t noise = 1; out->len < state_bytes; noise = noise * 6364136223846793005 + 1) {
+        buf_put_u8(out, (uint8_t)(noise >> 56));
+    }
 }
 
 static void on_release(void *ctx, void *frozen)
@@ -323,5 +327,25 @@ Test(fsm, goes_on_if_the_state_is_too_large)
     cr_assert_eq(take_snapshot(), 0);
     cr_assert_eq(errors, 2);
     cr_assert_eq(machine.snapshots_taken, 1);
+    fsm_close(&machine);
+}
+
+Test(fsm, the_loop_does_not_free_a_large_snapshot_of_its_own)
+{
+    static const struct raftlog_events events = {.freeze = on_freeze,
+                                                 .encode = on_encode,
+                                                 .release = on_release,
+                                                 .state_hash = on_state_hash,
+                                                 .log = on_log};
+    static const struct report report = {.events = &events};
+    static struct raft library;
+    static struct guard guard;
+    machine = (struct fsm){.library = &library, .guard = &guard, .report = &report, .dir = ""};
+    machine.dispose = on_dispose;
+    machine.is_started = true;
+    fsm_init(&machine);
+    cr_assert(take_snapshot() == 0 && disposed == 0);
+    state_bytes = 1 << 20;
+    cr_assert(take_snapshot() == 0 && disposed == 1);
     fsm_close(&machine);
 }
