@@ -62,19 +62,22 @@ void apply_rehearse(struct state *state,
 {
     if (staged->type == RECORD_MEMBERS_STAGED) {
         const struct record_members_staged *chunk = body;
+        bool have_ids = chunk->is_numbered && rehearsal->numbered == rehearsal->next.members_count;
         add_members(state, group, &rehearsal->next, chunk->members, chunk->members_count,
                     chunk->is_numbered ? staged->id + 1 : 0);
+        rehearsal->numbered = have_ids ? rehearsal->next.members_count : rehearsal->numbered;
     } else {
         const struct record_assignments_staged *chunk = body;
         add_shares(state, group, rehearsal->shares, chunk->assignments, chunk->assignments_count);
     }
 }
 
-/* Gives ids to the new members of [next], and removes their pending ids from [group]. */
-static void admit_members(struct apply *apply, struct group *group, struct group *next)
+/* Gives ids to the new members of a rehearsal, and removes their pending ids from [group]. */
+static void admit_members(struct apply *apply, struct group *group, struct rehearsal *rehearsal)
 {
     struct state *state = apply->state;
-    uint64_t count = group_number_members(next, state->next_id);
+    struct group *next = &rehearsal->next;
+    uint64_t count = group_number_members(next, rehearsal->numbered, state->next_id);
     if (count > 0) {
         state->next_id += count;
         apply->verdict.id = state->next_id - 1;
@@ -124,7 +127,7 @@ void apply_generation(struct apply *apply, const void *body)
     struct rehearsal *rehearsal =
         apply_staged_rehearsal(state, group, record->generation, RECORD_MEMBERS_STAGED);
     add_members(state, group, &rehearsal->next, record->members, record->members_count, 0);
-    admit_members(apply, group, &rehearsal->next);
+    admit_members(apply, group, rehearsal);
     chronicle_generation(state, group, &rehearsal->next, record);
     group_adopt_members(&state->editions, group, &rehearsal->next);
     begin_generation(apply, group, record, before);

@@ -22,6 +22,7 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->next = NULL;
     call->link = NULL;
     call->seat = NULL;
+    call->keys = NULL;
     call->lodging.link = NULL;
     call->arrived_ms = c->now_ms;
     call->deadline_ms = INT64_MAX;

@@ -61,6 +61,7 @@ struct call {
     uint64_t sequence;   /* order of arrival */
     uint64_t fresh;      /* the number of the first proposal that was made after the call came */
     struct seat *seat;   /* the member that waits with it; NULL: none */
+    uint64_t *keys;      /* of the protocols of a JoinGroup (live/seat_view.h); NULL: not made */
     struct lodging lodging;
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */

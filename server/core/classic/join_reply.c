@@ -3,11 +3,13 @@
 #include "server/core/classic/join.h"
 #include "server/core/live/backlog.h"
 #include "server/core/live/seat_view.h"
+#include "server/core/store/key.h"
 
 static void list_members(struct call *call,
                          struct join_group_response *response,
                          const struct join_answer *answer)
 {
+    uint64_t key = key_hash(answer->protocol_name);
     response->members_count = answer->members_count;
     response->members =
         reply_elements(call, join_group_response_member_schema(), answer->members_count);
@@ -15,7 +17,7 @@ static void list_members(struct call *call,
         const struct seat_view *view = &answer->members[i];
         response->members[i].member_id = seat_view_id(view, call->arena);
         response->members[i].group_instance_id = view->instance_id;
-        response->members[i].metadata = seat_view_metadata_of(view, answer->protocol_name);
+        response->members[i].metadata = seat_view_protocol(view, key).metadata;
     }
 }
 

@@ -110,7 +110,6 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     job_free(own->target);
     job_free(own->patterns);
     free(own->released);
-    buf_close(&own->common);
     free(own);
     live->consumer = NULL;
 }

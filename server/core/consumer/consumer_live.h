@@ -49,9 +49,9 @@ struct consumer_live {
     uint64_t lost_topics_version;
     uint64_t lost_steps;
 
-    /* A protocol that all classic members supported at this group->members_changes; may be empty.
-     */
-    struct buf common;
+    /* The key of a protocol that all classic members supported at this group->members_changes; 0:
+     * none is known. */
+    uint64_t common;
     uint32_t common_changes;
 
     struct deadline downgrade_due; /* mixed/downgrade.c tries no downgrade before this */

@@ -88,11 +88,11 @@ void group_assign_member(struct group *group, struct member *member, struct memb
     count_member(group, member, 1);
 }
 
-uint64_t group_number_members(struct group *group, uint64_t first_id)
+uint64_t group_number_members(struct group *group, int32_t from, uint64_t first_id)
 {
     struct heads heads = {.group = group->id};
     uint64_t id = first_id;
-    for (int32_t i = 0; i < group->members_count; i++) {
+    for (int32_t i = from; i < group->members_count; i++) {
         struct member *member = group->members[i];
         expect_members(group, i);
         if (member->id == 0) {

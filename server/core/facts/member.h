@@ -27,6 +27,12 @@ struct member_protocols {
     struct record_member_protocol at[];
 };
 
+/* key_hash() of each name (live/seat_view.h). The keys stand between the list and its texts. */
+static inline const uint64_t *member_protocols_keys(const struct member_protocols *protocols)
+{
+    return (const uint64_t *)(const void *)(protocols->at + protocols->count);
+}
+
 /* What the members of one program on one host have in common. */
 struct member_profile {
     struct shared shared;

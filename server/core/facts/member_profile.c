@@ -1,6 +1,7 @@
 /* The profiles and protocols that members share. */
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/store/key.h"
 
 /* ---- Protocols ---- */
 
@@ -38,10 +39,13 @@ static const struct member_protocols *hold_protocols(const struct editions *edit
         protocols->users++;
         return protocols;
     }
-    protocols = memory_resize(NULL, sizeof *protocols + protocols_bytes(facts));
+    size_t keys_bytes = (size_t)facts->protocols_count * sizeof(uint64_t);
+    protocols = memory_resize(NULL, sizeof *protocols + keys_bytes + protocols_bytes(facts));
     *protocols = (struct member_protocols){1, editions->current, facts->protocols_count};
-    uint8_t *at = (uint8_t *)(protocols->at + protocols->count);
+    uint64_t *keys = (uint64_t *)(uintptr_t)member_protocols_keys(protocols);
+    uint8_t *at = (uint8_t *)(keys + protocols->count);
     for (int32_t i = 0; i < protocols->count; i++) {
+        keys[i] = key_hash(facts->protocols[i].name);
         protocols->at[i].name = memory_put(&at, facts->protocols[i].name);
         protocols->at[i].metadata = memory_put(&at, facts->protocols[i].metadata);
     }

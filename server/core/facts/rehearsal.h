@@ -15,6 +15,7 @@ struct rehearsal {
     /* Of a generation: its members so far. The new ones of a chunk that is not numbered have the
      * id 0 until the closing record. */
     struct group next;
+    int32_t numbered; /* so many of the first ones have their ids */
     /* Of an assignment: by the positions of the members; zeroed for those not named so far. */
     struct member_share *shares;
     int32_t shares_count;

@@ -216,8 +216,8 @@ void group_replace_member(struct editions *editions,
  * place, also if a snapshot has it: that reads no assignment where the group had none. */
 void group_assign_member(struct group *group, struct member *member, struct member_share share);
 /* Gives ids from [first_id] on to the members that were added with the id 0. These are classic, and
- * have no assignment. Returns how many there were. */
-uint64_t group_number_members(struct group *group, uint64_t first_id);
+ * have no assignment. None stands before members[from]. Returns how many there were. */
+uint64_t group_number_members(struct group *group, int32_t from, uint64_t first_id);
 /* Replaces all members by those of [from], which has no pending ids. It keeps only its annex. */
 void group_adopt_members(struct editions *editions, struct group *group, struct group *from);
 /* Removes the members with these ids. Returns how many there were. */

@@ -93,7 +93,7 @@ struct live_group {
 
     /* The members' protocols (live/protocols.h). */
     struct buf candidates_type; /* the protocol type of the candidates */
-    struct span *common;        /* names that all support; their text stands behind them */
+    uint64_t *common;           /* the keys of those that all support */
     int32_t common_count;
     bool common_is_known;
     struct buf vote; /* the protocol that the members vote for */

@@ -275,7 +275,7 @@ void seat_park_join(struct coordinator *c, struct seat *seat, struct call *call)
     if (seat->kind == SEAT_CANDIDATE) {
         candidate_joined(live, request, seat);
     }
-    protocols_changed(live, member, request, old != NULL);
+    protocols_changed(live, member, call, old != NULL);
 }
 
 struct call *seat_take_join(struct seat *seat)

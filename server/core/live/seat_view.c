@@ -3,16 +3,29 @@
 #include "server/core/facts/expect.h"
 #include "server/core/live/join_request.h"
 #include "server/core/store/editions.h"
+#include "server/core/store/key.h"
 
 /* Members and requests lie all over the heap. A loop asks for them some rounds ahead. */
-enum { AHEAD = 6, AHEAD_BYTES = 320 };
+enum { AHEAD = 4 };
+
+struct seat_view seat_view_of_join(struct call *join)
+{
+    const struct join_group_request *request = join->request;
+    if (join->keys == NULL) {
+        join->keys = arena_alloc(join->arena, (size_t)request->protocols_count * sizeof(uint64_t));
+        for (int32_t i = 0; i < request->protocols_count; i++) {
+            join->keys[i] = key_hash(request->protocols[i].name);
+        }
+    }
+    return (struct seat_view){.request = request, .keys = join->keys};
+}
 
 struct seat_view seat_view(struct seat *seat, const struct member *member)
 {
-    struct seat_view view = {.member = member, .seat = seat};
-    if (seat != NULL && seat->join != NULL) {
-        view.request = seat->join->request;
-    }
+    bool has_joined = seat != NULL && seat->join != NULL;
+    struct seat_view view = has_joined ? seat_view_of_join(seat->join) : (struct seat_view){0};
+    view.member = member;
+    view.seat = seat;
     view.instance_id = member != NULL         ? member_instance_id(member)
                        : view.request != NULL ? view.request->group_instance_id
                                               : SPAN_NULL;
@@ -68,23 +81,22 @@ int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count)
 
 void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at)
 {
-    if (at + 3 * AHEAD >= count) {
+    if (at + 4 * AHEAD >= count) {
         return;
     }
-    const struct seat_view *far = &views[at + 3 * AHEAD];
-    if (far->request != NULL) {
-        memory_fetch(far->request, sizeof *far->request);
+    const struct seat_view *next = &views[at + AHEAD];
+    memory_fetch(seat_view_keys(next), (size_t)seat_view_protocols(next) * sizeof(uint64_t));
+    next += AHEAD;
+    if (next->request != NULL) {
+        __builtin_prefetch(&next->request->protocols_count);
     } else {
-        memory_fetch(far->member, AHEAD_BYTES);
+        __builtin_prefetch(member_protocols(next->member));
     }
-    const struct join_group_request *request = views[at + 2 * AHEAD].request;
-    if (request != NULL) {
-        memory_fetch(request->protocols,
-                     (size_t)request->protocols_count * sizeof *request->protocols);
+    next += AHEAD;
+    if (next->request == NULL) {
+        __builtin_prefetch(&next->member->profile->protocols);
     }
-    for (int32_t i = 0; i < seat_view_protocols(&views[at + AHEAD]); i++) {
-        __builtin_prefetch(seat_view_name(&views[at + AHEAD], i).data);
-    }
+    __builtin_prefetch(next[AHEAD].request == NULL ? next[AHEAD].member : NULL);
 }
 
 int32_t seat_view_protocols(const struct seat_view *view)
@@ -92,27 +104,26 @@ int32_t seat_view_protocols(const struct seat_view *view)
     if (view->request != NULL) {
         return view->request->protocols_count;
     }
-    return view->member != NULL ? member_protocols(view->member)->count : 0;
+    return member_protocols(view->member)->count;
 }
 
-struct span seat_view_name(const struct seat_view *view, int32_t i)
+const uint64_t *seat_view_keys(const struct seat_view *view)
 {
-    return view->request != NULL ? view->request->protocols[i].name
-                                 : member_protocols(view->member)->at[i].name;
+    return view->request != NULL ? view->keys
+                                 : member_protocols_keys(member_protocols(view->member));
 }
 
-struct span seat_view_metadata(const struct seat_view *view, int32_t i)
+struct record_member_protocol seat_view_protocol(const struct seat_view *view, uint64_t key)
 {
-    return view->request != NULL ? view->request->protocols[i].metadata
-                                 : member_protocols(view->member)->at[i].metadata;
-}
-
-struct span seat_view_metadata_of(const struct seat_view *view, struct span name)
-{
-    for (int32_t i = 0; i < seat_view_protocols(view); i++) {
-        if (span_compare(seat_view_name(view, i), name) == 0) {
-            return seat_view_metadata(view, i);
+    const uint64_t *keys = seat_view_keys(view);
+    for (int32_t i = 0, count = seat_view_protocols(view); i < count; i++) {
+        if (keys[i] == key && view->request == NULL) {
+            return member_protocols(view->member)->at[i];
+        }
+        if (keys[i] == key) {
+            const struct join_group_request_protocol *asked = &view->request->protocols[i];
+            return (struct record_member_protocol){asked->name, asked->metadata};
         }
     }
-    return SPAN_EMPTY;
+    return (struct record_member_protocol){SPAN_EMPTY, SPAN_EMPTY};
 }

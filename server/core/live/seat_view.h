@@ -1,5 +1,9 @@
 /* A view shows the protocols and timeouts that count for a seat: those of its parked JoinGroup, or
- * those in the facts if no JoinGroup is parked. Views borrow from both. */
+ * those in the facts if no JoinGroup is parked. Views borrow from both.
+ *
+ * The names of a group's protocols may have megabytes, so no pass over the members reads them. A
+ * name's key stands for it: its key_hash(), which is made once. Two names have the same key with a
+ * chance of 1 in 2^64, and no client can raise that, since none knows the secret. */
 #ifndef SERVER_CORE_SEAT_VIEW_H
 #define SERVER_CORE_SEAT_VIEW_H
 
@@ -8,12 +12,15 @@
 struct seat_view {
     struct span instance_id;
     const struct join_group_request *request; /* of the parked JoinGroup; NULL: none */
+    const uint64_t *keys;                     /* of its protocols */
     const struct member *member;              /* the facts; NULL: it is no member yet */
     struct seat *seat;                        /* may be NULL for a member */
 };
 
 /* [seat] or [member] may be NULL. */
 struct seat_view seat_view(struct seat *seat, const struct member *member);
+/* A view of a JoinGroup alone. */
+struct seat_view seat_view_of_join(struct call *join);
 /* The member id. It borrows from the seat, or is in the arena. */
 struct span seat_view_id(const struct seat_view *view, struct arena *arena);
 /* Views of all members in their order, then of the candidates in the order of their joins. They
@@ -22,13 +29,12 @@ struct seat_view *seat_views(struct coordinator *c, const struct live_group *liv
 /* The longest rebalance timeout among them. */
 int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count);
 
-/* For a loop that is at views[at]: asks the processor for the protocols of the next ones. */
+/* For a loop that is at views[at]: asks the processor for the keys of the next ones. */
 void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at);
 /* The protocols, in the order of preference. */
 int32_t seat_view_protocols(const struct seat_view *view);
-struct span seat_view_name(const struct seat_view *view, int32_t i);
-struct span seat_view_metadata(const struct seat_view *view, int32_t i);
-/* The metadata of the protocol of this name; empty where the client does not support it. */
-struct span seat_view_metadata_of(const struct seat_view *view, struct span name);
+const uint64_t *seat_view_keys(const struct seat_view *view);
+/* The name and the metadata of the protocol with this key; empty if the client lacks it. */
+struct record_member_protocol seat_view_protocol(const struct seat_view *view, uint64_t key);
 
 #endif

@@ -146,8 +146,7 @@ static bool has_common(struct coordinator *c,
 {
     const struct group *group = live->slot->facts;
     struct consumer_live *own = live->consumer;
-    if (own->common.len > 0 && own->common_changes == group->members_changes &&
-        protocol_set_find(set, buf_span(&own->common)) >= 0) {
+    if (own->common_changes == group->members_changes && protocol_set_find(set, own->common) >= 0) {
         return true;
     }
     c->live.looked += group->members_count;
@@ -159,10 +158,10 @@ static bool has_common(struct coordinator *c,
             return false;
         }
     }
-    struct span name = set->names[__builtin_ctz(~blockers->found)];
-    if (but == NULL || !but->consumer->is_classic || group_member_supports(but, name)) {
-        own->common.len = 0;
-        buf_append(&own->common, name.data, name.len);
+    uint64_t key = set->keys[__builtin_ctz(~blockers->found)];
+    if (but == NULL || !but->consumer->is_classic ||
+        seat_view_protocol(&(struct seat_view){.member = but}, key).name.len > 0) {
+        own->common = key;
         own->common_changes = group->members_changes;
     }
     return true;
@@ -172,7 +171,7 @@ static bool has_common(struct coordinator *c,
  * again, it needs one. If not, the reason is logged. */
 static bool is_compatible(struct coordinator *c,
                           const struct live_group *live,
-                          const struct call *call,
+                          struct call *call,
                           const struct member *old)
 {
     const struct join_group_request *request = call->request;
@@ -183,12 +182,13 @@ static bool is_compatible(struct coordinator *c,
     }
     struct protocol_blockers first = {0};
     struct protocol_set set;
-    protocol_set_init_from(&set, &(struct seat_view){.request = request});
+    struct seat_view own = seat_view_of_join(call);
+    protocol_set_init_from(&set, &own);
     if (set.count > 0 && has_common(c, live, old, &set, &first)) {
         return true;
     }
     for (int32_t i = 0; i < set.count; i++) {
-        join_request_add_blocker(c, blockers, set.names[i],
+        join_request_add_blocker(c, blockers, seat_view_protocol(&own, set.keys[i]).name,
                                  MEMBER_ID(live->slot->facts->members[first.at[i]]));
     }
     join_request_log_misfit(c, call,
