@@ -102,6 +102,8 @@ enum {
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10,  /* of a chunk of a larger decision */
+    LIMIT_PORTION_CHANGES = 500,    /* topics, groups or ACLs that a call changes at a time, ... */
+    LIMIT_PORTION_BYTES = 64 << 10, /* ... and the bytes of their names */
     LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
     LIMIT_UPGRADE_BYTES = 32 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */

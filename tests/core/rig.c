@@ -73,6 +73,12 @@ void rig_card(struct rig *rig, uint64_t node_id, struct span card)
     drain(rig);
 }
 
+void rig_depose(struct rig *rig)
+{
+    coordinator_deposed(rig->core, rig->now_ms);
+    drain(rig);
+}
+
 void rig_tick(struct rig *rig, int64_t to_ms)
 {
     ensure(to_ms >= rig->now_ms);

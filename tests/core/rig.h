@@ -33,6 +33,7 @@ void rig_close(struct rig *rig);
 void rig_request(struct rig *rig, struct call *call);
 /* The leader hears of a node's card. */
 void rig_card(struct rig *rig, uint64_t node_id, struct span card);
+void rig_depose(struct rig *rig);
 void rig_tick(struct rig *rig, int64_t to_ms);
 /* Commits and applies all that waits, and all that is proposed meanwhile. */
 void rig_commit(struct rig *rig);

@@ -34,8 +34,7 @@ struct span acl_change_text(int16_t error)
         case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
             return SPAN_LITERAL("Only a user who may alter the cluster changes ACLs.");
         case KAFKA_INVALID_REQUEST:
-            return SPAN_LITERAL(
-                "One request may change 1000 ACLs, with 1 MiB in all. Send several smaller ones.");
+            return SPAN_LITERAL("One request may change 1000 ACLs. Send several smaller ones.");
         case KAFKA_POLICY_VIOLATION:
             return SPAN_LITERAL(
                 "The cluster has 20000 ACLs, and can have no more. Replace some by a prefix.");
@@ -63,4 +62,22 @@ void acl_change_add(struct audit *audit, int32_t item, const struct acl *acl, bo
     struct record_acl record = {.is_deleted = is_deleted, ACL_FIELDS(acl)};
     audit->is_spread = true;
     audit_add_described(audit, item, RECORD_ACL, &record, describe);
+}
+
+int32_t acl_change_next(struct call *call,
+                        struct audit *audit,
+                        acl_change_at *at,
+                        const void *list,
+                        int32_t count,
+                        bool is_deleted)
+{
+    for (; call->done < 2 * count; call->done++) { /* two passes */
+        struct acl acl = at(list, call->done % count);
+        bool gives_rights = (acl.permission == ACL_ALLOW) != is_deleted;
+        if (gives_rights == (call->done >= count)) {
+            size_t bytes = acl.name.len + acl.principal.len + acl.host.len;
+            return audit_takes(audit, bytes) ? call->done++ % count : -1;
+        }
+    }
+    return -1;
 }

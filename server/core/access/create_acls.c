@@ -15,15 +15,23 @@ static void refuse_item(struct call *call, void *response, int32_t item, int16_t
         (struct create_acls_response_result){error, acl_change_text(error)};
 }
 
+static struct acl creation_at(const void *list, int32_t place)
+{
+    return ACL_OF((const struct create_acls_request_acl *)list + place);
+}
+
 void create_acls_handle(struct coordinator *c, struct call *call)
 {
     const struct create_acls_request *request = call->request;
     if (acl_change_refuses(c, call, request->creations_count)) {
         return;
     }
-    struct create_acls_response *response = create_acls_error(call, KAFKA_NONE);
+    struct create_acls_response *response =
+        call->done == 0 ? create_acls_error(call, KAFKA_NONE) : (void *)(uintptr_t)call->response;
     struct audit *audit = audit_new(c, call, response);
-    for (int32_t i = 0; i < request->creations_count; i++) {
+    call->response = response;
+    for (int32_t i; (i = acl_change_next(call, audit, creation_at, request->creations,
+                                         request->creations_count, false)) >= 0;) {
         struct acl acl = ACL_OF(&request->creations[i]);
         const char *fault = acl_fault(&acl);
         if (fault != NULL) {

@@ -1,7 +1,7 @@
 /* DeleteAcls (31), v0-3: docs/security/ACLS.md. Version 0 has only literal names.
  *
  * The log gets the ACLs that the filters match, not the filters. So the answer lists exactly what
- * is gone. A filter deletes all that it matches, or nothing. */
+ * is gone. A filter that matches too many deletes nothing. */
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/access/acl_change.h"
@@ -77,6 +77,11 @@ static const void *study(struct coordinator *c, struct call *call)
     return findings;
 }
 
+static struct acl match_at(const void *list, int32_t place)
+{
+    return ACL_OF((const struct delete_acls_response_acl *)list + place);
+}
+
 void delete_acls_handle(struct coordinator *c, struct call *call)
 {
     const struct delete_acls_request *request = call->request;
@@ -87,11 +92,13 @@ void delete_acls_handle(struct coordinator *c, struct call *call)
     /* In an earlier term this node may have lacked ACLs that another leader had acknowledged. */
     if (findings == NULL || findings->term != c->term) {
         call->attempts++;
+        call->done = 0;
         reply_after_study(c, call, study);
         return;
     }
     struct audit *audit = audit_new(c, call, findings->response);
-    for (int32_t i = 0; i < findings->count; i++) {
+    for (int32_t i; (i = acl_change_next(call, audit, match_at, findings->matches, findings->count,
+                                         true)) >= 0;) {
         acl_change_add(audit, AUDIT_NO_ITEM, &ACL_OF(&findings->matches[i]), true);
     }
     audit_propose_items(c, audit, call, NULL);

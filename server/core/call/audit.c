@@ -51,6 +51,15 @@ void audit_free(struct audit *audit)
     free(audit);
 }
 
+bool audit_takes(struct audit *audit, size_t bytes)
+{
+    audit->items++;
+    audit->items_bytes += bytes;
+    audit->has_more = audit->items > LIMIT_PORTION_CHANGES ||
+                      (audit->items > 1 && audit->items_bytes > LIMIT_PORTION_BYTES);
+    return !audit->has_more;
+}
+
 static void add(struct audit *audit, int32_t item, enum record_type type, const void *record)
 {
     if (audit->count == audit->cap) {
@@ -174,7 +183,9 @@ void audit_tell(struct coordinator *c, int32_t lines)
                 tell(audit, audit->told, AUDIT_DONE);
             }
         }
-        if (audit->waiting != NULL) {
+        if (audit->waiting != NULL && audit->has_more) {
+            call_decide(c, audit->waiting);
+        } else if (audit->waiting != NULL) {
             (audit->is_spread ? reply_spread : reply_items)(c, audit->waiting, audit->response);
         }
         c->untold = audit->next;
@@ -192,7 +203,7 @@ static void spread(struct coordinator *c, struct audit *audit, struct call *call
     *last = audit;
     audit->waiting = call;
     if (c->untold == audit) {
-        audit_tell(c, audit->count <= LIMIT_SLICE_LINES ? audit->count : 0);
+        audit_tell(c, audit->count <= LIMIT_SLICE_LINES && !audit->has_more ? audit->count : 0);
     }
 }
 
@@ -252,7 +263,7 @@ static void items_done(struct coordinator *c,
             ++*audit->counter;
         }
     }
-    if (count > (audit->is_spread ? 0 : LIMIT_SLICE_LINES)) {
+    if (audit->has_more || count > (audit->is_spread ? 0 : LIMIT_SLICE_LINES)) {
         spread(c, audit, call);
         return;
     }

@@ -50,6 +50,9 @@ struct audit {
     struct audit_change *changes;
     int32_t count;
     int32_t cap;
+    int32_t items; /* these three are for audit_takes() */
+    size_t items_bytes;
+    bool has_more;
     bool is_spread;                 /* audit_propose_items() answers with reply_spread() */
     bool is_void;                   /* the log refused the proposal */
     audit_refuse_item *refuse_item; /* these two are for audit_propose_items() */
@@ -64,6 +67,12 @@ bool audit_refuses(struct coordinator *c, struct call *call, int32_t changes);
 
 struct audit *audit_new(struct coordinator *c, const struct call *call, void *response);
 void audit_free(struct audit *audit);
+
+/* For a call whose items may take too long for one turn, to decide or to apply. Returns whether
+ * this portion has room for another item, whose names have [bytes]. If not, audit_propose_items()
+ * does not answer the call. It is decided again once the portion's lines are logged, and its
+ * handler goes on with that item. So a call that fails may have taken effect in part. */
+bool audit_takes(struct audit *audit, size_t bytes);
 
 /* Adds a change: the record, and its line, to which " client=… host=…" is appended. [item] is a
  * number of the handler's: its place in the request, if audit_propose_items() is to follow, or

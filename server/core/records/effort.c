@@ -27,6 +27,12 @@ static struct rate rate_of(int type)
         case RECORD_MEMBER_REPLACED:
         case RECORD_PART:
             return (struct rate){10, COPIED_PER_US};
+        case RECORD_TOPIC_CREATED:
+            return (struct rate){PROPOSAL_US, 8};
+        /* Each shard may need a new page of the lineage. */
+        case RECORD_SHARDS_SEALED:
+        case RECORD_ENDS_REPORTED:
+            return (struct rate){PROPOSAL_US, 2};
         /* These name by a few bytes what has to be looked up and freed. */
         case RECORD_GROUP_DELETED:
         case RECORD_TOPIC_DELETED:

@@ -43,3 +43,13 @@ Test(effort, a_deletion_counts_more_than_as_many_bytes_of_a_member)
                  5 * effort_us(span_of(generation, sizeof generation)));
     cr_assert_gt(effort_us(SPAN_EMPTY), 0);
 }
+
+Test(effort, new_topics_and_ends_count_for_the_memory_that_they_take)
+{
+    uint8_t topics[1600] = {RECORD_TOPIC_CREATED};
+    uint8_t ends[4000] = {RECORD_ENDS_REPORTED};
+    uint8_t sealed[4000] = {RECORD_SHARDS_SEALED};
+    cr_assert_eq(effort_us(span_of(topics, sizeof topics)), 2 + 200);
+    cr_assert_eq(effort_us(span_of(ends, sizeof ends)), 2 + 2000);
+    cr_assert_eq(effort_us(span_of(sealed, sizeof sealed)), 2 + 2000);
+}
