@@ -6,7 +6,9 @@
 
 #include "server/core/store/editions.h"
 
-enum { PAGED_ITEMS = 64 }; /* of a page; the last one may have fewer */
+/* The items of a page; the last one may have fewer. One record may edit a thousand items that lie
+ * far apart, and each of them then takes a page of fresh memory. */
+enum { PAGED_ITEMS = 32 };
 
 struct paged_kind {
     size_t size; /* of an item */

@@ -1,5 +1,6 @@
 #include <criterion/criterion.h>
 
+#include "server/core/facts/lineage.h"
 #include "server/core/store/paged.h"
 #include "tests/rpc/leaks.h"
 
@@ -50,6 +51,20 @@ Test(paged, has_memory_only_where_it_was_edited)
     cr_assert_eq(paged_next(&paged, 2 * PAGED_ITEMS - 1), 2 * PAGED_ITEMS - 1);
     cr_assert_eq(paged_next(&paged, 2 * PAGED_ITEMS), 3 * PAGED_ITEMS);
     cr_assert_eq(paged_next(&paged, LENGTH), INT32_MAX);
+    drop(&paged);
+}
+
+/* The kernel needs more than a millisecond for each megabyte. */
+Test(paged, the_scattered_ends_of_one_call_take_little_memory)
+{
+    enum { SHARDS = 100000, ENDS = 1000 };
+    struct paged paged = {0};
+    size_t bytes = 0;
+    for (int32_t i = 0; i < SHARDS; i += SHARDS / ENDS) {
+        paged_edit(&editions, &paged, LINEAGE_SHARDS, i, SHARDS);
+        bytes += paged_page(&paged, i)->count * sizeof(struct shard);
+    }
+    cr_assert_leq(bytes, 3 << 19);
     drop(&paged);
 }
 
