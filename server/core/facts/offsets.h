@@ -15,7 +15,7 @@ enum { OFFSET_PARTITION_BITS = 20, OFFSET_STAMP_BITS = 64 - OFFSET_PARTITION_BIT
 struct offset_row {
     uint64_t topic; /* topic.id; a topic that is created anew has another one, and so no offsets */
     int64_t offset;
-    uint32_t partition : OFFSET_PARTITION_BITS; /* below LIMIT_PARTITIONS */
+    uint64_t partition : OFFSET_PARTITION_BITS; /* below LIMIT_PARTITIONS */
     /* The functions below read these two (offset_row.c). */
     uint64_t stamp : OFFSET_STAMP_BITS;
     uint64_t rest;
