@@ -266,20 +266,29 @@ static void bill_chore(const struct errand *errand)
 
 /* ---- Chores ---- */
 
+/* NULL: the client is gone, or the call is the node's own. */
+static const uint8_t *client_address(const struct errand *errand)
+{
+    if (errand->request != NULL) {
+        return errand->request->conn == NULL ? NULL : errand->request->conn->address.bytes;
+    }
+    return errand->call->principal == NULL ? NULL : errand->call->principal->address;
+}
+
 static void begin_chore(const struct errand *errand, const struct chore_kind *kind)
 {
     struct errand *kept = arena_alloc(errand->call->arena, sizeof *kept);
     *kept = *errand;
-    if (errand->request == NULL && errand->call->principal != NULL) {
-        slicer_add_for(&errand->dispatch->slicer, errand->call->principal->address, kind, kept);
-        return;
+    struct slicer *slicer = &errand->dispatch->slicer;
+    struct request *request = errand->request;
+    const uint8_t *address = client_address(errand);
+    struct chore *chore = address == NULL ? slicer_add(slicer, kind, kept)
+                                          : slicer_add_for(slicer, address, kind, kept);
+    if (request != NULL) {
+        request->chore = chore;
     }
-    struct chore *chore = slicer_add(&errand->dispatch->slicer, kind, kept);
-    if (errand->request != NULL) {
-        errand->request->chore = chore;
-    }
-    if (errand->call->gone && errand->request != NULL) {
-        slicer_cancel(&errand->dispatch->slicer, chore);
+    if (request != NULL && errand->call->gone) {
+        slicer_cancel(slicer, chore);
     }
 }
 

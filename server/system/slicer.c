@@ -16,6 +16,8 @@ struct chore {
     TAILQ_ENTRY(chore) link;
     enum lane lane;
     struct slicer_party *party; /* NULL: it counts for none */
+    bool is_queued;             /* it waits in its party, and is in no lane */
+    bool is_beside;             /* it counts among the long ones of its party */
     bool is_cancelled;
     int64_t used_us;
     const struct chore_kind *kind;
@@ -58,23 +60,40 @@ static void move(struct slicer *slicer, struct chore *chore, enum lane lane)
     TAILQ_INSERT_TAIL(&slicer->lanes[lane], chore, link);
 }
 
-/* The next one of its party takes its place. */
-static void leave_party(struct slicer *slicer, struct chore *chore)
+static void dequeue(struct slicer *slicer, struct chore *chore)
 {
-    struct slicer_party *party = chore->party;
-    chore->party = NULL;
-    if (party != NULL && !TAILQ_EMPTY(&party->queued)) {
-        struct chore *next = TAILQ_FIRST(&party->queued);
-        TAILQ_REMOVE(&party->queued, next, link);
-        TAILQ_INSERT_TAIL(&slicer->lanes[LANE_NEW], next, link);
-    } else if (party != NULL) {
+    TAILQ_REMOVE(&chore->party->queued, chore, link);
+    TAILQ_INSERT_TAIL(&slicer->lanes[LANE_NEW], chore, link);
+    chore->is_queued = false;
+}
+
+/* The next one of its party takes its place. */
+static void pass_place(struct slicer *slicer, struct slicer_party *party)
+{
+    if (TAILQ_EMPTY(&party->queued)) {
         party->count--;
+    } else {
+        dequeue(slicer, TAILQ_FIRST(&party->queued));
+    }
+}
+
+/* A chore that has become long makes room for the short ones of its party, while few have. */
+static void step_aside(struct slicer *slicer, struct chore *chore)
+{
+    if (chore->party != NULL && chore->party->long_count < SLICER_PARTY_CHORES) {
+        chore->party->long_count++;
+        chore->is_beside = true;
+        pass_place(slicer, chore->party);
     }
 }
 
 static void end(struct slicer *slicer, struct chore *chore)
 {
-    leave_party(slicer, chore);
+    if (chore->is_beside) {
+        chore->party->long_count--;
+    } else if (chore->party != NULL) {
+        pass_place(slicer, chore->party);
+    }
     TAILQ_REMOVE(&slicer->lanes[chore->lane], chore, link);
     slicer->count--;
     slicer->short_count -= chore->lane == LANE_SHORT;
@@ -98,8 +117,8 @@ static bool advance(struct slicer *slicer, struct chore *chore)
     enum lane lane = chore->pace.steps < SLICER_NEW_STEPS  ? LANE_NEW
                      : chore->pace.steps < PACE_LONG_STEPS ? LANE_SHORT
                                                            : LANE_LONG;
-    if (lane == LANE_LONG) {
-        leave_party(slicer, chore);
+    if (lane == LANE_LONG && !chore->is_beside) {
+        step_aside(slicer, chore);
     }
     if (lane != chore->lane) {
         move(slicer, chore, lane);
@@ -158,10 +177,10 @@ struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, v
     return chore;
 }
 
-void slicer_add_for(struct slicer *slicer,
-                    const uint8_t address[NETWORK_BYTES],
-                    const struct chore_kind *kind,
-                    void *data)
+struct chore *slicer_add_for(struct slicer *slicer,
+                             const uint8_t address[NETWORK_BYTES],
+                             const struct chore_kind *kind,
+                             void *data)
 {
     uint8_t network[NETWORK_BYTES];
     network_from_address(memcpy(network, address, sizeof network));
@@ -173,11 +192,17 @@ void slicer_add_for(struct slicer *slicer,
     } else {
         TAILQ_REMOVE(&slicer->lanes[LANE_NEW], chore, link);
         TAILQ_INSERT_TAIL(&chore->party->queued, chore, link);
+        chore->is_queued = true;
     }
+    return chore;
 }
 
 void slicer_cancel(struct slicer *slicer, struct chore *chore)
 {
+    if (chore->is_queued) {
+        dequeue(slicer, chore);
+        chore->party = NULL; /* it has had no place there */
+    }
     chore->is_cancelled = true;
     move(slicer, chore, LANE_NEW); /* so that its memory is soon free */
 }

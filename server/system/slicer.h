@@ -6,7 +6,7 @@
  * runs. So a chore never waits for much longer ones, and only one at a time fills much memory.
  *
  * One client can bring thousands of chores at once. So clients are divided into parties by their
- * addresses, and only a few chores of each party are in the first two lanes. */
+ * addresses, and only a few chores of each party are in the lanes. */
 #ifndef SERVER_SLICER_H
 #define SERVER_SLICER_H
 
@@ -21,7 +21,7 @@ enum {
     SLICER_NEW_STEPS = 2048,   /* after so many a chore is not new any more */
     SLICER_TURN_US = 500,      /* after this time a turn begins no further slice */
     SLICER_SHORT_CHORES = 64,  /* while so many wait with their memory, no new one begins */
-    SLICER_PARTY_CHORES = 16,  /* new or short ones of a party; its further ones queue */
+    SLICER_PARTY_CHORES = 16,  /* of a party, and as many long ones; its further ones queue */
     SLICER_PARTIES = 256,      /* a hash of the client's network chooses one */
     SLICER_LANES = 3
 };
@@ -39,7 +39,8 @@ struct chore;
 
 struct slicer_party {
     TAILQ_HEAD(, chore) queued;
-    int count; /* of its chores in the first two lanes */
+    int count;      /* of its chores in the lanes, without the following */
+    int long_count; /* of those that have made room for others */
 };
 
 struct slicer {
@@ -63,11 +64,11 @@ void slicer_close(struct slicer *slicer);
  * called. */
 struct chore *slicer_add(struct slicer *slicer, const struct chore_kind *kind, void *data);
 void slicer_cancel(struct slicer *slicer, struct chore *chore);
-/* Like slicer_add(), for the client at [address]. Such a chore cannot be cancelled. */
-void slicer_add_for(struct slicer *slicer,
-                    const uint8_t address[NETWORK_BYTES],
-                    const struct chore_kind *kind,
-                    void *data);
+/* Like slicer_add(), for the client at [address]. */
+struct chore *slicer_add_for(struct slicer *slicer,
+                             const uint8_t address[NETWORK_BYTES],
+                             const struct chore_kind *kind,
+                             void *data);
 
 /* The time that a chore has taken in all its slices. Only its done() may ask. */
 int64_t slicer_used_us(const struct slicer *slicer);

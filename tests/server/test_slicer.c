@@ -101,12 +101,12 @@ Test(slicer, lanes_begin_at_so_many_steps)
     finish();
 }
 
-static void add_for(uint8_t host, struct work *work, int64_t steps)
+static struct chore *add_for(uint8_t host, struct work *work, int64_t steps)
 {
     static const struct chore_kind kind = {run, waits, done};
     const uint8_t address[NETWORK_BYTES] = {[10] = 0xff, 0xff, 10, 0, 0, host};
     *work = (struct work){.steps = steps};
-    slicer_add_for(&slicer, address, &kind, work);
+    return slicer_add_for(&slicer, address, &kind, work);
 }
 
 Test(slicer, a_chore_waits_for_only_a_few_of_another_client)
@@ -133,6 +133,34 @@ Test(slicer, long_chores_leave_their_places_in_the_party)
     add_for(1, &small, 1);
     await(&small);
     cr_assert_eq(small.place, 1);
+    finish();
+}
+
+Test(slicer, a_long_chore_waits_for_only_a_few_long_ones_of_another_client)
+{
+    struct work crowd[200], other;
+    for (int i = 0; i < 200; i++) {
+        add_for(1, &crowd[i], 4 * PACE_LONG_STEPS);
+    }
+    await(&crowd[50]);
+    add_for(2, &other, 4 * PACE_LONG_STEPS);
+    await(&other);
+    cr_assert_leq(other.place, 51 + 2 * SLICER_PARTY_CHORES + 2);
+    await(&crowd[199]);
+    finish();
+}
+
+Test(slicer, a_cancelled_chore_leaves_the_queue_of_its_party_and_frees_no_place)
+{
+    struct work crowd[SLICER_PARTY_CHORES], next, cancelled;
+    for (int i = 0; i < SLICER_PARTY_CHORES; i++) {
+        add_for(1, &crowd[i], PACE_LONG_STEPS / 2);
+    }
+    add_for(1, &next, 1);
+    slicer_cancel(&slicer, add_for(1, &cancelled, 1));
+    await(&next);
+    cr_assert(cancelled.place > 0 && cancelled.taken == 0 && !cancelled.is_whole);
+    cr_assert(cancelled.place < next.place && crowd[0].place > 0);
     finish();
 }
 
