@@ -183,6 +183,8 @@ static void serve(struct exchange *exchange)
         return;
     } else if (is_local) {
         route->show(exchange, NULL);
+    } else if (exchange->query.is_stale && !driver_has_caught_up(&exchange->server->driver)) {
+        refusal_by_backlog(exchange);
     } else if (exchange->query.is_stale) {
         exchange_show_in_slices(exchange, route->show);
     } else if (route->begin == NULL) {

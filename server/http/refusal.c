@@ -105,6 +105,13 @@ void refusal_by_tls(struct exchange *exchange)
         has_secret ? " The password or token of this request was sent in the clear." : "");
 }
 
+void refusal_by_backlog(struct exchange *exchange)
+{
+    exchange->retry_later = true;
+    answer_error(exchange, HTTP_STATUS_SERVICE_UNAVAILABLE, KAFKA_COORDINATOR_NOT_AVAILABLE,
+                 "This node has not caught up since its start. Try again, or ask another node.");
+}
+
 void refusal_by_stop(struct exchange *exchange)
 {
     exchange->retry_later = true;

@@ -23,6 +23,8 @@ bool refusal_by_follower(struct exchange *exchange);
  * 400 if the request has credentials: whoever has sent them in the clear must learn of it. */
 void refusal_by_tls(struct exchange *exchange);
 
+/* Answers 503, because this node has not caught up, and so may lack what the cluster has. */
+void refusal_by_backlog(struct exchange *exchange);
 /* Answers 503, because this node is about to stop. */
 void refusal_by_stop(struct exchange *exchange);
 /* Answers 503, and names the limit max.requests. */

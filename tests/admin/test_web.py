@@ -31,6 +31,19 @@ class Web(OperatedTest):
             self.assertEqual(answer.body, file.read_bytes())
             self.assertIn("default-src 'none'", answer.headers["Content-Security-Policy"])
 
+    def test_a_node_that_has_not_caught_up_does_not_say_that_a_group_is_missing(self):
+        cluster = self.start(3)
+        cluster.create_topic("jobs", 4)
+        self.assigned("g", 4)
+        for node in cluster.ids:
+            cluster.kill(node)
+        cluster.spawn(1)
+        self.wait_probe(1, "/livez", 200)
+        for target in "/v1/groups", "/v1/groups/g":
+            answer = ask.get(cluster, 1, target + "?stale=true")
+            self.assertEqual(answer.status, 503, answer.body)
+            self.assertIn(b"has not caught up", answer.body)
+
 
 if __name__ == "__main__":
     unittest.main()
