@@ -23,6 +23,7 @@
 #include "server/system/heap_sweep.h"
 #include "server/system/log.h"
 #include "server/system/signals.h"
+#include "server/system/spool.h"
 #include "server/system/threads.h"
 #include "server/workers/workers.h"
 
@@ -82,6 +83,15 @@ static int act(enum config_action action, const struct buf *errors)
     return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* Says what errno means for the audit log. */
+static void blame_audit_log(const struct config *config, char *message, size_t message_len)
+{
+    snprintf(message, message_len,
+             "audit.log.file=%s cannot be opened: %s; create its directory, and let the node "
+             "write there",
+             config->audit_log_file, strerror(errno));
+}
+
 /* Looks for what a start would find wrong on this machine. Changes nothing, and the node may be
  * running. */
 static void check_machine(const struct config *config, struct buf *errors)
@@ -94,6 +104,10 @@ static void check_machine(const struct config *config, struct buf *errors)
     if (!tokens_try(config->http_tokens_file, message, sizeof message)) {
         config_error(errors, "%s", message);
     }
+    if (config->audit_log_file[0] != '\0' && !spool_can_open(config->audit_log_file)) {
+        blame_audit_log(config, message, sizeof message);
+        config_error(errors, "%s", message);
+    }
     if (!restore_find_owner(config, owner, message, sizeof message) ||
         !datadir_check(config->data_dir, owner, (uint64_t)config->node_id,
                        raftlog_remedy(config->peers_count), message, sizeof message)) {
@@ -104,10 +118,7 @@ static void check_machine(const struct config *config, struct buf *errors)
 static bool open_audit_log(const struct config *config, char *message, size_t message_len)
 {
     if (!audit_log_open(config->audit_log_file, config->cluster_id, config->node_id)) {
-        snprintf(message, message_len,
-                 "audit.log.file=%s cannot be opened: %s; create its directory, and let the node "
-                 "write there",
-                 config->audit_log_file, strerror(errno));
+        blame_audit_log(config, message, message_len);
         return false;
     }
     audit_log_write(&(struct audit_event){.kind = AUDIT_START});

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -113,6 +114,21 @@ static void *run(void *ctx)
     pthread_mutex_unlock(&spool->lock);
     buf_close(&lines);
     return NULL;
+}
+
+bool spool_can_open(const char *path)
+{
+    if (strcmp(path, "stdout") == 0 || access(path, W_OK) == 0) {
+        return true;
+    }
+    if (errno != ENOENT) {
+        return false;
+    }
+    char *copy = strdup(path);
+    ensure(copy != NULL);
+    bool can_create = access(dirname(copy), W_OK | X_OK) == 0;
+    free(copy); /* this keeps errno */
+    return can_create;
 }
 
 struct spool *spool_new(const char *path)

@@ -15,6 +15,8 @@ struct spool;
 /* Appends to the file, which is created with mode 0600. The path "stdout" stands for the standard
  * output. [path] outlives the spool. Returns NULL and sets errno if the file cannot be opened. */
 struct spool *spool_new(const char *path);
+/* Whether this user may open or create the file. It changes nothing. If not, errno says why. */
+bool spool_can_open(const char *path);
 /* Waits up to SPOOL_CLOSE_MS for the lines that are left. Returns false if that was too short; the
  * thread and its memory then stay until the process ends. */
 bool spool_free(struct spool *spool);

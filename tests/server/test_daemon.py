@@ -71,6 +71,7 @@ class CommandLine(NodeTest):
                  ("listeners=PLAINTEXT://no-such.invalid:9092", "cannot listen on no-such.invalid"),
                  ("admin.listen=192.0.2.1:9094", "admin.listen: this machine cannot listen on"),
                  (f"data.dir={data}/x/y", "No such file or directory; its parent must exist"),
+                 (f"audit.log.file={data}/audit", "cannot be opened: No such file or directory"),
                  (f"data.dir={ROSTERD}", "a file is in the way"),
                  (f"data.dir={pathlib.Path(ROSTERD).parent}", "choose an empty directory"),
                  (f"data.dir={data}{'x' * 800}", "the path is longer than 800 bytes"))
@@ -79,6 +80,7 @@ class CommandLine(NodeTest):
             self.assertIn(complaint, text)
             self.assertEqual(status, 78, line)
         self.assertEqual(rosterd(f"--data.dir={data}", "--check-config")[0], 0)
+        self.assertEqual(rosterd(f"--audit.log.file={data}", "--check-config")[0], 0)
         self.assertFalse(data.exists())
         node = self.make()
         node.start()  # the check may run beside the node, and knows whose directory it is
