@@ -252,6 +252,22 @@ static void decode_i32s(struct decoder *d, uint8_t *out, size_t count)
     }
 }
 
+/* Reads strings of a flexible version as long as one byte tells their length, and returns how many.
+ * Every node reads the 40,000 names of a member in one turn. */
+static int32_t decode_short_strings(struct reader *r, struct span *out, int32_t most)
+{
+    const uint8_t *at = r->at, *end = r->end;
+    int32_t n = 0;
+    for (size_t size; n < most && at < end && (size = *at) > 0 && size < 0x80; at += size) {
+        if (size > (size_t)(end - at)) {
+            break;
+        }
+        out[n++] = span_of(at + 1, size - 1);
+    }
+    r->at = at;
+    return n;
+}
+
 static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t *out)
 {
     /* The list may be null, but its items never are. */
@@ -272,7 +288,13 @@ static void decode_list(struct decoder *d, const struct kafka_field *f, uint8_t 
         decode_i32s(d, item, (size_t)*value_count(f, out));
         return;
     }
-    for (int32_t n = *value_count(f, out); n > 0 && !is_failed(d); n--) {
+    int32_t n = *value_count(f, out);
+    if (kind == KIND_string && d->is_flexible && d->pace == NULL) {
+        int32_t done = decode_short_strings(d->reader, (void *)item, n);
+        item += (size_t)done * size;
+        n -= done;
+    }
+    for (; n > 0 && !is_failed(d); n--) {
         if (kind == KIND_string) { /* lists of names and of ids may be long */
             decode_span(d, &item_field, KIND_string, (void *)item);
         } else if (kind == KIND_uvarint) {
