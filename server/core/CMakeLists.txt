@@ -103,6 +103,7 @@ add_library(core STATIC
     consumer/screen.c
     consumer/step_record.c
     consumer/study.c
+    consumer/supply.c
     consumer/target.c
     consumer/topic_changes.c
     consumer/wait.c

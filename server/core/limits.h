@@ -107,9 +107,13 @@ enum {
     LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
     LIMIT_UPGRADE_BYTES = 32 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
+    LIMIT_SHARE_RUNS = 10000,       /* of one member in such a chunk */
     LIMIT_STEP_RUNS = 5000,         /* that one step gains or revokes (consumer/reconcile.h) */
+    LIMIT_LOST_RUNS = 20000,        /* that it frees at once, if the client has let go of them */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
+    LIMIT_OWN_NAMES = 16,           /* topics of a member; its copies share a longer list */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
+    LIMIT_HANDED_SHARDS = 2000,     /* children that one decision hands out to a group */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */
     LIMIT_REMOVED_MEMBERS = 250,    /* that one record removes; each takes the leader 2 µs */
@@ -129,7 +133,7 @@ enum {
     LIMIT_SLICE_LINES = 200,     /* lines of audits, whose calls wait for the last one */
     LIMIT_SLICE_SHARES = 2500,   /* members, to prepare a job */
     LIMIT_SLICE_LOOKS = 20000,   /* members and shards, to compare groups with the topics */
-    LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, to find out who may have them */
+    LIMIT_SLICE_NAMES = 20000,   /* topics in subscriptions, and their shards, for a census */
     LIMIT_SLICE_CATALOG = 5000,  /* topics, to copy their names for regular expressions */
     LIMIT_SLICE_BLOCKS = 1000,   /* of memory, of the former members of a larger group, ... */
     LIMIT_SLICE_FORMER = 5000,   /* ... rows that a snapshot has replaced, ... */

@@ -1,4 +1,5 @@
-/* Records 35 and 36: a target, whole or in chunks, R8 (large decisions), R14 (computed results). */
+/* Records 35, 36 and 118: a target, whole or in chunks, R8 (large decisions), R14 (computed
+ * results). */
 #include "rpc/errors.h"
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/apply/chronicle.h"
@@ -111,6 +112,41 @@ void apply_consumer_target_staged(struct apply *apply, const void *body)
             stage_shares(apply, group, record->epoch, &shares);
         }
     } else {
+        consumer_drop_staged(&state->editions, group);
+    }
+    state_account_group(state, group, group->members_count);
+}
+
+/* False: the verdict says why not. */
+static bool continue_share(struct apply *apply,
+                           struct group *group,
+                           const struct record_consumer_share_continued *record)
+{
+    drop_other(apply->state, group, record->epoch);
+    const struct member *member = group_member_by_id(group, record->member);
+    if (member == NULL || !consumer_is_staged(group, member)) {
+        apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
+        return false;
+    }
+    struct runs more = {apply_consumer_runs(apply, record->runs, record->runs_count),
+                        record->runs_count};
+    if (more.at == NULL || !consumer_stage_more(&apply->state->editions, group, member, more)) {
+        apply->verdict.error = KAFKA_INVALID_REQUEST;
+        return false;
+    }
+    return true;
+}
+
+void apply_consumer_share_continued(struct apply *apply, const void *body)
+{
+    const struct record_consumer_share_continued *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_consumer(apply, record->group);
+    if (slot == NULL) {
+        return;
+    }
+    struct group *group = state_edit_group(state, slot);
+    if (!is_wanted(apply, group, record->epoch) || !continue_share(apply, group, record)) {
         consumer_drop_staged(&state->editions, group);
     }
     state_account_group(state, group, group->members_count);

@@ -95,14 +95,19 @@ static struct run_set list_ready(struct apply *apply,
     struct arena *arena = &apply->state->arena;
     struct run *runs = arena_alloc(arena, (size_t)record->partitions_count * sizeof *runs);
     int32_t count = 0;
-    int32_t ready_count;
-    const uint64_t *ready = lineage_ready(group, topic, arena, &ready_count);
+    uint64_t *ready = lineage_new_bits(topic, arena);
+    for (int32_t i = 0; i < record->partitions_count; i++) {
+        if (record->partitions[i] < (uint64_t)topic->partitions_count) {
+            lineage_mark(ready, (int32_t)record->partitions[i]);
+        }
+    }
+    lineage_keep_ready(group, topic, ready);
     for (int32_t i = 0; i < record->partitions_count; i++) {
         uint64_t partition = record->partitions[i];
         if (partition >= (uint64_t)topic->partitions_count) {
             continue;
         }
-        bool is_ready = ready != NULL && (ready[partition / 64] >> partition % 64 & 1) != 0;
+        bool is_ready = lineage_has(ready, (int32_t)partition);
         if (is_ready) {
             runs[count++] = (struct run){topic->id, (int32_t)partition, 1};
         }

@@ -3,6 +3,7 @@
 #include "server/core/apply/apply_consumer.h"
 #include "server/core/apply/worker_step.h"
 #include "server/core/facts/consumer_group.h"
+#include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/store/ids.h"
 
@@ -47,12 +48,14 @@ static struct run_set read_set(struct apply *apply, const struct record_run *run
 static void gain(struct state *state,
                  const struct group *group,
                  const struct run *run,
+                 struct consumer_owners_place *place,
                  struct worker_step *step)
 {
     const struct topic *topic = state_topic_by_id(state, run->topic);
     for (int32_t p = run->first; p < run->first + run->count; p++) {
         if (topic != NULL && p < topic->partitions_count &&
-            consumer_owner(group, run->topic, p) == NULL && !lineage_is_withheld(group, topic, p)) {
+            consumer_owners_from(group->consumer->owners, run->topic, p, place).member == 0 &&
+            !lineage_is_withheld(group, topic, p)) {
             run_set_push(&step->gained, &state->arena, (struct run){run->topic, p, 1});
         } else {
             step->lacks_some = true;
@@ -84,8 +87,9 @@ void apply_worker_beat(struct apply *apply, const void *body)
     for (int32_t i = 0; i < record->progress_count; i++) {
         store(apply->state, slot, member, &record->progress[i]);
     }
+    struct consumer_owners_place place = {0};
     for (int32_t i = 0; i < wanted.count && !consumer_is_dismissed(member); i++) {
-        gain(apply->state, slot->facts, &wanted.runs[i], &step);
+        gain(apply->state, slot->facts, &wanted.runs[i], &place, &step);
     }
     if (record->is_step) {
         worker_step_take(apply, slot, member, &step);
@@ -119,7 +123,7 @@ static void revoke_sought(struct apply *apply,
     count = ids_sort(owners, count);
     for (int32_t i = 0; i < count; i++) {
         const struct member *owner = group_member_by_id(slot->facts, owners[i]);
-        struct run_set held = consumer_held(owner, arena);
+        struct run_set held = consumer_held(owner, &sought, arena);
         worker_step_take(apply, slot, owner,
                          &(struct worker_step){.sought = run_set_and(arena, &held, &sought)});
     }

@@ -62,6 +62,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_WORKER_SEEK] = apply_worker_seek,
     [RECORD_CONSUMER_TARGET] = apply_consumer_target,
     [RECORD_CONSUMER_TARGET_STAGED] = apply_consumer_target_staged,
+    [RECORD_CONSUMER_SHARE_CONTINUED] = apply_consumer_share_continued,
     [RECORD_CONSUMER_CURRENT] = apply_consumer_current,
     [RECORD_CONSUMER_STEP] = apply_consumer_step,
     [RECORD_CONSUMER_PATTERNS] = apply_consumer_patterns,

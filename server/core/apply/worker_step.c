@@ -2,6 +2,7 @@
 
 #include "server/core/apply/chronicle.h"
 #include "server/core/facts/consumer_edit.h"
+#include "server/core/limits.h"
 
 static struct held_runs merge(struct arena *arena, struct held_runs a, struct held_runs b)
 {
@@ -62,6 +63,16 @@ static uint64_t next_version(struct apply *apply, struct group *group, const str
     return apply->position;
 }
 
+/* Copies of the member's runs that the step takes something from. */
+static struct held_lists touched(struct arena *arena,
+                                 const struct member *member,
+                                 const struct worker_step *step)
+{
+    struct run_set asked = run_set_or(arena, &step->revoked, &step->sought);
+    struct run_set all = run_set_or(arena, &asked, &step->released);
+    return run_set_meet(arena, &all, consumer_lists(member));
+}
+
 void worker_step_take(struct apply *apply,
                       struct group_slot *slot,
                       const struct member *member,
@@ -72,15 +83,21 @@ void worker_step_take(struct apply *apply,
     struct group *group = state_edit_group(state, slot);
     int32_t epoch = group->consumer->assignment_epoch;
     uint64_t version = member->consumer->worker.version;
-    if (!consumer_is_dismissed(member) &&
-        (version == 0 ||
-         step->released.count + step->revoked.count + step->sought.count + step->gained.count >
-             0)) {
+    struct held_lists lists = consumer_lists(member);
+    bool is_away = step->back_ms > 0;
+    int32_t changed = step->released.count + step->revoked.count + step->sought.count +
+                      step->gained.count + (is_away ? held_lists_count(lists) : 0);
+    if (!consumer_is_dismissed(member) && (version == 0 || changed > 0)) {
         version = next_version(apply, group, member);
     }
 
-    struct held_runs owned = consumer_owned(member);
-    struct held_runs revoking = consumer_revoking(member);
+    bool is_partial = !is_away && held_lists_count(lists) > LIMIT_CHEAP_STEPS;
+    struct held_lists part = is_partial ? touched(arena, member, step)
+                             : is_away  ? (struct held_lists){0}
+                                        : lists;
+    struct held_runs owned = part.of[0];
+    struct held_runs revoking = part.of[1];
+    int32_t still_revoking = is_partial ? lists.of[1].count - revoking.count : 0;
     cut(arena, &owned, &step->released, false);
     cut(arena, &revoking, &step->released, false);
     revoking = merge(arena, revoking, cut(arena, &owned, &step->revoked, false));
@@ -96,15 +113,16 @@ void worker_step_take(struct apply *apply,
 
     struct consumer_step next = {
         .epoch = epoch,
-        .state = consumer_is_dismissed(member) ? CONSUMER_DISMISSED
-                 : revoking.count > 0          ? CONSUMER_UNREVOKED
-                 : step->lacks_some            ? CONSUMER_UNRELEASED
-                                               : CONSUMER_STABLE,
-        .is_away = step->back_ms > 0,
+        .state = consumer_is_dismissed(member)         ? CONSUMER_DISMISSED
+                 : still_revoking + revoking.count > 0 ? CONSUMER_UNREVOKED
+                 : step->lacks_some                    ? CONSUMER_UNRELEASED
+                                                       : CONSUMER_STABLE,
+        .is_away = is_away,
         .owned = owned.at,
         .owned_count = owned.count,
         .revoking = revoking.at,
         .revoking_count = revoking.count,
+        .part = is_partial ? &part : NULL,
         .version = version,
         .back_ms = step->back_ms,
     };

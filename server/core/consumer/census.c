@@ -61,6 +61,7 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         census->subscriptions->is_taken = must_queue ? &c->census_queue.is_taken : NULL;
         census->version = group->version;
         census->topics_set = topics_set;
+        census->topics_version = state_totals(c->state)->topics_version;
     }
     /* One that is out of date ends with this turn, so that members get in before the next. */
     bool is_current = census->version == group->version && census->topics_set == topics_set;

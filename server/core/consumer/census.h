@@ -16,6 +16,7 @@ struct census {
     struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
     uint64_t version;                        /* of the group, when it began */
     uint64_t topics_set;
+    uint64_t topics_version; /* when it began; 0: shards have changed for the group since */
     int64_t since_ms; /* when the group began to wait for other groups, ... */
     int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
@@ -25,7 +26,7 @@ struct census {
     int64_t *missing; /* partitions of each topic that the members so far have not got; NULL: it has
                          not begun */
     int32_t compared; /* members */
-    uint64_t counted_version; /* of the topics, when it began; 0: shards have changed since */
+    int32_t compared_runs; /* of the next one */
 };
 
 /* Begins a census or goes on with it. NULL: the group gets another turn, in which the caller asks

@@ -103,20 +103,6 @@ static inline struct run wanted_at(struct view *view, struct runs target, int32_
     return run;
 }
 
-struct run_set consumer_advance_wanted(const struct coordinator *c,
-                                       const struct group *group,
-                                       const struct member *member,
-                                       struct arena *arena)
-{
-    struct view view = view_of(c, group, member);
-    struct runs target = consumer_target_of(group, member);
-    struct run_set set = run_set_new(arena, target.count);
-    for (int32_t i = 0, end = 0; i < target.count; i++) {
-        run_set_push(&set, arena, wanted_at(&view, target, i, &end));
-    }
-    return set;
-}
-
 /* A walk through what the member owns. */
 struct walk {
     struct held_runs rest;
@@ -144,42 +130,83 @@ static inline int32_t least(int32_t a, int32_t b)
     return a < b ? a : b;
 }
 
-/* Finds the surplus and what is lacking. A large member mostly has its target, so this is the only
- * pass over all of its runs, and copies none that it keeps. */
-static void compare(struct view *view, struct reconcile_input *input, struct arena *arena)
+/* Passes the runs of the target from [at] on that the member owns as they are, as far as they are
+ * of the same topic as the one before, and end before [end]. Returns the place of the next one. */
+static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t at, int32_t end)
+{
+    const struct held_run *owned = walk->rest.at;
+    int32_t most = walk->passed > 0 ? 0 : least(walk->rest.count, target.count - at);
+    int32_t same = 0;
+    while (same < most && target.at[at + same].topic == target.at[at - 1].topic &&
+           memcmp(&target.at[at + same], &owned[same], sizeof *target.at) == 0 &&
+           owned[same].first + owned[same].count <= end) {
+        runs_expect(&target.at[at + same]);
+        runs_expect(&owned[same]);
+        same++;
+    }
+    if (same > 0) {
+        walk->rest = (struct held_runs){owned + same, walk->rest.count - same};
+    }
+    return at + same;
+}
+
+/* A large member mostly has its target, so this is the only pass over all of its runs, and copies
+ * none that it keeps. */
+static struct consumer_difference compare(struct view *view,
+                                          int32_t surplus_max,
+                                          int32_t lacking_max,
+                                          struct arena *arena)
 {
     struct runs target = consumer_target_of(view->group, view->member);
     struct walk walk = {consumer_owned(view->member), 0};
-    input->surplus = run_set_new(arena, walk.rest.count);
-    input->lacking = run_set_new(arena, least(target.count, LIMIT_STEP_RUNS + 1));
+    struct run_set surplus = run_set_new(arena, least(walk.rest.count, surplus_max + 1));
+    struct run_set lacking = run_set_new(arena, least(target.count, lacking_max + 1));
     for (int32_t i = 0, end = 0;
-         i < target.count && (walk.rest.count > 0 || input->lacking.count <= LIMIT_STEP_RUNS);
-         i++) {
+         i < target.count && (walk.rest.count > 0 || lacking.count <= lacking_max);
+         i = pass_same(&walk, target, i + 1, end)) {
+        runs_expect(&target.at[i]);
+        runs_expect(walk.rest.at);
         for (struct run wanted = wanted_at(view, target, i, &end); wanted.count > 0;) {
             struct run owned = walk_peek(&walk);
             int32_t gap = owned.topic == wanted.topic  ? owned.first - wanted.first
                           : owned.topic < wanted.topic ? -INT32_MAX
                                                        : INT32_MAX;
+            if (surplus.count > surplus_max) {
+                return (struct consumer_difference){surplus, lacking};
+            }
             if (gap < 0) {
                 owned.count = least(owned.count, -gap);
-                run_set_push(&input->surplus, arena, owned);
+                run_set_push(&surplus, arena, owned);
                 walk_on(&walk, owned.count);
                 continue;
             }
             int32_t count = least(wanted.count, gap == 0 ? owned.count : gap);
             if (gap == 0) {
                 walk_on(&walk, count);
-            } else if (input->lacking.count <= LIMIT_STEP_RUNS) {
-                run_set_push(&input->lacking, arena,
-                             (struct run){wanted.topic, wanted.first, count});
+            } else if (lacking.count <= lacking_max) {
+                run_set_push(&lacking, arena, (struct run){wanted.topic, wanted.first, count});
             }
             wanted.first += count;
             wanted.count -= count;
         }
     }
-    for (struct run owned; (owned = walk_peek(&walk)).count > 0; walk_on(&walk, owned.count)) {
-        run_set_push(&input->surplus, arena, owned);
+    while (walk.rest.count > 0 && surplus.count <= surplus_max) {
+        struct run owned = walk_peek(&walk);
+        run_set_push(&surplus, arena, owned);
+        walk_on(&walk, owned.count);
     }
+    return (struct consumer_difference){surplus, lacking};
+}
+
+struct consumer_difference consumer_advance_compare(const struct coordinator *c,
+                                                    const struct group *group,
+                                                    const struct member *member,
+                                                    int32_t surplus_max,
+                                                    int32_t lacking_max,
+                                                    struct arena *arena)
+{
+    struct view view = view_of(c, group, member);
+    return compare(&view, surplus_max, lacking_max, arena);
 }
 
 /* One step needs no more than LIMIT_STEP_RUNS of them. */
@@ -248,23 +275,26 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
     struct view view = view_of(c, group, member);
     view.named = report->named;
     view.lost_topic = lost_topic_of_group(c->state, state_group_by_id(c->state, group->id)->live);
+    struct consumer_difference difference = compare(&view, LIMIT_LOST_RUNS, LIMIT_STEP_RUNS, arena);
     struct reconcile_input input = {
         .epoch = member->consumer->epoch,
         .state = member->consumer->state,
         .revoking = set_of(consumer_revoking(member), arena),
         .target_epoch = group->consumer->assignment_epoch,
+        .surplus = difference.surplus,
+        .lacking = difference.lacking,
         .is_reported = report->is_given,
         .reported = report->partitions,
         .is_let_go = is_let_go(member, report->epoch),
         .is_free = is_free,
         .ctx = &view,
     };
-    compare(&view, &input, arena);
     if (input.revoking.count > 0) { /* otherwise its target says all */
         input.forgotten = forgotten_of(&view, &input.surplus, arena);
     }
     if (seat != NULL && input.surplus.count + input.revoking.count > 0) {
-        input.unacknowledged = consumer_report_unacknowledged(c->state, seat, member, arena);
+        input.unacknowledged =
+            consumer_report_unacknowledged(c->state, seat, member, &input.surplus, arena);
         input.is_let_go = input.is_let_go || has_heard(seat, member, &input);
     }
     return reconcile(&input, arena);

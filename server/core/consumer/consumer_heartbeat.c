@@ -37,10 +37,8 @@ static bool has_right_epoch(struct coordinator *c, const struct member *member, 
     if (request->member_epoch != consumer->previous_epoch || request->topic_partitions_count < 0) {
         return false;
     }
-    struct held_runs owned = consumer_owned(member);
-    struct run_set own = run_set_of_held(call->arena, owned.at, owned.count);
     struct run_set reported = consumer_report_of(c, call);
-    return run_set_is_within(&reported, &own);
+    return held_runs_cover(consumer_owned(member), (struct runs){reported.runs, reported.count});
 }
 
 static void refuse_epoch(struct coordinator *c, const struct member *member, struct call *call)

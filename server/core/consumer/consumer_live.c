@@ -177,7 +177,7 @@ void consumer_live_orphan(struct coordinator *c, struct live_group *live)
 void consumer_live_shards_changed(struct coordinator *c, struct live_group *live)
 {
     live->consumer->topics_version = 0;
-    live->consumer->census.counted_version = 0;
+    live->consumer->census.topics_version = 0;
     live_mark(c, live);
 }
 

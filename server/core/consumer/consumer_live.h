@@ -83,7 +83,6 @@ struct consumer_live {
     uint64_t topics_filter;  /* of the last census, for state_topics_concern() */
     struct run *released;    /* shards that are consumed but still held, so that children wait */
     int32_t released_count;
-    int32_t released_cap;
 };
 
 /* The functions of live/kind.h. */

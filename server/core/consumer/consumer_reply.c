@@ -187,12 +187,13 @@ bool consumer_reply_fetch(struct coordinator *c,
     return true;
 }
 
-/* Whether the client says in this very call that it has exactly what the member owns. */
+/* Whether the client says in this very call that it has exactly what the member owns. To compare
+ * very many runs would cost more than it saves. */
 static bool is_known(struct coordinator *c, struct call *call, const struct member *member)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     struct held_runs held = consumer_owned(member);
-    if (request->topic_partitions_count < 0 ||
+    if (request->topic_partitions_count < 0 || held.count > LIMIT_CHEAP_STEPS ||
         (request->topic_partitions_count == 0 && held.count > 0)) {
         return false;
     }

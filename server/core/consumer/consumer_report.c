@@ -6,6 +6,7 @@
 #include "server/core/live/seat.h"
 
 enum { ADDED_AT_ONCE = 1024 }; /* partitions between two pauses */
+enum { RUNS_PER_STEP = 64 };   /* that need no lookup */
 
 /* ---- What the client says ---- */
 
@@ -66,17 +67,18 @@ struct run_set consumer_report_of(struct coordinator *c, struct call *call)
 
 /* ---- What it has acknowledged ---- */
 
-/* A client takes over all partitions of an answer at once. So if it has one of them, it has got the
- * others of the same ownership epoch, too. */
-static void acknowledge(struct seat *seat, struct held_runs held, struct run_set reported)
+uint64_t consumer_report_newest(const struct member *member, struct runs reported, uint64_t newest)
 {
-    for (int32_t i = 0; i < held.count; i++) {
-        const struct held_run *run = &held.at[i];
-        struct run one = {run->topic, run->first, run->count};
-        if (run->position > seat->share->acknowledged && run_set_pass(&reported, one)) {
-            seat->share->acknowledged = run->position;
+    struct held_lists lists = consumer_lists(member);
+    for (struct held_runs *held = lists.of; held < lists.of + 2; held++) {
+        for (int32_t i = 0; i < reported.count && held->count > 0; i++) {
+            const struct held_run *run;
+            while ((run = held_runs_take(held, reported.at[i])) != NULL) {
+                newest = run->position > newest ? run->position : newest;
+            }
         }
     }
+    return newest;
 }
 
 /* Partitions count whatever the member epoch is by now: a client names a new epoch while it is
@@ -110,9 +112,19 @@ static struct run_set unacknowledged_of(const struct state *state,
 struct run_set consumer_report_unacknowledged(const struct state *state,
                                               const struct seat *seat,
                                               const struct member *member,
+                                              const struct run_set *surplus,
                                               struct arena *arena)
 {
-    struct run_set owned = unacknowledged_of(state, seat, consumer_owned(member), arena);
+    struct run_set owned = {0};
+    struct held_runs rest = consumer_owned(member);
+    size_t place = 0;
+    for (int32_t i = 0; i < surplus->count; i++) {
+        for (const struct held_run *run; (run = held_runs_take(&rest, surplus->runs[i])) != NULL;) {
+            if (is_unacknowledged(state, seat, run, &place)) {
+                run_set_push(&owned, arena, (struct run){run->topic, run->first, run->count});
+            }
+        }
+    }
     struct run_set revoking = unacknowledged_of(state, seat, consumer_revoking(member), arena);
     return revoking.count == 0 ? owned : run_set_or(arena, &owned, &revoking);
 }
@@ -131,6 +143,9 @@ static bool is_open(const struct state *state, const struct seat *seat, struct h
 int32_t consumer_report_count_open(const struct seat *seat, const struct member *member)
 {
     struct held_runs owned = consumer_owned(member);
+    if (owned.count > LIMIT_CHEAP_STEPS * RUNS_PER_STEP) {
+        return owned.count / RUNS_PER_STEP; /* to count would double the work */
+    }
     int32_t count = 0;
     for (int32_t i = 0; i < owned.count; i++) {
         count += owned.at[i].position > seat->share->acknowledged;
@@ -138,6 +153,8 @@ int32_t consumer_report_count_open(const struct seat *seat, const struct member 
     return count;
 }
 
+/* A client takes over all partitions of an answer at once. So if it has one of them, it has got the
+ * others of the same ownership epoch, too. */
 void consumer_report_hear(struct coordinator *c,
                           struct seat *seat,
                           const struct member *member,
@@ -146,11 +163,16 @@ void consumer_report_hear(struct coordinator *c,
     const struct consumer_group_heartbeat_request *request = call->request;
     struct held_runs owned = consumer_owned(member);
     struct held_runs revoking = consumer_revoking(member);
-    if (request->topic_partitions_count > 0 &&
-        (is_open(c->state, seat, owned) || is_open(c->state, seat, revoking))) {
+    uint64_t *acknowledged = &seat->share->acknowledged;
+    const struct study *study = call->study;
+    if (study != NULL && study->reporter == member->id) {
+        *acknowledged = study->newest > *acknowledged ? study->newest : *acknowledged;
+    } else if (request->topic_partitions_count > 0 &&
+               (owned.count + revoking.count > LIMIT_CHEAP_STEPS ||
+                is_open(c->state, seat, owned) || is_open(c->state, seat, revoking))) {
         struct run_set reported = consumer_report_of(c, call);
-        acknowledge(seat, owned, reported);
-        acknowledge(seat, revoking, reported);
+        *acknowledged = consumer_report_newest(member, (struct runs){reported.runs, reported.count},
+                                               *acknowledged);
     }
 }
 
@@ -162,6 +184,7 @@ bool consumer_report_is_told_again(struct coordinator *c,
     uint64_t newest = 0;
     for (int32_t i = 0; i < owned.count; i++) {
         const struct held_run *run = &owned.at[i];
+        runs_expect(run);
         if (run->position > seat->share->acknowledged && run->position > newest &&
             state_topic_by_id(c->state, run->topic) != NULL) {
             newest = run->position;

@@ -34,15 +34,20 @@ struct run_set consumer_report_end(struct consumer_report_list *list, struct cal
 /* The partitions that a ConsumerGroupHeartbeat names. This may pause, if the call has a pace. */
 struct run_set consumer_report_of(struct coordinator *c, struct call *call);
 
+/* The highest ownership epoch of the member's runs that have a reported partition, or [newest] if
+ * that is higher. Other runs cost next to nothing. */
+uint64_t consumer_report_newest(const struct member *member, struct runs reported, uint64_t newest);
 /* A heartbeat has come: remembers what it acknowledges. */
 void consumer_report_hear(struct coordinator *c,
                           struct seat *seat,
                           const struct member *member,
                           struct call *call);
-/* Which of the partitions that the member owns or revokes its client has not acknowledged. */
+/* The runs that the client has not acknowledged, of those that the member revokes, or that have a
+ * partition of its [surplus]. */
 struct run_set consumer_report_unacknowledged(const struct state *state,
                                               const struct seat *seat,
                                               const struct member *member,
+                                              const struct run_set *surplus,
                                               struct arena *arena);
 /* Whether the reply to this heartbeat repeats the assignment, because the client has not
  * acknowledged it. A silent client may or may not have received it, so the leader repeats it at the
@@ -50,7 +55,7 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
 bool consumer_report_is_told_again(struct coordinator *c,
                                    struct seat *seat,
                                    const struct member *member);
-/* How many runs that function has to look up: those that the client has not acknowledged. */
+/* The steps that this takes (live/throttle.h): one for each run that is not acknowledged. */
 int32_t consumer_report_count_open(const struct seat *seat, const struct member *member);
 
 #endif

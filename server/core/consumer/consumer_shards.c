@@ -8,9 +8,9 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/group_shards.h"
-#include "server/core/facts/lineage.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/store/editions.h"
 
 /* ---- After apply ---- */
 
@@ -80,54 +80,37 @@ static void note_first(struct look *look, uint64_t topic)
     }
 }
 
-/* Remembers the parents of a child that are consumed and still held: the child waits for their
- * release alone. */
-static void note_waiting(struct look *look, const struct topic *topic, const struct shard *child)
+/* Writes a record for each topic of the children. */
+static void hand_out(struct look *look, const struct supply *supply, int32_t epoch)
 {
-    struct consumer_live *own = look->own;
-    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
-        int32_t parent = child->parents[i];
-        if (!lineage_is_consumed(look->group, topic, parent) ||
-            consumer_owner(look->group, topic->id, parent) == NULL) {
-            continue;
+    const struct run *run = supply->ready.runs;
+    uint64_t *partitions =
+        arena_alloc_raw(&look->c->effects.arena, (size_t)supply->ready_count * sizeof *partitions);
+    for (int32_t left = supply->ready.count; left > 0;) {
+        struct record_shards_handed_out record = {.group = look->group->id,
+                                                  .epoch = epoch,
+                                                  .topic = run->topic,
+                                                  .partitions = partitions};
+        for (; left > 0 && run->topic == record.topic; left--, run++) {
+            for (int32_t i = 0; i < run->count; i++) {
+                partitions[record.partitions_count++] = (uint64_t)(run->first + i);
+            }
         }
-        if (own->released_count == own->released_cap) {
-            own->released_cap = own->released_cap == 0 ? 8 : 2 * own->released_cap;
-            own->released =
-                realloc(own->released, (size_t)own->released_cap * sizeof *own->released);
-            ensure(own->released != NULL);
-        }
-        own->released[own->released_count++] = (struct run){topic->id, parent, 1};
+        record_append(&look->records, RECORD_SHARDS_HANDED_OUT, &record);
+        add(look, record.topic, record.partitions_count);
     }
 }
 
-static void hand_out(struct look *look, const struct topic *topic, int32_t epoch)
+static void await(struct consumer_live *own, struct run_set parents)
 {
-    struct arena *arena = &look->c->effects.arena;
-    struct record_shards_handed_out record = {
-        .group = look->group->id, .epoch = epoch, .topic = topic->id};
-    int32_t count;
-    const uint64_t *ready = lineage_ready(look->group, topic, arena, &count);
-    record.partitions = arena_alloc(arena, (size_t)count * sizeof *record.partitions);
-    look->c->live.looked += topic->partitions_count;
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (ready != NULL && (ready[i / 64] >> i % 64 & 1) != 0) {
-            record.partitions[record.partitions_count++] = (uint64_t)i;
-        } else if (lineage_at(topic->lineage, i)->parents[0] >= 0 &&
-                   !group_shards_was_handed_out(look->group, topic->id, i)) {
-            note_waiting(look, topic, lineage_at(topic->lineage, i));
-        }
-    }
-    if (record.partitions_count > 0) {
-        record_append(&look->records, RECORD_SHARDS_HANDED_OUT, &record);
-        add(look, topic->id, record.partitions_count);
-    }
+    free(own->released);
+    own->released = memory_copy(parents.runs, (size_t)parents.count * sizeof *parents.runs);
+    own->released_count = parents.count;
 }
 
 static void look_at(struct look *look, const struct job_subscriptions *subscriptions)
 {
     const struct group *group = look->group;
-    struct coordinator *c = look->c;
     for (int32_t i = 0; i < subscriptions->topics_count && look->handing->count < LIMIT_CHANGES;
          i++) {
         note_first(look, subscriptions->topics[i]);
@@ -135,20 +118,12 @@ static void look_at(struct look *look, const struct job_subscriptions *subscript
     if (look->records.len > 0) {
         return; /* shards that are passed over count as consumed, but only when that is a fact */
     }
-    size_t place = 0;
     /* If no target is due, the group epoch has to rise, so that the shards get into one. */
     bool is_due = group->consumer->assignment_epoch < group->generation;
     int32_t epoch = is_due ? group->generation : batch_next_epoch(look->own->live);
-    for (int32_t i = 0; i < subscriptions->topics_count && look->records.len < LIMIT_CHUNK_BYTES;
-         i++) {
-        if (state_outline(c->state, subscriptions->topics[i], &place).is_plain) {
-            continue;
-        }
-        const struct topic *topic = state_topic_by_id(c->state, subscriptions->topics[i]);
-        if (topic->lineage != NULL && topic->lineage->ended_count > 0) {
-            hand_out(look, topic, epoch);
-        }
-    }
+    hand_out(look, &subscriptions->supply, epoch);
+    await(look->own, subscriptions->supply.awaited);
+    look->c->live.looked += subscriptions->supply.shards_count;
 }
 
 bool consumer_shards_look(struct coordinator *c, struct live_group *live)
@@ -185,8 +160,10 @@ bool consumer_shards_is_due(const struct live_group *live)
     const struct consumer_live *own = live->consumer;
     for (int32_t i = 0; i < own->released_count; i++) {
         const struct run *parent = &own->released[i];
-        if (consumer_owner(live->slot->facts, parent->topic, parent->first) == NULL) {
-            return true;
+        for (int32_t p = parent->first; p < parent->first + parent->count; p++) {
+            if (consumer_owner(live->slot->facts, parent->topic, p) == NULL) {
+                return true;
+            }
         }
     }
     return false;

@@ -7,9 +7,8 @@
 #include "server/core/call/principal.h"
 #include "server/core/consumer/catalog.h"
 #include "server/core/consumer/job_subscriptions.h"
-#include "server/core/facts/lineage.h"
-#include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
+#include "server/core/records/feature_level.h"
 #include "server/core/store/ids.h"
 
 enum { MEMBER_RUNS = 16 }; /* to copy so many runs costs as much as a member */
@@ -51,6 +50,7 @@ void job_drop_subscriptions(struct job *job)
 {
     struct span topics = span_of(job->topics, (size_t)job->input.topic_count * sizeof *job->topics);
     job->topics = (uint64_t *)(uintptr_t)arena_copy(&job->arena, topics).data;
+    job->input.topics = NULL;
     job->input.subscriptions = NULL;
     job_subscriptions_free(job->subscriptions);
     job->subscriptions = NULL;
@@ -78,39 +78,18 @@ static void choose_assignor(struct job *job,
 
 /* ---- The input ---- */
 
-static struct assignor_topic *make_topics(struct job *job,
-                                          const struct state *state,
-                                          const struct group *group,
-                                          const struct job_subscriptions *subscriptions)
+/* Copies the next [count] runs of the target. Those of topics to which nobody subscribes any more
+ * are left out. */
+static void add_current(struct job *job,
+                        struct runs target,
+                        int32_t count,
+                        struct assignor_member *member)
 {
-    struct assignor_topic *topics =
-        arena_alloc_raw(&job->arena, (size_t)subscriptions->topics_count * sizeof *topics);
-    size_t place = 0;
-    for (int32_t i = 0; i < subscriptions->topics_count; i++) {
-        struct topic_outline outline = state_outline(state, subscriptions->topics[i], &place);
-        topics[i] = (struct assignor_topic){.partition_count = outline.partitions_count};
-        if (outline.is_plain) {
-            continue;
-        }
-        const struct topic *topic = state_topic_in_order(state, subscriptions->topics[i], &place);
-        int32_t withheld;
-        job->has_weights = job->has_weights || shard_names_counts(topic).weighted > 0;
-        topics[i].withheld = lineage_withheld(group, topic, &job->arena, &withheld);
-    }
-    return topics;
-}
-
-/* Returns true if runs were left out, because nobody subscribes to their topics any more. */
-static bool make_current(struct job *job,
-                         const struct job_subscriptions *subscriptions,
-                         struct runs target,
-                         struct assignor_member *member)
-{
-    struct assignor_run *current =
-        arena_alloc_raw(&job->arena, (size_t)target.count * sizeof *current);
+    const struct job_subscriptions *subscriptions = job->subscriptions;
+    struct assignor_run *current = (struct assignor_run *)(uintptr_t)member->current;
     uint64_t topic = 0;
     int32_t at = -1;
-    for (int32_t i = 0; i < target.count; i++) {
+    for (int32_t i = job->runs_added; i < job->runs_added + count; i++) {
         if (target.at[i].topic != topic) {
             topic = target.at[i].topic;
             at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at < 0 ? 0 : at,
@@ -121,8 +100,7 @@ static bool make_current(struct job *job,
                 (struct assignor_run){at, target.at[i].first, target.at[i].count};
         }
     }
-    member->current = current;
-    return member->current_count < target.count;
+    job->runs_added += count;
 }
 
 struct job *job_new_target(const struct state *state,
@@ -134,9 +112,11 @@ struct job *job_new_target(const struct state *state,
     struct job *job = job_new(state, group, JOB_TARGET);
     size_t count = (size_t)group->members_count;
     choose_assignor(job, subscriptions, assignors, assignors_count);
+    job->has_pieces = state_totals(state)->feature_level >= FEATURE_LEVEL_SLICES;
     job->subscriptions = subscriptions;
     job->topics = subscriptions->topics;
-    job->input.topics = make_topics(job, state, group, subscriptions);
+    job->input.topics = subscriptions->supply.topics;
+    job->has_weights = subscriptions->supply.has_weights;
     job->input.topic_count = subscriptions->topics_count;
     job->input.subscriptions = subscriptions->classes;
     job->input.subscription_count = subscriptions->classes_count;
@@ -157,18 +137,32 @@ bool job_add_members(struct job *job, const struct group *group, int32_t most)
     struct assignor_member *members = (struct assignor_member *)(uintptr_t)job->input.members;
     ensure(group->generation == job->epoch);
     while (job->input.member_count < group->members_count && most > 0) {
-        int32_t at = job->input.member_count++;
+        int32_t at = job->input.member_count;
         const struct member *member = group->members[at];
-        job->members[at] = member->id;
         consumer_expect_members(group, at);
-        members[at] = (struct assignor_member){0};
-        members[at].member_id = member_id_copy(member, &job->arena);
-        members[at].instance_id = arena_copy(&job->arena, member_instance_id(member));
-        members[at].capacity = job_capacity(member);
-        members[at].subscription = job->subscriptions->class_of[at];
         struct runs target = consumer_target_of(group, member);
-        job->is_reduced[at] = make_current(job, job->subscriptions, target, &members[at]);
-        most -= 1 + target.count / MEMBER_RUNS;
+        if (job->runs_added == 0) {
+            job->members[at] = member->id;
+            job->runs_count = target.count;
+            members[at] = (struct assignor_member){
+                .member_id = member_id_copy(member, &job->arena),
+                .instance_id = arena_copy(&job->arena, member_instance_id(member)),
+                .capacity = job_capacity(member),
+                .subscription = job->subscriptions->class_of[at],
+                .current = arena_alloc_raw(&job->arena,
+                                           (size_t)target.count * sizeof(struct assignor_run)),
+            };
+        }
+        ensure(target.count == job->runs_count);
+        int32_t left = target.count - job->runs_added;
+        int32_t count = left / MEMBER_RUNS < most ? left : most * MEMBER_RUNS;
+        add_current(job, target, count, &members[at]);
+        most -= 1 + count / MEMBER_RUNS;
+        if (count == left) {
+            job->is_reduced[at] = members[at].current_count < target.count;
+            job->input.member_count++;
+            job->runs_added = 0;
+        }
     }
     return job->input.member_count == group->members_count;
 }

@@ -77,7 +77,10 @@ struct job {
     uint64_t *members; /* member.id of each member of the input */
     uint64_t *topics;  /* topic.id of each topic of the input, ascending */
     bool *is_reduced; /* per member: its present target also has topics that are not in the input */
+    int32_t runs_count; /* of the member that is being added, ... */
+    int32_t runs_added; /* ... and how many of them the input has */
     int32_t member_topics_max; /* a share is cut behind so many topics; 0: never */
+    bool has_pieces;           /* the feature level lets a long share go in several chunks */
     /* The result: records that put the target in force, in chunks, R8 (large decisions). The last
      * record closes the target. Only members with a new share are named. */
     struct buf *chunks;
@@ -124,9 +127,9 @@ struct job *job_new_target(const struct state *state,
                            struct job_subscriptions *subscriptions,
                            const char *const *assignors,
                            int32_t assignors_count);
-/* Adds the next [most] members with their present targets. Returns true after the last one. Epoch
- * and members of the group must be the same as at first, but static members may have been replaced.
- */
+/* Adds the next [most] members with their present targets; a long target counts as several. Returns
+ * true after the last one. Epoch, members and targets of the group must be the same as at first,
+ * but static members may have been replaced. */
 bool job_add_members(struct job *job, const struct group *group, int32_t most);
 /* Copies the weights, loads and pins of the next topics, if the job needs them. Returns true after
  * the last one. The topics must be the same as at first. */

@@ -101,26 +101,55 @@ static void close_target(struct writer *writer)
     record_append(add_chunk(writer), RECORD_CONSUMER_TARGET, &record);
 }
 
+/* The runs of the share from [first] on, as far as one record takes them. */
+static struct record_share piece_of(struct writer *writer,
+                                    int32_t member,
+                                    const struct assignor_share *share,
+                                    int32_t first)
+{
+    const struct job *job = writer->job;
+    int32_t left = share->run_count - first;
+    struct record_share piece = {
+        .member = job->members[member],
+        .runs_count = job->has_pieces && left > LIMIT_SHARE_RUNS ? LIMIT_SHARE_RUNS : left,
+    };
+    piece.runs = arena_alloc(writer->scratch, (size_t)piece.runs_count * sizeof *piece.runs);
+    for (int32_t i = 0; i < piece.runs_count; i++) {
+        const struct assignor_run *run = &share->runs[first + i];
+        piece.runs[i] = (struct record_run){
+            .topic = job->topics[run->topic],
+            .first = (uint64_t)run->first,
+            .count = (uint64_t)run->count,
+        };
+    }
+    return piece;
+}
+
 static void write_share(struct writer *writer, int32_t member, const struct assignor_share *share)
 {
-    struct job *job = writer->job;
-    size_t bytes = SHARE_BYTES + (size_t)share->run_count * RUN_BYTES;
+    struct record_share piece = piece_of(writer, member, share, 0);
+    size_t bytes = SHARE_BYTES + (size_t)piece.runs_count * RUN_BYTES;
     bool is_full = writer->shares_count == CHUNK_SHARES ||
                    (writer->shares_count > 0 && writer->bytes + bytes > LIMIT_CHUNK_BYTES);
     if (is_full) {
         stage(writer);
     }
-    struct record_share *out = &writer->shares[writer->shares_count++];
-    *out = (struct record_share){.member = job->members[member], .runs_count = share->run_count};
-    out->runs = arena_alloc(writer->scratch, (size_t)share->run_count * sizeof *out->runs);
-    for (int32_t i = 0; i < share->run_count; i++) {
-        out->runs[i] = (struct record_run){
-            .topic = job->topics[share->runs[i].topic],
-            .first = (uint64_t)share->runs[i].first,
-            .count = (uint64_t)share->runs[i].count,
-        };
-    }
+    writer->shares[writer->shares_count++] = piece;
     writer->bytes += bytes;
+    if (piece.runs_count < share->run_count) {
+        stage(writer);
+    }
+    for (int32_t at = piece.runs_count; at < share->run_count; at += piece.runs_count) {
+        piece = piece_of(writer, member, share, at);
+        struct record_consumer_share_continued record = {
+            .group = writer->job->group,
+            .epoch = writer->job->epoch,
+            .member = piece.member,
+            .runs = piece.runs,
+            .runs_count = piece.runs_count,
+        };
+        record_append(add_chunk(writer), RECORD_CONSUMER_SHARE_CONTINUED, &record);
+    }
 }
 
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)

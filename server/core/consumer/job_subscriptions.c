@@ -57,7 +57,7 @@ static const struct consumer_member *member_at(const struct survey *survey, int3
 
 /* ---- Wishes ---- */
 
-/* A member's names stand one after the other in its allocation (facts/member.c), so they are
+/* A member's names stand one after the other in their allocation (facts/member.c), so they are
  * compared as one text, beside their lengths. Ten thousand members with fifty names each have half
  * a million names. */
 static struct span names_of(const struct consumer_member *member)
@@ -326,6 +326,8 @@ int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
             subscriptions->classes[subscriptions->classes_count++] =
                 subscription_of(subscriptions, class, survey->arena);
             survey->work += class->topics_count;
+        } else if (subscriptions->supply.topics_count < subscriptions->topics_count) {
+            survey->work += supply_work(subscriptions, state, group, most - survey->work);
         } else {
             end_survey(subscriptions);
         }

@@ -5,6 +5,7 @@
 
 #include "rpc/arena.h"
 #include "server/core/assignor/assignor.h"
+#include "server/core/consumer/supply.h"
 
 struct group;
 struct state;
@@ -17,6 +18,7 @@ struct job_subscriptions {
     int32_t *class_of;                /* per member, in the order of the group */
     int32_t votes[ASSIGNOR_WEIGHTED]; /* how many members ask for each assignor_kind */
     bool has_missed;                  /* a member names a topic that does not exist */
+    struct supply supply;             /* what these topics have for the group */
     bool *is_taken;                   /* becomes false when this is freed (census.h); may be NULL */
     struct arena arena;               /* has all of this */
     struct survey *survey;            /* what the work has come to; NULL: it is done */
@@ -25,8 +27,8 @@ struct job_subscriptions {
 struct job_subscriptions *job_subscriptions_new(const struct group *group);
 void job_subscriptions_free(struct job_subscriptions *subscriptions); /* NULL is fine */
 /* Goes on with the work until it has gone over [most] names and topics, or the matches of one
- * expression more. Returns their number. Topics, members and subscriptions must be the same in all
- * calls. */
+ * expression more. Shards count, too. Returns their number. Topics, members and subscriptions must
+ * be the same in all calls. */
 int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
                                const struct state *state,
                                const struct group *group,

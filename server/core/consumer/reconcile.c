@@ -124,7 +124,8 @@ struct reconcile_outcome reconcile(const struct reconcile_input *input, struct a
     }
     bool has_many_doubts =
         input->surplus.count > LIMIT_STEP_RUNS && input->unacknowledged.count > 0;
-    if (has_many_doubts || !has_given_up(input, &input->surplus)) {
+    bool is_cut = input->surplus.count > LIMIT_LOST_RUNS;
+    if (is_cut || has_many_doubts || !has_given_up(input, &input->surplus)) {
         return revoke(input, arena);
     }
     struct reconcile_outcome outcome = advance(input, arena);

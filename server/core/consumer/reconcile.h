@@ -10,7 +10,8 @@
  *
  * The function sees only how the member differs from its target. One step gains or revokes at most
  * LIMIT_STEP_RUNS runs, since each may lie anywhere in the table of owners. The others follow with
- * its next heartbeats. The runs that a step loses count against those that it may gain.
+ * its next heartbeats. The runs that a step loses count against those that it may gain. A surplus
+ * of more than LIMIT_LOST_RUNS is revoked in such portions even if the client has let go of it.
  *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.
@@ -42,12 +43,12 @@ struct reconcile_input {
     struct run_set revoking;
     int32_t target_epoch;
     /* The target counts only for topics that exist and that the member subscribes to. */
-    struct run_set surplus;   /* owned, and not in the target */
+    struct run_set surplus;   /* owned, and not in the target; at most LIMIT_LOST_RUNS + 1 runs */
     struct run_set lacking;   /* the other way round; it may end after LIMIT_STEP_RUNS + 1 runs */
     struct run_set forgotten; /* the surplus of other topics */
     bool is_reported;         /* the request says what the client has; else it may have all */
     struct run_set reported;
-    struct run_set unacknowledged; /* owned or revoking, and never reported by the client */
+    struct run_set unacknowledged; /* surplus or revoking, and never reported by the client */
     bool is_let_go;                /* the client has nothing of what the member revokes */
     reconcile_is_free_fn *is_free;
     void *ctx; /* for is_free */

@@ -8,6 +8,7 @@
 #include "server/core/store/sort.h"
 
 enum { LOOKUP_STEPS = 4 }; /* a lookup waits for memory twice */
+enum { COMPARED_AT_ONCE = 1024, PARTITIONS_PER_STEP = 4 };
 
 static struct study *study_of(struct call *call)
 {
@@ -18,6 +19,37 @@ static struct study *study_of(struct call *call)
 }
 
 /* ---- The request ---- */
+
+static const struct member *find_reporter(const struct coordinator *c, const struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    const struct group_slot *slot = state_group(c->state, request->group_id);
+    return slot == NULL || slot->facts->consumer == NULL
+               ? NULL
+               : group_find_member(slot->facts, request->member_id);
+}
+
+/* The member may take steps meanwhile. Each run counts as it is when its turn comes. */
+static void compare_report(struct coordinator *c, struct call *call)
+{
+    struct study *study = call->study;
+    const struct member *member = find_reporter(c, call);
+    study->reporter = member == NULL ? 0 : member->id;
+    for (struct runs rest = {study->report.runs, study->report.count};
+         rest.count > 0 && study->reporter != 0;) {
+        struct runs some = {rest.at, 0};
+        int32_t partitions = 0;
+        while (some.count < rest.count && partitions < COMPARED_AT_ONCE) {
+            partitions += rest.at[some.count++].count;
+        }
+        rest = (struct runs){rest.at + some.count, rest.count - some.count};
+        study->newest = consumer_report_newest(member, some, study->newest);
+        if (pace_steps(call->pace, partitions / PARTITIONS_PER_STEP)) {
+            member = find_reporter(c, call);
+            study->reporter = member != NULL && member->id == study->reporter ? member->id : 0;
+        }
+    }
+}
 
 static const void *read_request(struct coordinator *c, struct call *call)
 {
@@ -30,6 +62,8 @@ static const void *read_request(struct coordinator *c, struct call *call)
     }
     study->report = consumer_report_of(c, call);
     study->has_report = true;
+    study->newest = 0;
+    compare_report(c, call);
     return study;
 }
 
@@ -105,8 +139,7 @@ bool study_looks_up_names(struct coordinator *c,
                           const struct member *member)
 {
     int32_t runs = consumer_target_of(group, member).count + consumer_owned(member).count;
-    if (runs <= LIMIT_CHEAP_STEPS || member->consumer->topics_count == 0 ||
-        study_topics_of(call, member) != NULL) {
+    if (runs <= LIMIT_CHEAP_STEPS || study_topics_of(call, member) != NULL) {
         return false;
     }
     if (call->study != NULL && call->study->member != 0) { /* a newer call has changed it */

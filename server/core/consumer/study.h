@@ -22,6 +22,8 @@ struct study {
     int32_t names_count;
     bool has_report;
     struct run_set report; /* consumer_report_of() */
+    uint64_t reporter;     /* member.id of the one who has sent it; 0: none, or it has gone */
+    uint64_t newest;       /* the highest ownership epoch of what it reports and holds */
 
     /* Of a JoinGroup, in place of [names]; NULL: it cannot be read. */
     const struct consumer_protocol_subscription *subscription;
@@ -35,7 +37,8 @@ struct study {
 
 /* True: the request has many names or partitions, and the call waits until they are in order. */
 bool study_reads_request(struct coordinator *c, struct call *call);
-/* True: the member has many topics, and the call waits until its names have been looked up. */
+/* True: the member has many runs, and the call waits until its names have been looked up. So its
+ * step gets a turn apart from what the call has done before, even if it has no names. */
 bool study_looks_up_names(struct coordinator *c,
                           struct call *call,
                           const struct group *group,

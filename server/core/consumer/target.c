@@ -67,6 +67,10 @@ static void begin(struct coordinator *c, struct live_group *live, bool is_trial)
     own->target_began_ms = c->now_ms;
     own->building = job_new_target(c->state, group, subscriptions, c->limits.consumer_assignors,
                                    c->limits.consumer_assignors_count);
+    own->building->topics_version = own->census.topics_version;
+    if (own->census.topics_version != state_totals(c->state)->topics_version) {
+        own->topics_version = 0; /* the job lacks what has changed during the census */
+    }
     own->building->is_trial = is_trial;
     own->building->member_topics_max = c->limits.member_topics_max;
     balance_prepare(c, live, own->building);

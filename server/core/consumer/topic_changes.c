@@ -3,8 +3,6 @@
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/consumer/wait.h"
-#include "server/core/facts/lineage.h"
-#include "server/core/facts/shard_names.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 #include "server/core/store/ids.h"
@@ -43,50 +41,22 @@ struct proposal *topic_changes_propose(struct coordinator *c,
 
 /* ---- The target against the topics ---- */
 
-static bool has_withheld(const struct state *state,
-                         const struct group *group,
-                         const struct run *run,
-                         size_t *place)
-{
-    if (state_outline(state, run->topic, place).is_plain) {
-        return false;
-    }
-    const struct topic *topic = state_topic_in_order(state, run->topic, place);
-    bool may_withhold = lineage_may_withhold(topic);
-    for (int32_t i = 0; may_withhold && i < run->count; i++) {
-        int32_t partition = run->first + i;
-        if (partition < topic->partitions_count && lineage_is_withheld(group, topic, partition)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* How many partitions of each topic the group may be given. */
 static int64_t *count_partitions(struct coordinator *c,
                                  struct live_group *live,
                                  struct job_subscriptions *subscriptions)
 {
-    const struct group *group = live->slot->facts;
-    struct arena *arena = &c->effects.arena;
+    const struct supply *supply = &subscriptions->supply;
     size_t count = (size_t)subscriptions->topics_count;
     int64_t *missing = arena_alloc_raw(&subscriptions->arena, count * sizeof *missing);
-    size_t place = 0;
-    for (int32_t i = 0; i < subscriptions->topics_count; i++) {
-        struct topic_outline outline = state_outline(c->state, subscriptions->topics[i], &place);
-        missing[i] = outline.partitions_count;
-        if (outline.is_plain) {
-            continue;
-        }
-        const struct topic *topic = state_topic_by_id(c->state, subscriptions->topics[i]);
-        int32_t withheld;
-        lineage_withheld(group, topic, arena, &withheld);
-        if (shard_names_counts(topic).weighted > 0) {
-            balance_watch(c, live); /* another weight is a matter for the next round */
-        }
-        missing[i] -= withheld;
-        c->live.looked += lineage_may_withhold(topic) ? topic->partitions_count : 0;
+    for (size_t i = 0; i < count; i++) {
+        int32_t partitions = supply->topics[i].partition_count;
+        missing[i] = partitions - supply_withheld(&supply->topics[i], 0, partitions);
     }
+    if (supply->has_weights) {
+        balance_watch(c, live); /* another weight is a matter for the next round */
+    }
+    c->live.looked += supply->shards_count;
     return missing;
 }
 
@@ -94,28 +64,28 @@ enum fit { FITS, MISFITS, FIT_UNKNOWN };
 
 /* Whether the target has exactly the partitions that the members subscribe to and may be given.
  * For a large group this takes several turns, and the census remembers how far it has come. */
-static enum fit compare_target(struct coordinator *c,
-                               struct live_group *live,
-                               struct census *census)
+static enum fit compare_target(const struct group *group, struct census *census)
 {
-    const struct group *group = live->slot->facts;
     const struct job_subscriptions *subscriptions = census->subscriptions;
-    size_t place = 0;
-    for (int64_t looks = 0; census->compared < group->members_count; census->compared++) {
+    for (int64_t looks = 0; census->compared < group->members_count; census->compared++, looks++) {
         if (looks >= LIMIT_SLICE_LOOKS) {
             return FIT_UNKNOWN;
         }
         consumer_expect_members(group, census->compared);
         struct runs target = consumer_target_of(group, group->members[census->compared]);
-        for (int32_t k = 0, at = 0; k < target.count; k++) {
-            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at,
-                               target.at[k].topic);
-            if (at < 0 || has_withheld(c->state, group, &target.at[k], &place)) {
+        for (int32_t at = 0; census->compared_runs < target.count; census->compared_runs++) {
+            if (looks++ >= LIMIT_SLICE_LOOKS) {
+                return FIT_UNKNOWN;
+            }
+            struct run run = target.at[census->compared_runs];
+            at = ids_find_next(subscriptions->topics, subscriptions->topics_count, at, run.topic);
+            if (at < 0 ||
+                supply_withheld(&subscriptions->supply.topics[at], run.first, run.count) > 0) {
                 return MISFITS;
             }
-            census->missing[at] -= target.at[k].count;
+            census->missing[at] -= run.count;
         }
-        looks += 1 + target.count;
+        census->compared_runs = 0;
     }
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
         if (census->missing[i] != 0) {
@@ -153,21 +123,20 @@ void topic_changes_look(struct coordinator *c, struct live_group *live)
     }
     if (census->missing == NULL) {
         census->missing = count_partitions(c, live, census->subscriptions);
-        census->counted_version = version;
     }
     c->live.looked += group->members_count;
-    enum fit fit = compare_target(c, live, census);
+    enum fit fit = compare_target(group, census);
     if (fit == FIT_UNKNOWN) {
         census_keep(c, live);
         return;
     }
-    live->consumer->topics_version = census->counted_version;
+    live->consumer->topics_version = census->topics_version;
     census->missing = NULL;
-    census->compared = 0;
+    census->compared = census->compared_runs = 0;
     if (fit == MISFITS) {
         struct record_consumer_patterns record = {.topics_version = version};
         topic_changes_propose(c, live, &record, true);
-    } else if (census->counted_version != version) { /* what has changed meanwhile is next */
+    } else if (census->topics_version != version) { /* what has changed meanwhile is next */
         deadline_set(&c->deadlines, &live->consumer->slice, c->now_ms + 1);
     }
 }

@@ -277,8 +277,10 @@ void consumer_step_member(struct editions *editions,
     worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
     worker->version = step->version;
     worker->back_ms = step->back_ms;
-    change.has = step->part == NULL ? holding_new(editions, lists_of(step))
-                                    : holding_patch(editions, old, *step->part, lists_of(step));
+    const struct consumer_target *target = in_force(group, edited);
+    change.has = step->part == NULL ? holding_new(editions, lists_of(step), step->is_summed)
+                                    : holding_patch(editions, old, *step->part, lists_of(step),
+                                                    target == NULL ? 0 : target->partitions);
     edited->consumer->holding = change.has;
     owners_change_note(group, step->gone, step->come);
     owners_change_make(group, &change);
@@ -287,6 +289,31 @@ void consumer_step_member(struct editions *editions,
 }
 
 /* ---- Targets ---- */
+
+/* realloc() could copy a long target into fresh pages, so that gets room for all that it is likely
+ * to need. Pages cost nothing until they are used. */
+enum { LONG_RUNS = 40000, AMPLE_RUNS = 500000 };
+
+static size_t target_size(int32_t runs)
+{
+    return sizeof(struct consumer_target) + (size_t)runs * sizeof(struct run);
+}
+
+/* [target] has room for [more]. */
+static void add_runs(const struct editions *editions,
+                     struct consumer_target *target,
+                     struct runs more)
+{
+    if (more.count > 0) {
+        memcpy(target->runs + target->count, more.at, (size_t)more.count * sizeof *more.at);
+    }
+    target->count += more.count;
+    target->made = editions->current;
+    int64_t partitions = target->partitions + runs_partitions(more.at, more.count);
+    target->partitions = (uint32_t)partitions & INT32_MAX;
+    target->hash =
+        target->is_summed ? target->hash + consumer_runs_sum(more) : consumer_target_hash(target);
+}
 
 void consumer_stage(struct editions *editions,
                     struct group *group,
@@ -297,16 +324,9 @@ void consumer_stage(struct editions *editions,
 {
     struct member *edited = edit_member(editions, group, member);
     struct consumer_member *consumer = edited->consumer;
-    struct consumer_target *target =
-        memory_resize(NULL, sizeof *target + (size_t)count * sizeof target->runs[0]);
-    target->epoch = epoch;
-    target->count = count;
-    if (count > 0) {
-        memcpy(target->runs, runs, (size_t)count * sizeof target->runs[0]);
-    }
-    target->made = editions->current;
-    target->partitions = (uint32_t)runs_partitions(runs, count);
-    target->hash = consumer_target_hash(target);
+    struct consumer_target *target = memory_resize(NULL, target_size(count));
+    *target = (struct consumer_target){.epoch = epoch};
+    add_runs(editions, target, (struct runs){runs, count});
     account(group, edited, -1);
     if (consumer->staged != NULL && !consumer_is_staged(group, edited)) {
         drop_target(editions, consumer->target);
@@ -316,6 +336,36 @@ void consumer_stage(struct editions *editions,
     }
     consumer->staged = target;
     account(group, edited, 1);
+}
+
+bool consumer_stage_more(struct editions *editions,
+                         struct group *group,
+                         const struct member *member,
+                         struct runs more)
+{
+    const struct consumer_target *old = member->consumer->staged;
+    if (old->count > 0 && more.count > 0 &&
+        !runs_are_ordered((struct run[]){old->runs[old->count - 1], more.at[0]}, 2)) {
+        return false;
+    }
+    struct member *edited = edit_member(editions, group, member);
+    account(group, edited, -1);
+    bool is_held = editions_holds(editions, old->made);
+    int32_t count = old->count + more.count;
+    size_t size = target_size(count > LONG_RUNS && count < AMPLE_RUNS ? AMPLE_RUNS : count);
+    struct consumer_target *target = memory_resize(is_held ? NULL : (void *)(uintptr_t)old, size);
+    if (is_held) {
+        memcpy(target, old, target_size(old->count));
+        drop_target(editions, old);
+    }
+    if (!target->is_summed) {
+        target->is_summed = true;
+        target->hash = consumer_target_hash(target);
+    }
+    add_runs(editions, target, more);
+    edited->consumer->staged = target;
+    account(group, edited, 1);
+    return true;
 }
 
 void consumer_drop_staged(struct editions *editions, struct group *group)

@@ -61,6 +61,7 @@ struct consumer_step {
     int32_t revoking_count;
     /* Copies of the member's runs that the lists replace; the others stay. NULL: all. */
     const struct held_lists *part;
+    bool is_summed;   /* without a part: as in struct consumer_holding; for a snapshot */
     uint64_t version; /* these two are for workers */
     int32_t back_ms;
     /* The runs that only the member has so far, and those that only the step has. */
@@ -93,6 +94,12 @@ void consumer_stage(struct editions *editions,
                     int32_t epoch,
                     const struct run *runs,
                     int32_t count);
+/* Adds runs that are in order to the target that was last staged for the member, which then
+ * is_summed. False: they do not lie behind the others, and nothing has changed. */
+bool consumer_stage_more(struct editions *editions,
+                         struct group *group,
+                         const struct member *member,
+                         struct runs more);
 /* Drops all staged targets. O(members) if there are some. */
 void consumer_drop_staged(struct editions *editions, struct group *group);
 /* Puts all staged targets in force. O(1). */
@@ -122,6 +129,9 @@ uint64_t consumer_target_part(const struct group *group,
                               const struct member *member,
                               const struct consumer_target *target);
 uint64_t consumer_holding_hash(const struct consumer_holding *holding);
+/* What these runs add to the hash of a holding, or of a target, that is_summed. */
+uint64_t consumer_lists_sum(struct held_lists lists);
+uint64_t consumer_runs_sum(struct runs runs);
 uint64_t consumer_target_hash(const struct consumer_target *target);
 
 #endif

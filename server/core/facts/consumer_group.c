@@ -30,11 +30,13 @@ struct held_runs consumer_revoking(const struct member *member)
     return consumer_lists(member).of[1];
 }
 
-struct run_set consumer_held(const struct member *member, struct arena *arena)
+struct run_set consumer_held(const struct member *member,
+                             const struct run_set *set,
+                             struct arena *arena)
 {
-    struct held_runs owned = consumer_owned(member), revoking = consumer_revoking(member);
-    struct run_set a = run_set_of_held(arena, owned.at, owned.count);
-    struct run_set b = run_set_of_held(arena, revoking.at, revoking.count);
+    struct held_lists met = run_set_meet(arena, set, consumer_lists(member));
+    struct run_set a = run_set_of_held(arena, met.of[0].at, met.of[0].count);
+    struct run_set b = run_set_of_held(arena, met.of[1].at, met.of[1].count);
     return run_set_or(arena, &a, &b);
 }
 

@@ -47,19 +47,23 @@ struct consumer_holding {
     int32_t owned_count;
     int32_t revoking_count;
     uint64_t hash;
-    uint32_t made;          /* in which edition (copy on write) */
-    uint32_t partitions;    /* of all runs */
+    uint32_t made;            /* in which edition (copy on write) */
+    uint32_t partitions : 31; /* of all runs */
+    /* The last step has changed only a part of it. Then the hash is a sum over the runs, so that
+     * such steps need not hash all of them. */
+    bool is_summed : 1;
     struct held_run runs[]; /* the owned ones, in order, then the revoking ones, in order */
 };
 
-/* What a target gives one member. This is one allocation that never changes. */
+/* What a target gives one member. This is one allocation, which only grows while it is staged. */
 struct consumer_target {
     int32_t epoch; /* the assignment epoch of this target */
     int32_t count;
     uint64_t hash;
     uint32_t made;
-    uint32_t partitions; /* of all runs */
-    struct run runs[];   /* in order */
+    uint32_t partitions : 31; /* of all runs */
+    bool is_summed : 1;       /* it has grown, so its hash is a sum, as that of a holding may be */
+    struct run runs[];        /* in order */
 };
 
 /* What only a worker has (docs/WORKERS.md); all is 0 for other members. Its name is its instance
@@ -74,7 +78,7 @@ struct consumer_worker {
     uint64_t version; /* 0: it has taken no step yet */
 };
 
-/* This stands in the member's allocation, and so do its texts. */
+/* This stands in the member's allocation, and so do its texts, but for a long list of topics. */
 struct consumer_member {
     /* What the member has asked for: records 32 and 33. */
     bool is_classic;     /* it speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
@@ -156,8 +160,10 @@ struct held_runs consumer_revoking(const struct member *member);
 struct held_lists consumer_lists(const struct member *member);
 struct held_lists consumer_holding_lists(const struct consumer_holding *holding); /* or NULL */
 
-/* Both together, in the arena. */
-struct run_set consumer_held(const struct member *member, struct arena *arena);
+/* The runs of both lists that have a partition in [set], in the arena. */
+struct run_set consumer_held(const struct member *member,
+                             const struct run_set *set,
+                             struct arena *arena);
 /* What the target in force gives the member. */
 struct runs consumer_target_of(const struct group *group, const struct member *member);
 

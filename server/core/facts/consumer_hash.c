@@ -6,30 +6,66 @@
 /* The kinds of rows, for hash_begin(). */
 enum { HASH_STEP = 32, HASH_HOLDING, HASH_TARGET, HASH_TARGET_OF, HASH_GROUP, HASH_STAGED };
 
+static inline uint64_t hash_held(uint64_t hash, const struct held_run *run)
+{
+    hash = hash_word(hash, run->topic);
+    hash = hash_word(hash, (uint64_t)(uint32_t)run->first << 32 | (uint32_t)run->count);
+    hash = hash_word(hash, (uint64_t)run->is_sought << 32 | (uint32_t)run->epoch);
+    return hash_word(hash, run->position);
+}
+
+uint64_t consumer_lists_sum(struct held_lists lists)
+{
+    uint64_t sum = 0;
+    for (uint64_t list = 0; list < 2; list++) {
+        uint64_t begun = hash_word(hash_begin(HASH_HOLDING), list);
+        for (int32_t i = 0; i < lists.of[list].count; i++) {
+            sum += hash_end(hash_held(begun, &lists.of[list].at[i]));
+        }
+    }
+    return sum;
+}
+
 uint64_t consumer_holding_hash(const struct consumer_holding *holding)
 {
+    if (holding->is_summed) {
+        return consumer_lists_sum(consumer_holding_lists(holding));
+    }
     uint64_t hash = hash_begin(HASH_HOLDING);
     int32_t count = holding->owned_count + holding->revoking_count;
     hash =
         hash_word(hash, (uint64_t)holding->owned_count << 32 | (uint32_t)holding->revoking_count);
     for (int32_t i = 0; i < count; i++) {
-        const struct held_run *run = &holding->runs[i];
-        hash = hash_word(hash, run->topic);
-        hash = hash_word(hash, (uint64_t)(uint32_t)run->first << 32 | (uint32_t)run->count);
-        hash = hash_word(hash, (uint64_t)run->is_sought << 32 | (uint32_t)run->epoch);
-        hash = hash_word(hash, run->position);
+        hash = hash_held(hash, &holding->runs[i]);
     }
     return hash_end(hash);
 }
 
+static inline uint64_t hash_run(uint64_t hash, const struct run *run)
+{
+    hash = hash_word(hash, run->topic);
+    return hash_word(hash, (uint64_t)(uint32_t)run->first << 32 | (uint32_t)run->count);
+}
+
+uint64_t consumer_runs_sum(struct runs runs)
+{
+    uint64_t sum = 0;
+    for (int32_t i = 0; i < runs.count; i++) {
+        sum += hash_end(hash_run(hash_begin(HASH_TARGET), &runs.at[i]));
+    }
+    return sum;
+}
+
 uint64_t consumer_target_hash(const struct consumer_target *target)
 {
+    if (target->is_summed) {
+        return (uint32_t)target->epoch +
+               consumer_runs_sum((struct runs){target->runs, target->count});
+    }
     uint64_t hash = hash_begin(HASH_TARGET);
     hash = hash_word(hash, (uint64_t)(uint32_t)target->epoch << 32 | (uint32_t)target->count);
     for (int32_t i = 0; i < target->count; i++) {
-        const struct run *run = &target->runs[i];
-        hash = hash_word(hash, run->topic);
-        hash = hash_word(hash, (uint64_t)(uint32_t)run->first << 32 | (uint32_t)run->count);
+        hash = hash_run(hash, &target->runs[i]);
     }
     return hash_end(hash);
 }

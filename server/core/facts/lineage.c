@@ -111,54 +111,61 @@ static bool has_ended(const struct topic *topic)
     return topic->lineage != NULL && topic->lineage->ended_count > 0;
 }
 
-/* A bit per partition, all 0; NULL unless there may be something to mark. */
-static uint64_t *new_bits(const struct topic *topic, bool is_needed, struct arena *arena)
+static int32_t words_of(const struct topic *topic)
 {
-    size_t words = ((size_t)topic->partitions_count + 63) / 64;
-    return is_needed ? arena_alloc(arena, words * sizeof(uint64_t)) : NULL;
+    return (topic->partitions_count + 63) / 64;
 }
 
-static bool has(const uint64_t *bits, int32_t partition)
+uint64_t *lineage_new_bits(const struct topic *topic, struct arena *arena)
 {
-    return (bits[partition / 64] >> partition % 64 & 1) != 0;
+    return arena_alloc(arena, (size_t)words_of(topic) * sizeof(uint64_t));
 }
 
-/* Parents have lower numbers than their children, so [reached] is complete for them. */
-static bool is_reached(const struct group *group,
-                       const struct topic *topic,
-                       const struct shard *child,
-                       const uint64_t *reached)
+/* Whether the shard is a child that waits to be handed out. */
+static bool waits(const struct group *group, const struct topic *topic, int32_t partition)
 {
+    return !all_retired(topic, lineage_shard(topic, partition)) &&
+           !was_handed_out(group, topic, partition);
+}
+
+bool lineage_is_ready(const struct group *group,
+                      const struct topic *topic,
+                      int32_t partition,
+                      const uint64_t *ready)
+{
+    if (!waits(group, topic, partition)) {
+        return false;
+    }
+    const struct shard *child = lineage_shard(topic, partition);
     for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
         int32_t parent = child->parents[i];
         bool is_released = !is_owned(group, topic, parent);
-        if (!is_released || !lineage_is_consumed(group, topic, parent) || !has(reached, parent)) {
+        bool is_reached = lineage_has(ready, parent) || !waits(group, topic, parent);
+        if (!is_released || !lineage_is_consumed(group, topic, parent) || !is_reached) {
             return false;
         }
     }
     return true;
 }
 
-const uint64_t *lineage_ready(const struct group *group,
-                              const struct topic *topic,
-                              struct arena *arena,
-                              int32_t *count)
+void lineage_keep_ready(const struct group *group, const struct topic *topic, uint64_t *bits)
 {
-    *count = 0;
-    uint64_t *reached = new_bits(topic, has_ended(topic), arena);
-    uint64_t *ready = new_bits(topic, has_ended(topic), arena);
-    for (int32_t i = 0; ready != NULL && i < topic->partitions_count; i++) {
-        const struct shard *shard = lineage_at(topic->lineage, i);
-        uint64_t bit = UINT64_C(1) << i % 64;
-        if (all_retired(topic, shard) || was_handed_out(group, topic, i)) {
-            reached[i / 64] |= bit;
-        } else if (is_reached(group, topic, shard, reached)) {
-            reached[i / 64] |= bit;
-            ready[i / 64] |= bit;
-            (*count)++;
+    for (int32_t word = words_of(topic) - 1; word >= 0; word--) {
+        for (int32_t p = 64 * word + 63; bits[word] != 0 && p >= 64 * word; p--) {
+            if (lineage_has(bits, p) && waits(group, topic, p)) {
+                const struct shard *child = lineage_shard(topic, p);
+                for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+                    lineage_mark(bits, child->parents[i]);
+                }
+            }
         }
     }
-    return *count == 0 ? NULL : ready;
+    for (int32_t word = 0; word < words_of(topic); word++) {
+        for (uint64_t left = bits[word]; left != 0; left &= left - 1) {
+            int32_t bit = __builtin_ctzll(left);
+            bits[word] ^= (uint64_t)!lineage_is_ready(group, topic, 64 * word + bit, bits) << bit;
+        }
+    }
 }
 
 bool lineage_may_withhold(const struct topic *topic)
@@ -172,25 +179,5 @@ bool lineage_is_withheld(const struct group *group, const struct topic *topic, i
     if (is_deleted || !has_ended(topic)) {
         return is_deleted;
     }
-    if (lineage_is_consumed(group, topic, partition)) {
-        return true;
-    }
-    return !all_retired(topic, lineage_shard(topic, partition)) &&
-           !was_handed_out(group, topic, partition);
-}
-
-const uint64_t *lineage_withheld(const struct group *group,
-                                 const struct topic *topic,
-                                 struct arena *arena,
-                                 int32_t *count)
-{
-    *count = 0;
-    uint64_t *bits = new_bits(topic, lineage_may_withhold(topic), arena);
-    for (int32_t i = 0; bits != NULL && i < topic->partitions_count; i++) {
-        if (lineage_is_withheld(group, topic, i)) {
-            bits[i / 64] |= UINT64_C(1) << i % 64;
-            (*count)++;
-        }
-    }
-    return *count == 0 ? NULL : bits;
+    return lineage_is_consumed(group, topic, partition) || waits(group, topic, partition);
 }

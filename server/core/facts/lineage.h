@@ -83,14 +83,28 @@ bool lineage_can_retire(const struct topic *topic, int32_t partition);
 
 /* ---- Server-assigned groups ---- */
 
-/* Finds the children that the group may have now and was not given yet. It must have read each
- * parent, no member may hold a parent, and the parent itself must have been handed out or be ready.
- * So no member can overtake another one that still reads an ancestor. Returns a bit per partition,
- * in [arena]; NULL: there are none. [count] is how many. */
-const uint64_t *lineage_ready(const struct group *group,
-                              const struct topic *topic,
-                              struct arena *arena,
-                              int32_t *count);
+/* A set of the topic's partitions has a bit for each, as assignor_topic.withheld does. */
+uint64_t *lineage_new_bits(const struct topic *topic, struct arena *arena);
+static inline void lineage_mark(uint64_t *bits, int32_t partition)
+{
+    bits[partition / 64] |= UINT64_C(1) << partition % 64;
+}
+static inline bool lineage_has(const uint64_t *bits, int32_t partition)
+{
+    return (bits[partition / 64] >> partition % 64 & 1) != 0;
+}
+
+/* Whether the shard is a child that the group may have now and was not given yet. It must have read
+ * each parent, no member may hold a parent, and the parent itself must have been handed out or be
+ * ready. So no member can overtake another one that still reads an ancestor. [ready] has the
+ * answers for its parents, whose numbers are lower. */
+bool lineage_is_ready(const struct group *group,
+                      const struct topic *topic,
+                      int32_t partition,
+                      const uint64_t *ready);
+/* Leaves those of [bits] that are ready, and may add ancestors of theirs that are. It looks at no
+ * other shards. */
+void lineage_keep_ready(const struct group *group, const struct topic *topic, uint64_t *bits);
 
 /* False if no group can be denied any partition of the topic. O(1). */
 bool lineage_may_withhold(const struct topic *topic);
@@ -98,12 +112,5 @@ bool lineage_may_withhold(const struct topic *topic);
  * nothing left to read there, or the shard is a child that was not handed out to the group, and not
  * all of its parents are retired. */
 bool lineage_is_withheld(const struct group *group, const struct topic *topic, int32_t partition);
-
-/* The same for all partitions, as assignor_topic.withheld has it: a bit per partition, in [arena];
- * NULL: nothing is withheld. [count] is how many are. */
-const uint64_t *lineage_withheld(const struct group *group,
-                                 const struct topic *topic,
-                                 struct arena *arena,
-                                 int32_t *count);
 
 #endif

@@ -2,6 +2,8 @@
  * snapshots). */
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
+#include "server/core/limits.h"
+#include "server/core/store/deadline.h"
 #include "server/core/store/hash.h"
 
 struct span member_id_in(const struct member *member, struct member_id_room *room)
@@ -108,34 +110,76 @@ uint64_t member_hash_anew(const struct member *member, uint64_t group)
 
 /* ---- Life ---- */
 
-static size_t consumer_bytes(const struct consumer_member *consumer)
+/* More than LIMIT_OWN_NAMES names stand apart from the member, so that its copies share them. */
+struct many_names {
+    struct shared shared;
+    size_t bytes;
+    struct span at[]; /* the texts follow */
+};
+
+static struct many_names *many_names_of(const struct consumer_member *consumer)
 {
-    if (consumer == NULL) {
-        return 0;
-    }
-    size_t size = sizeof *consumer + (size_t)consumer->topics_count * sizeof *consumer->topics;
-    size += consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len;
-    size += consumer->worker.address.len;
+    return consumer == NULL || consumer->topics_count <= LIMIT_OWN_NAMES
+               ? NULL
+               : container_of(consumer->topics, struct many_names, at);
+}
+
+static size_t names_bytes(const struct consumer_member *consumer)
+{
+    size_t size = (size_t)consumer->topics_count * sizeof *consumer->topics;
     for (int32_t i = 0; i < consumer->topics_count; i++) {
         size += consumer->topics[i].len;
     }
     return size;
 }
 
-/* Copies the part for server-assigned groups to [*at], which moves on. */
-static struct consumer_member *put_consumer(uint8_t **at, const struct consumer_member *from)
+/* Returns where the texts end. */
+static uint8_t *put_names(struct span *names, const struct consumer_member *from)
 {
-    struct consumer_member *consumer = (struct consumer_member *)(void *)*at;
-    *consumer = *from;
-    consumer->topics = (struct span *)(void *)(consumer + 1);
-    *at = (uint8_t *)(consumer->topics + from->topics_count);
-    consumer->rack_id = memory_put(at, from->rack_id);
-    consumer->regex = memory_put(at, from->regex);
-    consumer->server_assignor = memory_put(at, from->server_assignor);
-    consumer->worker.address = memory_put(at, from->worker.address);
+    uint8_t *at = (uint8_t *)(names + from->topics_count);
     for (int32_t i = 0; i < from->topics_count; i++) {
-        consumer->topics[i] = memory_put(at, from->topics[i]);
+        names[i] = memory_put(&at, from->topics[i]);
     }
+    return at;
+}
+
+/* NULL: the member has few. */
+static struct many_names *many_names_new(const struct editions *editions,
+                                         const struct consumer_member *from)
+{
+    if (from == NULL || from->topics_count <= LIMIT_OWN_NAMES) {
+        return NULL;
+    }
+    size_t bytes = names_bytes(from);
+    struct many_names *names = memory_resize(NULL, sizeof *names + bytes);
+    *names = (struct many_names){{.users = 1, .made = editions->current}, bytes};
+    put_names(names->at, from);
+    return names;
+}
+
+static size_t consumer_bytes(const struct consumer_member *consumer, const struct many_names *many)
+{
+    if (consumer == NULL) {
+        return 0;
+    }
+    return sizeof *consumer + (many != NULL ? many->bytes : names_bytes(consumer)) +
+           consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len +
+           consumer->worker.address.len;
+}
+
+/* Copies the part for server-assigned groups to [at]. */
+static struct consumer_member *put_consumer(uint8_t *at,
+                                            const struct consumer_member *from,
+                                            struct many_names *many)
+{
+    struct consumer_member *consumer = (struct consumer_member *)(void *)at;
+    *consumer = *from;
+    consumer->topics = many != NULL ? many->at : (struct span *)(void *)(consumer + 1);
+    at = many != NULL ? (uint8_t *)(consumer + 1) : put_names(consumer->topics, from);
+    consumer->rack_id = memory_put(&at, from->rack_id);
+    consumer->regex = memory_put(&at, from->regex);
+    consumer->server_assignor = memory_put(&at, from->server_assignor);
+    consumer->worker.address = memory_put(&at, from->worker.address);
     return consumer;
 }
 
@@ -177,17 +221,19 @@ static bool pack_id(const struct member_facts *facts, uint8_t uuid[UUID_PACKED_B
 
 static struct member *make(struct editions *editions,
                            const struct group *group,
-                           const struct member_facts *from)
+                           const struct member_facts *from,
+                           struct many_names *many)
 {
     enum { ALIGN = _Alignof(struct consumer_member) };
     uint8_t uuid[UUID_PACKED_BYTES];
     bool is_packed = pack_id(from, uuid);
     struct span id_end = is_packed ? span_of(uuid, sizeof uuid) : from->member_id;
     size_t id_bytes = (id_end.len + ALIGN - 1) / ALIGN * ALIGN;
-    size_t more = consumer_bytes(from->consumer);
+    size_t more = consumer_bytes(from->consumer, many);
     int32_t count = group->members_count;
     const struct member *neighbour = count == 0 ? NULL : group->members[count - 1];
-    struct member *member = memory_resize(NULL, sizeof *member + id_bytes + more);
+    size_t own = more - (many == NULL ? 0 : many->bytes);
+    struct member *member = memory_resize(NULL, sizeof *member + id_bytes + own);
     *member = (struct member){
         .id = from->id,
         .profile = member_profile_hold(editions, from, is_packed, more, neighbour),
@@ -200,7 +246,7 @@ static struct member *make(struct editions *editions,
     uint8_t *at = member->id_end;
     memory_put(&at, id_end);
     at = member->id_end + id_bytes;
-    member->consumer = from->consumer == NULL ? NULL : put_consumer(&at, from->consumer);
+    member->consumer = from->consumer == NULL ? NULL : put_consumer(at, from->consumer, many);
     return member;
 }
 
@@ -208,7 +254,7 @@ struct member *member_new(struct editions *editions,
                           const struct group *group,
                           const struct member_facts *from)
 {
-    struct member *member = make(editions, group, from);
+    struct member *member = make(editions, group, from, many_names_new(editions, from->consumer));
     member->hashed = awaits_assignment(member) ? hash_head(member, group->id)
                                                : member_hash_anew(member, group->id);
     return member;
@@ -219,7 +265,11 @@ struct member *member_clone(struct editions *editions,
                             const struct member *member)
 {
     struct member_facts facts = MEMBER_FACTS(member);
-    struct member *copy = make(editions, group, &facts);
+    struct many_names *many = many_names_of(member->consumer);
+    if (many != NULL) {
+        many->shared.users++;
+    }
+    struct member *copy = make(editions, group, &facts, many);
     copy->hashed = member->hashed;
     return copy;
 }
@@ -227,6 +277,10 @@ struct member *member_clone(struct editions *editions,
 void member_drop(struct editions *editions, struct member *member)
 {
     if (member != NULL) {
+        const struct many_names *many = many_names_of(member->consumer);
+        if (many != NULL) {
+            shared_release(editions, &many->shared);
+        }
         member_profile_release(editions, member->profile);
         release_assignment(editions, member->assigned);
         editions_drop(editions, member, member->made);

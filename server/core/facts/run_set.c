@@ -202,9 +202,14 @@ struct run_set run_set_or(struct arena *arena, const struct run_set *a, const st
 
 bool run_set_is_apart(const struct run_set *a, const struct run_set *b)
 {
-    struct pair pair = {.a = a, .b = b};
-    struct run common;
-    return !next_common(&pair, &common);
+    for (int32_t i = 0, at = 0; i < a->count && at < b->count; i++) {
+        const struct run *run = &a->runs[i];
+        at += runs_before((struct runs){b->runs + at, b->count - at}, run->topic, run->first);
+        if (at < b->count && b->runs[at].topic == run->topic && b->runs[at].first < end_of(run)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool run_set_pass(struct run_set *set, struct run run)
@@ -224,11 +229,12 @@ struct held_lists run_set_meet(struct arena *arena,
     struct held_lists met = {0};
     for (int list = 0; list < 2 && set->count > 0; list++) {
         struct held_runs runs = lists.of[list];
-        struct held_run *copies = arena_alloc_raw(arena, (size_t)runs.count * sizeof *copies);
-        struct run_set rest = *set;
+        int64_t most = runs_partitions(set->runs, set->count);
+        most = most < runs.count ? most : runs.count;
+        struct held_run *copies = arena_alloc_raw(arena, (size_t)most * sizeof *copies);
         met.of[list].at = copies;
-        for (const struct held_run *run = runs.at; runs.count-- > 0 && rest.count > 0; run++) {
-            if (run_set_pass(&rest, (struct run){run->topic, run->first, run->count})) {
+        for (int32_t i = 0; i < set->count && runs.count > 0; i++) {
+            for (const struct held_run *run; (run = held_runs_take(&runs, set->runs[i])) != NULL;) {
                 copies[met.of[list].count++] = *run;
             }
         }

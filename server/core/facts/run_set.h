@@ -32,12 +32,12 @@ struct run_set run_set_of_any_paced(struct arena *arena,
 struct run_set run_set_and(struct arena *arena, const struct run_set *a, const struct run_set *b);
 struct run_set run_set_minus(struct arena *arena, const struct run_set *a, const struct run_set *b);
 struct run_set run_set_or(struct arena *arena, const struct run_set *a, const struct run_set *b);
-/* Whether no partition is in both sets. */
+/* Whether no partition is in both sets. The time depends on [a]. */
 bool run_set_is_apart(const struct run_set *a, const struct run_set *b);
 /* Whether [set] has a partition of the run. This is for a loop over ascending runs: it drops those
  * of [set] that end before this one begins. */
 bool run_set_pass(struct run_set *set, struct run run);
-/* Copies those runs of each list that have a partition in [set]. */
+/* Copies those runs of each list that have a partition in [set]. Others cost next to nothing. */
 struct held_lists run_set_meet(struct arena *arena,
                                const struct run_set *set,
                                struct held_lists lists);

@@ -93,6 +93,67 @@ const struct held_run *held_runs_find(const struct held_run *runs,
     return at < 0 ? NULL : &runs[at];
 }
 
+static bool ends_before(struct run run, uint64_t topic, int32_t partition)
+{
+    return run.topic != topic ? run.topic < topic : run.first + run.count <= partition;
+}
+
+/* Counts in steps that double, and then in steps that halve. */
+static int32_t passed(const void *runs, size_t size, int32_t count, uint64_t topic, int32_t at)
+{
+    int32_t n = 0;
+    int32_t step = 1;
+    while (step <= count - n && ends_before(run_at(runs, size, n + step - 1), topic, at)) {
+        n += step;
+        step *= 2;
+    }
+    while ((step /= 2) > 0) {
+        if (step <= count - n && ends_before(run_at(runs, size, n + step - 1), topic, at)) {
+            n += step;
+        }
+    }
+    return n;
+}
+
+int32_t runs_before(struct runs runs, uint64_t topic, int32_t partition)
+{
+    return passed(runs.at, sizeof *runs.at, runs.count, topic, partition);
+}
+
+int32_t held_runs_skip(struct held_runs *runs, uint64_t topic, int32_t partition)
+{
+    int32_t skipped = passed(runs->at, sizeof *runs->at, runs->count, topic, partition);
+    if (skipped > 0) {
+        *runs = (struct held_runs){runs->at + skipped, runs->count - skipped};
+    }
+    return skipped;
+}
+
+const struct held_run *held_runs_take(struct held_runs *runs, struct run run)
+{
+    held_runs_skip(runs, run.topic, run.first);
+    if (runs->count == 0 || runs->at->topic != run.topic ||
+        runs->at->first >= run.first + run.count) {
+        return NULL;
+    }
+    runs->count--;
+    return runs->at++;
+}
+
+bool held_runs_cover(struct held_runs held, struct runs runs)
+{
+    for (int32_t i = 0; i < runs.count; i++) {
+        for (int32_t at = runs.at[i].first; at < runs.at[i].first + runs.at[i].count;) {
+            const struct held_run *run = held_runs_pass(&held, runs.at[i].topic, at);
+            if (run == NULL) {
+                return false;
+            }
+            at = run->first + run->count;
+        }
+    }
+    return true;
+}
+
 int64_t runs_partitions(const struct run *runs, int32_t count)
 {
     return partitions(runs, sizeof *runs, count);

@@ -45,6 +45,12 @@ struct held_lists {
     struct held_runs of[2];
 };
 
+/* A pass over a long list waits for memory less if it asks for the runs so far ahead. */
+static inline void runs_expect(const void *run)
+{
+    __builtin_prefetch((const void *)((uintptr_t)run + 4096));
+}
+
 static inline bool held_run_is_before(const struct held_run *a, const struct held_run *b)
 {
     return a->topic != b->topic ? a->topic < b->topic : a->first < b->first;
@@ -67,7 +73,12 @@ const struct held_run *held_runs_find(const struct held_run *runs,
                                       int32_t count,
                                       uint64_t topic,
                                       int32_t partition);
-/* The same for a loop over ascending partitions. It drops the runs that end before this one. */
+/* The number n of runs that end before the partition. The second function drops them. O(log n). */
+int32_t runs_before(struct runs runs, uint64_t topic, int32_t partition);
+int32_t held_runs_skip(struct held_runs *runs, uint64_t topic, int32_t partition);
+/* Takes the next run that has a partition of [run], and drops those before it; NULL: none has. */
+const struct held_run *held_runs_take(struct held_runs *runs, struct run run);
+/* held_runs_find() for a loop over ascending partitions. It drops the runs before this one. */
 static inline const struct held_run *held_runs_pass(struct held_runs *runs,
                                                     uint64_t topic,
                                                     int32_t partition)
@@ -79,6 +90,9 @@ static inline const struct held_run *held_runs_pass(struct held_runs *runs,
     }
     return NULL;
 }
+
+/* Whether each partition of [runs] is in [held]. */
+bool held_runs_cover(struct held_runs held, struct runs runs);
 
 int64_t runs_partitions(const struct run *runs, int32_t count);
 int64_t held_runs_partitions(const struct held_run *runs, int32_t count);

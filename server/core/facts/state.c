@@ -280,7 +280,11 @@ enum { OUTLINE_EXISTS = 1, OUTLINE_PLAIN = 2, OUTLINE_PARTITION = 4 };
 
 struct topic_outline state_outline(const struct state *state, uint64_t id, size_t *place)
 {
+    enum { AHEAD = 256 };
     uintptr_t bits = (uintptr_t)roll_find_from(&state->outlines, id, place);
+    if (*place + AHEAD < state->outlines.used) {
+        __builtin_prefetch(&state->outlines.entries[*place + AHEAD]);
+    }
     return (struct topic_outline){bits != 0, (bits & OUTLINE_PLAIN) != 0,
                                   (int32_t)(bits / OUTLINE_PARTITION)};
 }

@@ -69,7 +69,7 @@ static const struct codec_shortcut *shortcut_of(unsigned type)
     static const struct codec_shortcut runs = {record_run_schema, read_runs};
     bool has_runs = type == RECORD_CONSUMER_TARGET || type == RECORD_CONSUMER_TARGET_STAGED ||
                     type == RECORD_CONSUMER_CURRENT || type == RECORD_CONSUMER_STEP ||
-                    type == RECORD_CONSUMER_UPGRADE;
+                    type == RECORD_CONSUMER_UPGRADE || type == RECORD_CONSUMER_SHARE_CONTINUED;
     return has_runs ? &runs : &offsets;
 }
 

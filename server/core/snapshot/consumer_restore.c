@@ -134,6 +134,7 @@ static bool read_step(struct state *state,
         .owned_count = row->owned_count,
         .revoking = read_held(state, group, row->revoking, row->revoking_count),
         .revoking_count = row->revoking_count,
+        .is_summed = row->is_summed,
         .version = row->version,
         .back_ms = row->back_ms,
     };
@@ -182,10 +183,16 @@ bool consumer_restore_member(struct state *state,
     consumer_owners_clear_noted(group->consumer->owners);
     if (row->target_epoch != 0) {
         consumer_stage(editions, group, member, row->target_epoch, target, row->target_count);
+        if (row->is_target_summed) {
+            consumer_stage_more(editions, group, member, (struct runs){0});
+        }
     }
     if (row->has_staged) {
         consumer_stage(editions, group, member, group->consumer->staged_epoch, staged,
                        row->staged_count);
+        if (row->is_staged_summed) {
+            consumer_stage_more(editions, group, member, (struct runs){0});
+        }
     }
     return true;
 }

@@ -85,6 +85,9 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
         .starts_latest = consumer->worker.starts_latest,
         .first_version = consumer->worker.first_version,
         .version = consumer->worker.version,
+        .is_summed = consumer->holding != NULL && consumer->holding->is_summed,
+        .is_target_summed = in_force != NULL && in_force->is_summed,
+        .is_staged_summed = is_staged && consumer->staged->is_summed,
         .back_ms = consumer->worker.back_ms,
     };
 }

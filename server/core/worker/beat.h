@@ -74,9 +74,13 @@ int64_t beat_pace_idle_ms(const struct beat *beat);
 /* All is stored: holds the beat, or answers it. */
 void beat_pace(struct beat *beat);
 
-/* The version that an answer would tell now. It is below the worker's if the shards that the client
+/* What an answer would tell now. The version is below the worker's if the shards that the client
  * does not know are too many for one answer. */
-uint64_t beat_answer_version(const struct beat *beat);
-void beat_answer(struct beat *beat, uint64_t version);
+struct beat_news {
+    uint64_t version;
+    int32_t shards;
+};
+struct beat_news beat_answer_news(const struct beat *beat);
+void beat_answer(struct beat *beat, struct beat_news news);
 
 #endif

@@ -8,7 +8,7 @@
 #include "server/core/worker/position.h"
 #include "server/core/worker/shard_id.h"
 
-enum { SHARDS_AT_ONCE = 16 };
+enum { SHARDS_AT_ONCE = 16, RUNS_PER_STEP = 16, RANGES = 1024 };
 
 /* The version on which the answer builds; 0: none. A version from before the first one is that of
  * an earlier member with this id, whose shards are not this one's. */
@@ -21,37 +21,51 @@ static uint64_t since_of(const struct beat *beat)
                : 0;
 }
 
-static int64_t count_between(struct held_runs runs, uint64_t since, uint64_t version)
+/* Divides the versions behind [news] and up to [*last] into ranges, and goes on by all that fit
+ * into the answer. [*last] becomes the last version that may still fit. */
+static void narrow(struct held_runs owned, struct beat_news *news, uint64_t *last)
 {
-    int64_t count = 0;
-    for (int32_t i = 0; i < runs.count; i++) {
-        count +=
-            runs.at[i].position > since && runs.at[i].position <= version ? runs.at[i].count : 0;
+    uint64_t first = news->version + 1;
+    int shift = 0;
+    while ((*last - first) >> shift >= RANGES) {
+        shift++;
     }
-    return count;
+    size_t ranges = (size_t)((*last - first) >> shift) + 1;
+    int32_t counts[RANGES];
+    memset(counts, 0, ranges * sizeof *counts);
+    for (int32_t i = 0; i < owned.count; i++) {
+        runs_expect(&owned.at[i]);
+        if (owned.at[i].position >= first && owned.at[i].position <= *last) {
+            counts[(owned.at[i].position - first) >> shift] += owned.at[i].count;
+        }
+    }
+    for (size_t i = 0; i < ranges; i++) {
+        uint64_t end = i + 1 == ranges ? *last : first + ((i + 1) << shift) - 1;
+        if (news->shards + counts[i] > LIMIT_BEAT_SHARDS) {
+            *last = end - 1;
+            return;
+        }
+        *news = (struct beat_news){end, news->shards + counts[i]};
+    }
 }
 
 /* Searches for the highest version whose new shards fit into one answer. The shards of one step
  * always fit, so the client advances with each answer. */
-uint64_t beat_answer_version(const struct beat *beat)
+struct beat_news beat_answer_news(const struct beat *beat)
 {
     const struct consumer_worker *worker = &beat->member->consumer->worker;
-    struct held_runs owned = consumer_owned(beat->member);
-    uint64_t since = since_of(beat);
-    if (worker->version == (uint64_t)beat->request->version ||
-        count_between(owned, since, worker->version) <= LIMIT_BEAT_SHARDS) {
-        return worker->version;
+    uint64_t last = worker->version;
+    if (last == (uint64_t)beat->request->version) {
+        return (struct beat_news){last, 0};
     }
-    uint64_t fits = worker->first_version;
-    for (uint64_t too_much = worker->version; fits + 1 < too_much;) {
-        uint64_t middle = fits + (too_much - fits) / 2;
-        if (count_between(owned, since, middle) <= LIMIT_BEAT_SHARDS) {
-            fits = middle;
-        } else {
-            too_much = middle;
-        }
+    struct beat_news news = {since_of(beat), 0};
+    if (news.version < worker->first_version) {
+        news.version = worker->first_version - 1; /* it has gained nothing before */
     }
-    return fits;
+    while (news.version < last) {
+        narrow(consumer_owned(beat->member), &news, &last);
+    }
+    return news;
 }
 
 /* ---- The lists. Long ones are made in slices, and the facts may change in between ---- */
@@ -126,6 +140,8 @@ static const void *make_lists(struct coordinator *c, struct call *call)
         if (run.position > (uint64_t)response->since &&
             run.position <= (uint64_t)response->version) {
             is_good = tell_run(beat, run, tell_owned);
+        } else if (i % RUNS_PER_STEP == 0 && pace_steps(call->pace, 1)) {
+            is_good = is_current(beat);
         }
     }
     for (int32_t i = 0; is_good && response->release_count < beat->release_count; i++) {
@@ -151,10 +167,10 @@ static void log_refused(const struct beat *beat)
                 effect_text(effects, first->shard), effect_text(effects, first->reason));
 }
 
-void beat_answer(struct beat *beat, uint64_t version)
+void beat_answer(struct beat *beat, struct beat_news news)
 {
     struct worker_beat_response *response = beat->response;
-    if (!beat->request->delta && version != beat->member->consumer->worker.version) {
+    if (!beat->request->delta && news.version != beat->member->consumer->worker.version) {
         beat_refuse(beat,
                     reply_refusal(
                         beat->call, KAFKA_INVALID_REQUEST,
@@ -162,15 +178,15 @@ void beat_answer(struct beat *beat, uint64_t version)
                         LIMIT_BEAT_SHARDS));
         return;
     }
-    response->version = (int64_t)version;
+    response->version = (int64_t)news.version;
     response->valid_ms = consumer_seat_valid_ms(beat->c, beat->member);
     if (response->version != beat->request->version) {
         response->has_shards = true;
         response->since = (int64_t)since_of(beat);
-        beat->shards_count =
-            (int32_t)count_between(consumer_owned(beat->member), since_of(beat), version);
+        beat->shards_count = news.shards;
     }
-    int64_t revoking = count_between(consumer_revoking(beat->member), 0, UINT64_MAX);
+    struct held_runs asked = consumer_revoking(beat->member);
+    int64_t revoking = held_runs_partitions(asked.at, asked.count);
     beat->release_count = revoking < LIMIT_BEAT_SHARDS ? (int32_t)revoking : LIMIT_BEAT_SHARDS;
     beat->holding = holding_of(beat->member);
     if (response->refused_count > 0) {

@@ -67,7 +67,8 @@ void beat_pace(struct beat *beat)
         reply_error(c, beat->call, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    uint64_t version = beat_answer_version(beat);
+    struct beat_news news = beat_answer_news(beat);
+    uint64_t version = news.version;
     bool is_news = version != (uint64_t)beat->request->version;
     int64_t due_ms = least(due_of(beat, version), beat_pace_idle_ms(beat));
     if (c->now_ms < due_ms) {
@@ -86,5 +87,5 @@ void beat_pace(struct beat *beat)
                          ? LIMIT_ASK_FIRST_MS
                          : (int32_t)least(2 * worker->ask_ms, LIMIT_ASK_LONGEST_MS);
     worker->told = version;
-    beat_answer(beat, version);
+    beat_answer(beat, news);
 }

@@ -59,7 +59,7 @@ static const char *add(struct tally *tally,
 {
     const struct beat *beat = tally->beat;
     struct shard_id id = shard_id_read(beat->c->state, shard.shard);
-    const struct held_run *run = shard_id_held(id, beat->group, beat->member, shard.owner_epoch);
+    const struct held_run *run = shard_id_held(id, beat->member, shard.owner_epoch);
     if (run == NULL) {
         return is_visible(beat, id.topic)
                    ? "The member does not hold the shard under this owner epoch."

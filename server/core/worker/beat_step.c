@@ -20,11 +20,31 @@ static struct run_set released_of(const struct beat *beat)
     for (int32_t i = 0; i < most; i++) {
         const struct worker_shard *named = &beat->request->released[i];
         struct shard_id id = shard_id_read(beat->c->state, named->shard);
-        if (shard_id_held(id, beat->group, beat->member, named->owner_epoch) != NULL) {
+        if (shard_id_held(id, beat->member, named->owner_epoch) != NULL) {
             runs[count++] = (struct run){id.topic->id, id.partition, 1};
         }
     }
     return run_set_of_any(beat->scratch, runs, count);
+}
+
+/* What the worker releases although it owns it, and has it in its target. */
+static struct run_set dropped_of(const struct beat *beat,
+                                 const struct run_set *released,
+                                 const struct run_set *surplus)
+{
+    struct held_lists owned = {.of[0] = consumer_owned(beat->member)};
+    struct held_runs met = run_set_meet(beat->scratch, released, owned).of[0];
+    struct run_set set = run_set_of_held(beat->scratch, met.at, met.count);
+    set = run_set_and(beat->scratch, &set, released);
+    return run_set_minus(beat->scratch, &set, surplus);
+}
+
+static int64_t owned_of(const struct member *member)
+{
+    const struct consumer_holding *holding = member->consumer->holding;
+    struct held_runs revoking = consumer_revoking(member);
+    int64_t held = holding == NULL ? 0 : (int64_t)holding->partitions;
+    return held - held_runs_partitions(revoking.at, revoking.count);
 }
 
 static struct run_set take_free(const struct beat *beat,
@@ -78,18 +98,24 @@ void beat_step(struct beat *beat, struct record_worker_beat *record)
         (consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
         return;
     }
-    struct run_set wanted = consumer_advance_wanted(beat->c, beat->group, member, arena);
-    struct run_set owned =
-        run_set_of_held(arena, consumer_owned(member).at, consumer_owned(member).count);
-    owned = run_set_minus(arena, &owned, &released);
-    struct run_set revoked = run_set_minus(arena, &owned, &wanted);
-    struct run_set lacking = run_set_minus(arena, &wanted, &owned);
-    int64_t kept = beat->request->delta ? 0 : size_of(&owned) - size_of(&revoked);
-    struct run_set gained = take_free(beat, &lacking, LIMIT_BEAT_SHARDS - kept);
-    warn_if_cut(beat, size_of(&wanted));
+    struct held_runs revoking = consumer_revoking(member);
+    struct consumer_difference difference = consumer_advance_compare(
+        beat->c, beat->group, member, 2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
+    struct run_set revoked = run_set_minus(arena, &difference.surplus, &released);
+    struct run_set dropped = dropped_of(beat, &released, &difference.surplus);
+    int64_t kept = owned_of(member) - size_of(&difference.surplus) - size_of(&dropped);
+    int64_t lacking = size_of(&difference.lacking) + size_of(&dropped);
+    struct run_set gained = take_free(beat, &difference.lacking,
+                                      LIMIT_BEAT_SHARDS - (beat->request->delta ? 0 : kept));
+    warn_if_cut(beat, kept + lacking);
+    if (revoking.count - size_of(&released) >= LIMIT_BEAT_SHARDS) {
+        revoked.count = 0; /* one answer could not ask for more */
+    } else if (revoked.count > LIMIT_BEAT_SHARDS) {
+        revoked.count = LIMIT_BEAT_SHARDS;
+    }
 
-    record->lacks_some = size_of(&gained) < size_of(&lacking);
-    bool settles = !record->lacks_some && consumer_revoking(member).count == 0;
+    record->lacks_some = size_of(&gained) < lacking;
+    bool settles = !record->lacks_some && revoking.count == 0;
     record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
                       member->consumer->state == CONSUMER_STABLE;
     record->released = runs_write(arena, released.runs, released.count);

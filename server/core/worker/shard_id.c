@@ -32,13 +32,13 @@ struct span shard_id_write(struct arena *arena, struct shard_id id)
 }
 
 const struct held_run *shard_id_held(struct shard_id id,
-                                     const struct group *group,
                                      const struct member *member,
                                      int64_t owner_epoch)
 {
-    if (id.topic == NULL || consumer_owner(group, id.topic->id, id.partition) != member) {
-        return NULL;
+    struct held_lists lists = consumer_lists(member);
+    const struct held_run *run = NULL;
+    for (int i = 1; i >= 0 && run == NULL && id.topic != NULL; i--) {
+        run = held_runs_find(lists.of[i].at, lists.of[i].count, id.topic->id, id.partition);
     }
-    const struct held_run *run = consumer_held_run(group, id.topic->id, id.partition);
-    return run->position == (uint64_t)owner_epoch ? run : NULL;
+    return run != NULL && run->position == (uint64_t)owner_epoch ? run : NULL;
 }

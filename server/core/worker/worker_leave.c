@@ -29,13 +29,10 @@ static void go_away(struct coordinator *c,
         gate_wait(c, seat->live, call);
         return;
     }
-    struct run_set held = consumer_held(member, call->arena);
     struct record_worker_beat record = {
         .group = seat->live->slot->facts->id,
         .member = member->id,
         .is_step = true,
-        .released = runs_write(call->arena, held.runs, held.count),
-        .released_count = held.count,
         .back_ms = request->back_ms,
     };
     if (batch_add(c, seat->live, call, seat, RECORD_WORKER_BEAT, &record)) {

@@ -198,6 +198,77 @@ Test(consumer_target, does_not_change_a_frozen_state)
     buf_close(&after);
 }
 
+/* ---- 118 ---- */
+
+static int16_t go_on(int32_t epoch, uint64_t member, uint64_t first, uint64_t count)
+{
+    struct record_run run = {topic, first, count};
+    struct record_consumer_share_continued record = {g, epoch, member, &run, 1};
+    return trial_put(&t, RECORD_CONSUMER_SHARE_CONTINUED, &record).error;
+}
+
+Test(consumer_target, a_share_goes_on_while_a_snapshot_has_its_beginning)
+{
+    consumers_stage(&t, g, 3, a, (struct part){topic, 0, 2});
+    cr_assert_eq(go_on(3, a, 3, 1), 0);
+    consumers_check_snapshot(&t);
+    struct buf before = trial_snapshot(&t);
+    struct buf after = BUF_EMPTY;
+    void *frozen = state_freeze(t.state);
+    cr_assert_eq(go_on(3, a, 5, 4), 0);
+    state_encode(frozen, &after);
+    state_release(t.state, frozen);
+    cr_assert(span_equal(buf_span(&before), buf_span(&after)));
+    cr_assert_eq(target_of("a"), 0);
+    consumers_close(&t, g, 3);
+    cr_assert_eq(target_of("a"), 7);
+    cr_assert_eq(go_on(3, a, 9, 1), 0);
+    cr_assert_eq(target_of("a"), 7, "a target in force stays as it is");
+    buf_close(&before);
+    buf_close(&after);
+}
+
+Test(consumer_target, a_share_goes_on_only_behind_its_own_beginning)
+{
+    for (int i = 0; i < 5; i++) {
+        consumers_stage(&t, g, 3, a, (struct part){topic, 0, 2});
+        t.term += i == 0;
+        cr_assert_eq(go_on(i == 1 ? 4 : 3, i == 2 ? b : a, i == 3 ? 1 : 2, i == 4 ? 0 : 1),
+                     i < 3 ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_INVALID_REQUEST);
+        cr_assert_eq(trial_facts(&t, g)->consumer->staged_epoch, 0);
+    }
+}
+
+/* ---- Members that a snapshot has ---- */
+
+/* Whether a chunk gives a member with so many topics a copy of their names. */
+static bool copies_names(int32_t count)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz";
+    struct span names[LIMIT_OWN_NAMES + 1];
+    for (int32_t i = 0; i < count; i++) {
+        names[i] = span_of(&letters[i], 1);
+    }
+    struct record_consumer_member record = consumers_facts(g, 3, "a");
+    record.member = a;
+    record.topics = names;
+    record.topics_count = count;
+    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_MEMBER, &record).error, 0);
+    const struct span *old = trial_member(&t, g, "a")->consumer->topics;
+    void *frozen = state_freeze(t.state);
+    consumers_stage(&t, g, 3, a, (struct part){topic, 0, 2});
+    bool is_copy = trial_member(&t, g, "a")->consumer->topics != old;
+    state_release(t.state, frozen);
+    consumers_check_snapshot(&t);
+    return is_copy;
+}
+
+Test(consumer_target, copies_of_a_member_share_a_long_list_of_names)
+{
+    cr_assert(copies_names(LIMIT_OWN_NAMES));
+    cr_assert_not(copies_names(LIMIT_OWN_NAMES + 1));
+}
+
 /* ---- 38 ---- */
 
 static struct verdict resolve(int32_t seen_epoch,

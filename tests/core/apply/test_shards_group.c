@@ -60,20 +60,26 @@ static int16_t retire(uint64_t partition)
 /* The first 64 partitions as the bits of a number. */
 static uint64_t withheld(void)
 {
-    int32_t count;
-    const uint64_t *bits =
-        lineage_withheld(trial_facts(&t, g), state_topic_by_id(t.state, topic), &arena, &count);
-    cr_assert_eq(count, bits == NULL ? 0 : __builtin_popcountll(bits[0]));
-    return bits == NULL ? 0 : bits[0];
+    const struct topic *facts = state_topic_by_id(t.state, topic);
+    uint64_t bits = 0;
+    for (int32_t i = 0; i < facts->partitions_count; i++) {
+        bits |= (uint64_t)lineage_is_withheld(trial_facts(&t, g), facts, i) << i;
+    }
+    return bits;
 }
 
+/* Each shard is also asked about alone, as a record may do. */
 static uint64_t ready(void)
 {
-    int32_t count;
-    const uint64_t *bits =
-        lineage_ready(trial_facts(&t, g), state_topic_by_id(t.state, topic), &arena, &count);
-    cr_assert_eq(count, bits == NULL ? 0 : __builtin_popcountll(bits[0]));
-    return bits == NULL ? 0 : bits[0];
+    const struct topic *facts = state_topic_by_id(t.state, topic);
+    uint64_t bits = 0;
+    for (int32_t i = 0; i < facts->partitions_count; i++) {
+        uint64_t alone = UINT64_C(1) << i;
+        bits |= (uint64_t)lineage_is_ready(trial_facts(&t, g), facts, i, &bits) << i;
+        lineage_keep_ready(trial_facts(&t, g), facts, &alone);
+        cr_assert_eq(alone >> i, bits >> i);
+    }
+    return bits;
 }
 
 Test(group_shards, children_wait_until_the_parent_is_consumed_and_released)

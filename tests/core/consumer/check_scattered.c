@@ -117,6 +117,7 @@ static void check_step_record(int runs, enum record_type type)
     lead();
     ensure(beat(beat_of(0, 0, -1))->assignment->topic_partitions->partitions_count == runs + 1);
     ensure(committed[type] == 1 && (committed_bytes < 64) == (type == RECORD_CONSUMER_STEP));
+    ensure(group("g")->members[0]->consumer->holding->is_summed == (type == RECORD_CONSUMER_STEP));
     end();
 }
 
@@ -181,6 +182,26 @@ static void check_crowded_step(int runs, int filled, int gained)
     end();
 }
 
+/* The memory that a heartbeat takes to revoke a portion of so many runs, which the client has not
+ * acknowledged. */
+static size_t memory_to_revoke(int runs)
+{
+    add_scattered(runs);
+    aim(0, NULL, 0);
+    lead();
+    size_t before = arena.used;
+    send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
+    while (held_count == 0) {
+        step();
+    }
+    size_t used = arena.used - before;
+    while (reply == NULL) {
+        step();
+    }
+    end();
+    return used;
+}
+
 static void drop_all(void)
 {
     struct record_consumer_current nothing = scattered(0, 0, 0);
@@ -220,12 +241,15 @@ int main(void)
     check_loss_and_gain(LIMIT_STEP_RUNS - 1, true, 1);
     check_loss_and_gain(LIMIT_STEP_RUNS, true, 2);
     check_loss_and_gain(3 * LIMIT_STEP_RUNS, true, 2);
+    check_loss_and_gain(LIMIT_LOST_RUNS, true, 2);
+    check_loss_and_gain(LIMIT_LOST_RUNS + 1, true, 3);
     check_loss_and_gain(LIMIT_STEP_RUNS, false, 2);
     check_loss_and_gain(LIMIT_STEP_RUNS + 1, false, 2);
     check_loss_and_gain(3 * LIMIT_STEP_RUNS - 1, false, 3);
     check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
+    ensure(memory_to_revoke(50000) == memory_to_revoke(25000));
     check_overtaken_answer();
     arena_close(&arena);
     puts("pass");

@@ -84,7 +84,7 @@ static inline void commit_next(void)
     memmove(numbers, numbers + 1, (size_t)held_count * sizeof *numbers);
     int type = records.len == 0 ? 0 : records.data[0];
     bool is_chunk = type == RECORD_CONSUMER_TARGET_STAGED || type == RECORD_CONSUMER_UPGRADE ||
-                    type == RECORD_CONSUMER_DOWNGRADE;
+                    type == RECORD_CONSUMER_DOWNGRADE || type == RECORD_CONSUMER_SHARE_CONTINUED;
     ensure(!is_chunk || held_count == 0);
     committed[type]++;
     committed_bytes += records.len;

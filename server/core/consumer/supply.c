@@ -1,0 +1,126 @@
+#include "server/core/consumer/supply.h"
+
+#include "server/core/consumer/job_subscriptions.h"
+#include "server/core/facts/lineage.h"
+#include "server/core/facts/shard_names.h"
+#include "server/core/facts/state.h"
+
+/* Costs, where a topic or a shard that needs no lookup has 1. */
+enum { PIECE = 2, LOOKUP = 8, CHILD = 4 * LOOKUP };
+
+struct look {
+    struct supply *supply;
+    struct arena *arena;
+    const struct group *group;
+    int64_t cost;
+    int64_t most;
+};
+
+static void note_awaited(struct look *look, const struct topic *topic, const struct shard *child)
+{
+    for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
+        int32_t parent = child->parents[i];
+        if (lineage_is_consumed(look->group, topic, parent) &&
+            consumer_owner(look->group, topic->id, parent) != NULL) {
+            run_set_push(&look->supply->awaited, look->arena, (struct run){topic->id, parent, 1});
+        }
+    }
+}
+
+static void look_at_child(struct look *look, const struct topic *topic, int32_t child)
+{
+    struct supply *supply = look->supply;
+    if (lineage_is_ready(look->group, topic, child, supply->ready_bits)) {
+        lineage_mark(supply->ready_bits, child);
+        if (supply->ready_count < LIMIT_HANDED_SHARDS) {
+            run_set_push(&supply->ready, look->arena, (struct run){topic->id, child, 1});
+            supply->ready_count++;
+        }
+    } else if (!group_shards_was_handed_out(look->group, topic->id, child)) {
+        note_awaited(look, topic, lineage_shard(topic, child));
+    }
+}
+
+/* Most shards are the same to all groups, and need no lookup. */
+static void look_at_shard(struct look *look, const struct topic *topic, int32_t partition)
+{
+    const struct shard *shard =
+        topic->lineage == NULL ? &lineage_plain : lineage_at(topic->lineage, partition);
+    bool is_withheld = shard->state != SHARD_ACTIVE;
+    look->cost++;
+    if (topic->labels != NULL || shard->parents[0] >= 0 ||
+        (shard->state == SHARD_SEALED && shard->end > 0)) {
+        is_withheld = lineage_is_withheld(look->group, topic, partition);
+        look->cost += shard->state == SHARD_SEALED ? LOOKUP : 1;
+    }
+    if (is_withheld) {
+        lineage_mark(look->supply->withheld_bits, partition);
+        look->supply->has_withheld = true;
+    }
+    if (shard->parents[0] >= 0) {
+        look_at_child(look, topic, partition);
+        look->cost += CHILD;
+    }
+}
+
+/* Returns whether the topic is complete. Partitions that it has got meanwhile are left out. */
+static bool look_at_shards(struct look *look, const struct topic *topic, struct assignor_topic *out)
+{
+    struct supply *supply = look->supply;
+    if (supply->next == 0) {
+        look->cost += LOOKUP;
+        supply->has_weights = supply->has_weights || shard_names_counts(topic).weighted > 0;
+        if (!lineage_may_withhold(topic)) {
+            return true;
+        }
+        supply->shards_count += topic->partitions_count;
+        supply->withheld_bits = lineage_new_bits(topic, look->arena);
+        supply->has_withheld = false;
+        supply->ready_bits = lineage_new_bits(topic, look->arena);
+    }
+    do {
+        look_at_shard(look, topic, supply->next);
+    } while (++supply->next < out->partition_count && look->cost < look->most);
+    out->withheld = supply->has_withheld ? supply->withheld_bits : NULL;
+    return supply->next == out->partition_count;
+}
+
+int64_t supply_work(struct job_subscriptions *subscriptions,
+                    const struct state *state,
+                    const struct group *group,
+                    int64_t most)
+{
+    struct supply *supply = &subscriptions->supply;
+    struct look look = {supply, &subscriptions->arena, group, 0, most * PIECE};
+    size_t place = 0;
+    if (supply->topics == NULL) {
+        supply->topics = arena_alloc_raw(
+            look.arena, (size_t)subscriptions->topics_count * sizeof *supply->topics);
+    }
+    while (supply->topics_count < subscriptions->topics_count && look.cost < look.most) {
+        uint64_t id = subscriptions->topics[supply->topics_count];
+        struct assignor_topic *out = &supply->topics[supply->topics_count];
+        struct topic_outline outline = state_outline(state, id, &place);
+        if (supply->next == 0) {
+            *out = (struct assignor_topic){.partition_count = outline.partitions_count};
+        }
+        look.cost++;
+        if (outline.is_plain ||
+            look_at_shards(&look, state_topic_in_order(state, id, &place), out)) {
+            supply->topics_count++;
+            supply->next = 0;
+        }
+    }
+    return (look.cost + PIECE - 1) / PIECE;
+}
+
+int32_t supply_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)
+{
+    int32_t end = first + count < topic->partition_count ? first + count : topic->partition_count;
+    int32_t found = 0;
+    for (int32_t at = first; topic->withheld != NULL && at < end; at += 64 - at % 64) {
+        uint64_t word = topic->withheld[at / 64] >> at % 64;
+        found += __builtin_popcountll(end - at < 64 ? word << (64 - (end - at)) : word);
+    }
+    return found;
+}

@@ -1,0 +1,259 @@
+/* Server-assigned groups whose topic has very many sealed shards. The leader looks at them in
+ * slices, and the shares between them go to the log and to workers in pieces. */
+#include "server/core/consumer/consumer_live.h"
+#include "server/core/facts/lineage.h"
+#include "server/core/worker/worker_calls.h"
+#include "tests/core/consumer/giants.h"
+
+static uint64_t topic(void)
+{
+    return state_topic(coordinator_state(core), names[0])->id;
+}
+
+/* Seals so many shards, which are [apart] from each other. */
+static void seal(int first, int count, int apart, int64_t end, int children)
+{
+    struct record_shard_end *shards = arena_alloc(&arena, (size_t)count * sizeof *shards);
+    for (int i = 0; i < count; i++) {
+        shards[i] = (struct record_shard_end){(uint64_t)(first + apart * i), end};
+    }
+    apply(RECORD_SHARDS_SEALED, &(struct record_shards_sealed){topic(), shards, count, children});
+}
+
+static void begin_with(int partitions)
+{
+    begin(0);
+    apply(RECORD_TOPIC_CREATED, &(struct record_topic_created){
+                                    .name = names[0], .uuid = {{1}}, .partitions = partitions});
+    add_group("g", false);
+}
+
+static void add_member(int i)
+{
+    struct record_consumer_member member = member_of("g", i);
+    member.topics = &names[0];
+    apply(RECORD_CONSUMER_MEMBER, &member);
+}
+
+static struct consumer_live *own(void)
+{
+    return state_group(core->state, SPAN_LITERAL("g"))->live->consumer;
+}
+
+static struct runs target(void)
+{
+    return consumer_target_of(group("g"), group("g")->members[0]);
+}
+
+static void await_target(void)
+{
+    while (group("g")->consumer->assignment_epoch < group("g")->generation) {
+        step();
+    }
+}
+
+static void pass_ms(int ms)
+{
+    for (int64_t until_ms = now_ms + ms; now_ms < until_ms;) {
+        step();
+    }
+}
+
+/* The most shards that one input has looked at, when all are sealed with this end. */
+static void check_look(int64_t end_offset, int most)
+{
+    begin_with(LIMIT_PARTITIONS);
+    seal(0, LIMIT_PARTITIONS, 1, end_offset, 0);
+    add_member(0);
+    lead();
+    step();
+    int found = 0;
+    for (int seen = 0, now; jobs_count == 0; seen = now, step()) {
+        const struct job_subscriptions *census = own()->census.subscriptions;
+        now = census == NULL ? 0 : census->supply.next;
+        found = now - seen > found ? now - seen : found;
+    }
+    ensure(found > most / 2 && found <= most);
+    await_target();
+    ensure(runs_partitions(target().at, target().count) == (end_offset > 0) * LIMIT_PARTITIONS);
+    end();
+}
+
+/* Shard 0 is read to its end after the census has seen it. No call tells the leader to look. */
+static void check_overtaken_look(void)
+{
+    begin_with(LIMIT_PARTITIONS / 4);
+    seal(0, LIMIT_PARTITIONS / 4, 1, 5, 0);
+    add_member(0);
+    lead();
+    step();
+    ensure(own()->census.subscriptions->supply.next > 0);
+    struct record_offset offset = {.offset = 5, .metadata = SPAN_EMPTY};
+    struct record_topic_offsets offsets = {topic(), &offset, 1};
+    apply(RECORD_OFFSETS, &(struct record_offsets){.group = group("g")->id,
+                                                   .member = group("g")->members[0]->id,
+                                                   .retention_ms = -1,
+                                                   .topics = &offsets,
+                                                   .topics_count = 1});
+    ensure(offsets_find(&group("g")->offsets, topic(), 0) != NULL);
+    await_target();
+    ensure(target().at->first == 0);
+    pass_ms(1100);
+    ensure(target().at->first == 1);
+    end();
+}
+
+/* A chain of merges has so many children, and all but the last are empty. */
+static void check_hand_out(int children, int decisions)
+{
+    begin_with(children + 1);
+    for (int i = 0; i < children; i++) {
+        seal(i == 0 ? 0 : i + 1, 2, i == 0 ? 1 : children - 1, 0, 1);
+    }
+    add_member(0);
+    lead();
+    await_target();
+    ensure(committed[RECORD_SHARDS_HANDED_OUT] == decisions);
+    ensure(target().count == 1 && target().at->first == 2 * children);
+    end();
+}
+
+static void begin_between(int runs)
+{
+    begin_with(2 * runs);
+    seal(1, runs, 2, 0, 0);
+}
+
+static void check_pieces(int runs, int continued)
+{
+    begin_between(runs);
+    add_member(0);
+    lead();
+    await_target();
+    ensure(committed[RECORD_CONSUMER_SHARE_CONTINUED] == continued && target().count == runs);
+    ensure(group("g")->members[0]->consumer->staged->is_summed == (continued > 0));
+    for (int i = 0; i < runs; i++) {
+        ensure(target().at[i].first == 2 * i && target().at[i].count == 1);
+    }
+    end();
+}
+
+/* A long target is compared with the topics, and copied for the next job, over several turns. */
+static void check_long_target(void)
+{
+    enum { RUNS = LIMIT_PARTITIONS / 2 };
+    begin_between(RUNS);
+    add_member(0);
+    lead();
+    await_target();
+    pass_ms(1100);
+    seal(2 * RUNS - 2, 1, 1, 0, 0);
+    consumer_live_shards_changed(core, own()->live);
+    int compared = 0, copied = 0;
+    while (target().count == RUNS) {
+        step();
+        compared = compared > 0 ? compared : own()->census.compared_runs;
+        copied = copied > 0 || own()->building == NULL ? copied : own()->building->runs_added;
+    }
+    ensure(compared == LIMIT_SLICE_LOOKS && copied > 0 && target().count == RUNS - 1);
+    end();
+}
+
+/* ---- Workers ---- */
+
+static struct worker_beat_request *worker;
+
+static const struct worker_beat_response *work(void)
+{
+    const struct worker_beat_response *told = ask(WORKER_CALL_WorkerBeat, 0, worker);
+    ensure(told->error_code == KAFKA_NONE);
+    worker->version = told->version;
+    worker->released_count = 0;
+    return told;
+}
+
+static void add_worker(int runs)
+{
+    begin_between(runs);
+    lead();
+    worker = codec_new(&arena, worker_beat_request_schema(), 1);
+    worker->group_id = SPAN_LITERAL("g");
+    worker->member_id = worker->name = SPAN_LITERAL("w");
+    worker->topics = names;
+    worker->topics_count = 1;
+    worker->delta = true;
+    worker->wait_ms = 0;
+    for (int got = 0; got < runs;) {
+        got += work()->shards_count;
+    }
+}
+
+/* A worker that has forgotten its version hears of each shard once, in full answers. */
+static void check_retold(void)
+{
+    add_worker(3 * LIMIT_BEAT_SHARDS);
+    ensure(group("g")->members[0]->consumer->holding->is_summed);
+    worker->version = 0;
+    for (int i = 0; i < 3; i++) {
+        const struct worker_beat_response *told = work();
+        ensure(told->shards_count == LIMIT_BEAT_SHARDS);
+        ensure(span_equal(told->shards->shard, name_of("t0/", 2 * i * LIMIT_BEAT_SHARDS)));
+    }
+    ensure(!work()->has_shards);
+    end();
+}
+
+/* A worker that is leaving is asked for the next portion when it has released some of the last. */
+static void check_portions(int runs, int portions)
+{
+    add_worker(runs);
+    worker->leaving = true;
+    work();
+    await_target();
+    for (int i = 0; i < portions; i++) {
+        work();
+        const struct worker_beat_response *told = work();
+        const struct member *member = group("g")->members[0];
+        ensure(consumer_revoking(member).count == told->release_count);
+        ensure(member->consumer->state == CONSUMER_UNREVOKED);
+        worker->released = told->release;
+        worker->released_count = told->release_count;
+        runs -= told->release_count;
+    }
+    ensure(runs == 0);
+    end();
+}
+
+static void check_away(void)
+{
+    add_worker(LIMIT_BEAT_SHARDS);
+    struct worker_leave_request leave = {worker->group_id, worker->member_id, .back_ms = 1000};
+    ask(WORKER_CALL_WorkerLeave, 0, &leave);
+    ensure(committed_bytes < 64 && group("g")->members[0]->consumer->holding == NULL);
+    ensure(consumer_owner(group("g"), topic(), 0) == NULL);
+    end();
+}
+
+int main(void)
+{
+    begin_all();
+    check_look(0, 2 * LIMIT_SLICE_NAMES);
+    check_look(5, LIMIT_SLICE_NAMES / 4);
+    check_overtaken_look();
+    check_hand_out(LIMIT_HANDED_SHARDS, 1);
+    check_hand_out(LIMIT_HANDED_SHARDS + 1, 2);
+    check_pieces(LIMIT_SHARE_RUNS, 0);
+    check_pieces(LIMIT_SHARE_RUNS + 1, 1);
+    check_pieces(2 * LIMIT_SHARE_RUNS + 1, 2);
+    level = FEATURE_LEVEL_SLICES - 1;
+    check_pieces(LIMIT_SHARE_RUNS + 1, 0);
+    check_long_target();
+    check_retold();
+    check_portions(LIMIT_BEAT_SHARDS, 1);
+    check_portions(LIMIT_BEAT_SHARDS + 1, 2);
+    check_portions(3 * LIMIT_BEAT_SHARDS, 3);
+    check_away();
+    arena_close(&arena);
+    puts("pass");
+    return 0;
+}
