@@ -9,6 +9,10 @@ enum { NAMES_LEAST = 100 };
 /* A group that waits for its census asks again after ASK_MS. It keeps its place for PLACE_MS. */
 enum { ASK_MS = 20, PLACE_MS = 500 };
 
+/* Topics that come and go all the time must not keep a group with many shards from its target. So
+ * each second setback doubles the slices of its next look, until one turn suffices for any. */
+enum { SETBACKS_MAX = 24 };
+
 static bool is_heavy(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
@@ -59,12 +63,17 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         }
         census->subscriptions = job_subscriptions_new(group);
         census->subscriptions->is_taken = must_queue ? &c->census_queue.is_taken : NULL;
+        census->subscriptions->supply.doublings = census->setbacks / 2;
         census->version = group->version;
         census->topics_set = topics_set;
         census->topics_version = state_totals(c->state)->topics_version;
     }
     /* One that is out of date ends with this turn, so that members get in before the next. */
     bool is_current = census->version == group->version && census->topics_set == topics_set;
+    if (census->topics_set != topics_set && census->subscriptions->supply.shards_count > 0 &&
+        census->setbacks < SETBACKS_MAX) {
+        census->setbacks++;
+    }
     if (is_current && census->holds_epoch && deadline_is_set(&live->consumer->slice)) {
         census->is_awaited = true; /* it goes on with a tick, not with each call of the group */
         return NULL;
@@ -79,6 +88,7 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         c->counters.topics_missed += census->subscriptions->has_missed;
     }
     if (is_current && !census->is_awaited) {
+        census->setbacks = 0;
         live->consumer->topics_filter = 0;
         for (int32_t i = 0; i < census->subscriptions->topics_count; i++) {
             live->consumer->topics_filter |= state_topic_bit(census->subscriptions->topics[i]);
@@ -107,5 +117,6 @@ void census_end_turn(struct coordinator *c, struct live_group *live)
         wait_end_all(c, live);
     }
     job_subscriptions_free(census->subscriptions);
-    *census = (struct census){.since_ms = census->since_ms, .until_ms = census->until_ms};
+    *census = (struct census){
+        .since_ms = census->since_ms, .until_ms = census->until_ms, .setbacks = census->setbacks};
 }

@@ -21,6 +21,7 @@ struct census {
     int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
     bool holds_epoch; /* it has done so in an earlier one */
+    uint8_t setbacks; /* looks at shards in a row that a new or deleted topic has cut short */
 
     /* How far topic_changes.c has compared the target with the topics. */
     int64_t *missing; /* partitions of each topic that the members so far have not got; NULL: it has

@@ -91,7 +91,8 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
                     int64_t most)
 {
     struct supply *supply = &subscriptions->supply;
-    struct look look = {supply, &subscriptions->arena, group, 0, most * PIECE};
+    int64_t piece = (int64_t)PIECE << supply->doublings;
+    struct look look = {supply, &subscriptions->arena, group, 0, most * piece};
     size_t place = 0;
     if (supply->topics == NULL) {
         supply->topics = arena_alloc_raw(
@@ -111,7 +112,7 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
             supply->next = 0;
         }
     }
-    return (look.cost + PIECE - 1) / PIECE;
+    return (look.cost + piece - 1) / piece;
 }
 
 int32_t supply_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)

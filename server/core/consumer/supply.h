@@ -16,6 +16,7 @@ struct state;
 
 /* Zeroed, it has seen nothing. Its memory is in the arena of its subscriptions. */
 struct supply {
+    int doublings;                 /* of the work that makes a piece; the owner may set it */
     struct assignor_topic *topics; /* one for each topic of the subscriptions */
     int32_t topics_count;          /* that are complete */
     int64_t shards_count;          /* of the topics that may withhold some */

@@ -103,6 +103,24 @@ static void check_overtaken_look(void)
     end();
 }
 
+/* Each new topic cuts the look short, and one comes before each turn. */
+static void check_look_among_new_topics(void)
+{
+    begin_with(LIMIT_PARTITIONS);
+    seal(0, LIMIT_PARTITIONS, 1, 5, 0);
+    add_member(0);
+    lead();
+    for (int i = 1; jobs_count == 0; i++, step()) {
+        ensure(i < 200);
+        apply(RECORD_TOPIC_CREATED, &(struct record_topic_created){.name = name_of("new", i),
+                                                                   .uuid = {{2, (uint8_t)i}},
+                                                                   .partitions = 1});
+    }
+    await_target();
+    ensure(runs_partitions(target().at, target().count) == LIMIT_PARTITIONS);
+    end();
+}
+
 /* A chain of merges has so many children, and all but the last are empty. */
 static void check_hand_out(int children, int decisions)
 {
@@ -240,6 +258,7 @@ int main(void)
     check_look(0, 2 * LIMIT_SLICE_NAMES);
     check_look(5, LIMIT_SLICE_NAMES / 4);
     check_overtaken_look();
+    check_look_among_new_topics();
     check_hand_out(LIMIT_HANDED_SHARDS, 1);
     check_hand_out(LIMIT_HANDED_SHARDS + 1, 2);
     check_pieces(LIMIT_SHARE_RUNS, 0);
