@@ -8,8 +8,8 @@
  * both libraries, since only the fact of a match counts here, not its place.
  *
  * Any client can send a pattern, so everything about it has a limit: its length, its depth, its
- * repeats, its compiled size, and how many places of the pattern one name can reach at once. The
- * caller sets a limit on the time for a list of names.
+ * repeats, its wide ranges, its compiled size, and how many places of the pattern one name can
+ * reach at once. The caller sets a limit on the time for a list of names.
  *
  * These functions may be called in any thread. They never write to a compiled pattern. */
 #ifndef SERVER_PATTERN_H
@@ -27,6 +27,7 @@ enum {
     PATTERN_COMPILED_BYTES_MAX = 64 * 1024, /* size of a compiled pattern in memory */
     PATTERN_DEPTH_MAX = 100,                /* how deep groups may be nested */
     PATTERN_REPEAT_MAX = 1000,              /* the largest n in {n} and {m,n}, as in RE2 */
+    PATTERN_WIDE_RANGES_MAX = 2, /* behind the flag i, that end in \x{...} or above U+07FF */
     PATTERN_STATES_MAX = 1000, /* places of a pattern that one name may reach at once */
 };
 

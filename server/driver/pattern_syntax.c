@@ -11,6 +11,8 @@ struct scanner {
     size_t at;
     bool is_in_class;
     bool is_repeated;  /* a repeat stands just before [at] */
+    bool names_case;   /* a group before [at] has the flag i */
+    int wide_ranges;   /* that stand behind such a group */
     const char *wrong; /* what is not supported at [at]; NULL: nothing yet */
 };
 
@@ -67,10 +69,20 @@ static void scan_class_start(struct scanner *s)
     s->at += peek(s, 0) == ']' ? 1 : 0; /* a ']' in the first place belongs to the class */
 }
 
+/* Whether the end of a range follows that may lie above U+07FF. To ignore case, PCRE2 looks at each
+ * character of a range, which takes up to 15 ms. */
+static bool has_wide_range(const struct scanner *s)
+{
+    uint8_t first_byte = (uint8_t)peek(s, peek(s, 1) == '\\' ? 2 : 1);
+    return has(s, "-\\x{") || (peek(s, 0) == '-' && first_byte >= 0xe0);
+}
+
 static void scan_in_class(struct scanner *s)
 {
     if (has(s, "[:<:]") || has(s, "[:>:]")) {
         s->wrong = "this class is not supported";
+    } else if (s->names_case && has_wide_range(s) && ++s->wide_ranges > PATTERN_WIDE_RANGES_MAX) {
+        s->wrong = "with the flag i, too many ranges end in \\x{...} or above U+07FF";
     } else if (has(s, "[:")) {
         s->at += 2;
         while (isalpha((unsigned char)peek(s, 0)) || peek(s, 0) == '^') {
@@ -110,6 +122,7 @@ static void scan_group(struct scanner *s)
     if (len == 0) {
         s->wrong = "this kind of group is not supported";
     }
+    s->names_case = s->names_case || memchr(s->text.data + s->at, 'i', len) != NULL;
     s->at += len;
 }
 

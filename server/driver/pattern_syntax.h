@@ -1,4 +1,4 @@
-/* Finds what PCRE2 understands and RE2 does not (pattern.h). */
+/* Finds what PCRE2 understands and RE2 does not, or what it would compile for long (pattern.h). */
 #ifndef SERVER_PATTERN_SYNTAX_H
 #define SERVER_PATTERN_SYNTAX_H
 

@@ -62,6 +62,23 @@ Test(pattern_limits, repeats)
     cr_expect(!compiles(SPAN_LITERAL("a{99999999999999999999}")));
 }
 
+/* Without the limit, 4 kB of these take PCRE2 up to six seconds to compile. */
+Test(pattern_limits, wide_ranges)
+{
+    static const char *const ranges[] = {"[ -\\x{10ffff}]", "[ -\xf4\x8f\xbf\xbf]",
+                                         "[ -\\\xf4\x8f\xbf\xbf]", "[^ -\xe0\xa0\x80]"};
+    struct buf text = BUF_EMPTY;
+    char unit[64];
+    for (size_t i = 0; i < sizeof ranges / sizeof *ranges; i++) {
+        snprintf(unit, sizeof unit, "(?si:%s)", ranges[i]);
+        cr_expect(compiles(repeated(&text, unit, PATTERN_WIDE_RANGES_MAX, "")), "%zu", i);
+        cr_expect(!compiles(repeated(&text, unit, PATTERN_WIDE_RANGES_MAX + 1, "")), "%zu", i);
+        cr_expect(compiles(repeated(&text, ranges[i], 100, "(?i)a")), "%zu", i);
+    }
+    cr_expect(compiles(repeated(&text, "(?i)[a-z.-][ -\xdf\xbf]-\\x{800}", 10, "")));
+    buf_close(&text);
+}
+
 /* A group that repeats is compiled once for each repetition. */
 Test(pattern_limits, compiled_size)
 {
