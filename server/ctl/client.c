@@ -32,6 +32,7 @@ struct client {
     char asked[NODES_URL_BYTES]; /* where the last attempt has ended, behind redirections */
     int64_t timeout_ms;
     int64_t glanced_ms; /* what client_glance() has used of the next request's time */
+    bool was_glance_refused;
     struct buf answer;
     size_t answer_bytes_max;
     bool is_too_long;
@@ -479,7 +480,19 @@ json_t *client_glance(struct client *client, const char *path)
     int64_t began_ms = clock_monotonic_ms();
     enum outcome outcome = insist(client, &(struct request){.method = "GET", .path = path}, 1);
     client->glanced_ms += clock_monotonic_ms() - began_ms;
+    client->was_glance_refused |= outcome != DONE && outcome != TRY_NEXT;
     return peek(client, outcome);
+}
+
+bool client_pause(struct client *client)
+{
+    if (client->was_glance_refused || 2 * client->glanced_ms >= client->timeout_ms ||
+        client->glanced_ms >= CLIENT_GLANCES_MS) {
+        return false;
+    }
+    pause_ms(ROUND_PAUSE_MS);
+    client->glanced_ms += ROUND_PAUSE_MS;
+    return true;
 }
 
 enum ctl_status client_pages(struct client *client,

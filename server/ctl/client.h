@@ -15,7 +15,11 @@
 #include "server/ctl/ctl.h"
 #include "server/ctl/nodes.h"
 
-enum { CLIENT_PORT = 9094, CLIENT_TIMEOUT_S = 15 };
+enum {
+    CLIENT_PORT = 9094,
+    CLIENT_TIMEOUT_S = 15,
+    CLIENT_GLANCES_MS = 7000, /* longer than a node needs to notice that another is silent */
+};
 
 /* [nodes]: as for nodes_parse(). Returns NULL if that is wrong; [*wrong] then says why. */
 struct client *client_new(const char *nodes, int64_t timeout_s, const char **wrong);
@@ -43,6 +47,9 @@ json_t *client_visit(struct client *client, const char *host, int port, const ch
 /* Asks each node only once, and prints nothing. Returns the first answer, or NULL. The time counts
  * towards the --timeout of the next client_ask(). */
 json_t *client_glance(struct client *client, const char *path);
+/* Pauses before another glance. Returns false at once if a glance was refused, or if the glances
+ * have used half of the --timeout or CLIENT_GLANCES_MS. */
+bool client_pause(struct client *client);
 
 /* The host:port of a node of --bootstrap, counted from 0; NULL: there are no more. */
 const char *client_node(const struct client *client, size_t node);

@@ -149,21 +149,26 @@ static bool lacks_majority(const json_t *view)
 }
 
 /* Gets the leader's view. If that fails, [*view] is that of any node, or NULL. An election is
- * waited for only if enough nodes are up to hold one. */
+ * waited for only if enough nodes are up to hold one. A node counts another one as up for five
+ * seconds after it has fallen silent, so it is asked again meanwhile. */
 static enum ctl_status fetch(struct client *client, json_t **view)
 {
-    *view = client_glance(client, "/v1/cluster");
-    if (*view != NULL) {
-        return CTL_OK;
-    }
-    *view = client_glance(client, "/node");
-    if (lacks_majority(*view)) {
-        ctl_complain(
-            "node %s hears no majority: start the nodes that are not UP, or mend the network",
-            ctl_text(*view, "node"));
-        return CTL_UNREACHABLE;
-    }
-    json_decref(*view);
+    bool has_answered;
+    do {
+        *view = client_glance(client, "/v1/cluster");
+        if (*view != NULL) {
+            return CTL_OK;
+        }
+        *view = client_glance(client, "/node");
+        if (lacks_majority(*view)) {
+            ctl_complain(
+                "node %s hears no majority: start the nodes that are not UP, or mend the network",
+                ctl_text(*view, "node"));
+            return CTL_UNREACHABLE;
+        }
+        has_answered = *view != NULL;
+        json_decref(*view);
+    } while (has_answered && client_pause(client));
     enum ctl_status status = client_ask(client, "GET", "/v1/cluster", NULL, view);
     if (status == CTL_UNREACHABLE) {
         *view = client_glance(client, "/node");

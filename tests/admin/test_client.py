@@ -3,6 +3,7 @@ cannot write its output.
 """
 
 import http.server
+import json
 import signal
 import threading
 import time
@@ -18,9 +19,9 @@ class Port(http.server.ThreadingHTTPServer):
     """An admin port that claims to lead, and answers a change as the test says; None: not at
     all."""
 
-    def __init__(self, change):
+    def __init__(self, change, answers=None):
         self.change, self.asked = change, []
-        super().__init__(("127.0.0.1", 0), Answers)
+        super().__init__(("127.0.0.1", 0), answers or Answers)
         self.address = f"127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -83,6 +84,37 @@ class Lost(unittest.TestCase):
                 self.assertEqual(done.returncode, status, done)
                 self.assertEqual("The change was made" in done.stderr, status == UNKNOWN)
             port.shutdown()
+
+
+class Forsaken(Answers):
+    """A node without a leader. The first time it still takes its peers to be up."""
+
+    def do_GET(self):
+        self.server.asked.append(self.path)
+        are_up = self.server.asked.count("/node") == 1
+        view = {"node": 1, "nodes": [{"id": i, "is_up": i == 1 or are_up} for i in (1, 2, 3)]}
+        body = json.dumps(view).encode()
+        self.send_response(200 if self.path == "/node" else self.server.change)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+class LostMajority(unittest.TestCase):
+    def cluster(self, status):
+        with Port(status, Forsaken) as port:
+            done = rosterctl("-b", port.address, "--timeout", "3600", "cluster")
+            port.shutdown()
+        return done, port.asked.count("/node")
+
+    def test_it_is_noticed_during_the_wait_for_a_leader(self):
+        done, asked = self.cluster(503)
+        self.assertIn("node 1 hears no majority", done.stderr)
+        self.assertEqual((done.returncode, asked), (UNREACHABLE, 2))
+
+    def test_a_refusal_is_not_waited_out(self):
+        done, asked = self.cluster(403)
+        self.assertEqual((done.returncode, asked), (REFUSED, 1))
 
 
 class Nodes(ask.AdminTest):
