@@ -7,6 +7,7 @@
 #include "rpc/build.h"
 #include "rpc/ensure.h"
 #include "server/admin/admin.h"
+#include "server/backup/backup_dir.h"
 #include "server/backup/restore.h"
 #include "server/backup/schedule.h"
 #include "server/config/config.h"
@@ -92,6 +93,18 @@ static void blame_audit_log(const struct config *config, char *message, size_t m
              config->audit_log_file, strerror(errno));
 }
 
+/* A node starts and serves without its backups, so this is no error. */
+static void warn_of_backups(const struct config *config)
+{
+    int error = config->backup_dir[0] == '\0' ? 0 : backup_dir_try(config);
+    if (error != 0) {
+        fprintf(stderr,
+                "warning: backups to backup.dir=%s will fail: %s; create the directory, and let "
+                "the node write there\n",
+                config->backup_dir, strerror(error));
+    }
+}
+
 /* Looks for what a start would find wrong on this machine. Changes nothing, and the node may be
  * running. */
 static void check_machine(const struct config *config, struct buf *errors)
@@ -101,6 +114,7 @@ static void check_machine(const struct config *config, struct buf *errors)
     config_places_try(config, errors);
     tls_doors_try(config, errors, stderr);
     logins_check(config, errors);
+    warn_of_backups(config);
     if (!tokens_try(config->http_tokens_file, message, sizeof message)) {
         config_error(errors, "%s", message);
     }

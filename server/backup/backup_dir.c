@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -59,6 +60,16 @@ static int32_t list(const struct config *config, uint64_t **seconds)
     }
     closedir(dir);
     return count == 0 ? 0 : ids_sort(*seconds, count);
+}
+
+int backup_dir_try(const struct config *config)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/", config->backup_dir); /* so that a file gives ENOTDIR */
+    if (access(path, R_OK | W_OK | X_OK) == 0) {
+        return 0;
+    }
+    return errno == ENOENT && access(dirname(path), W_OK | X_OK) == 0 ? 0 : errno;
 }
 
 int64_t backup_dir_newest_ms(const struct config *config)

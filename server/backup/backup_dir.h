@@ -7,6 +7,10 @@
 
 #include "server/config/config.h"
 
+/* For --check-config: whether this user may create the directory, or list it and write there. It
+ * changes nothing. Returns 0 or an errno. */
+int backup_dir_try(const struct config *config);
+
 /* The time in the name of the newest one; 0: there is none. */
 int64_t backup_dir_newest_ms(const struct config *config);
 

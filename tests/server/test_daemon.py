@@ -81,6 +81,12 @@ class CommandLine(NodeTest):
             self.assertEqual(status, 78, line)
         self.assertEqual(rosterd(f"--data.dir={data}", "--check-config")[0], 0)
         self.assertEqual(rosterd(f"--audit.log.file={data}", "--check-config")[0], 0)
+        for folder, warning in ((data, None), (self.directory, None), (data / "x", "No such file"),
+                                (ROSTERD, "Not a directory")):
+            status, text = rosterd(f"--backup.dir={folder}", "--check-config")
+            self.assertEqual(status, 0)
+            self.assertRegex(text, f"^warning: backups .* will fail: {warning}" if warning else
+                             "^the configuration is valid")
         self.assertFalse(data.exists())
         node = self.make()
         node.start()  # the check may run beside the node, and knows whose directory it is
