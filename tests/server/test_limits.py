@@ -3,8 +3,11 @@ the described effect, a counter and a line in the log.
 """
 
 import collections
+import contextlib
 import os
 import resource
+import select
+import signal
 import socket
 import struct
 import subprocess
@@ -105,6 +108,30 @@ class Limits(NodeTest):
         other.sendall(heartbeat_v1(1))
         self.assertEqual(len(other.recv(100)), 14, "another address is not affected")
         other.close()
+
+    def test_costly_requests_of_one_address(self):
+        """Other addresses ask last, and do not wait for all of them. There are several, because a
+        hash may put one into the party of the first. epoll tells the order of the answers."""
+        node = self.start()
+        with node.client() as client:
+            self.assertEqual(client.create_topic("wide", 20000), 0)
+        flood = 200
+        with contextlib.ExitStack() as stack, select.epoll() as answers:
+            clients = [stack.enter_context(socket.create_connection(
+                ("127.0.0.1", node.port), SECONDS, source_address=(f"127.0.0.{host}", 0)))
+                       for host in [2] * flood + [3, 4, 5, 6]]
+            for client in clients:
+                client.sendall(heartbeat_v1(1))
+                client.recv(14, socket.MSG_WAITALL)
+                answers.register(client, select.EPOLLIN | select.EPOLLONESHOT)
+            node.process.send_signal(signal.SIGSTOP)
+            for client in clients:
+                client.sendall(request(3, 1, 2, struct.pack(">i", -1)))  # Metadata of all topics
+            node.process.send_signal(signal.SIGCONT)
+            others, order = {client.fileno() for client in clients[flood:]}, []
+            while others.isdisjoint(order):
+                order += [fd for fd, _ in answers.poll(SECONDS) or self.fail("no answer")]
+        self.assertLess(min(i for i, fd in enumerate(order) if fd in others), flood // 2)
 
     def test_pipelined_requests(self):
         node = self.start(connection_max_pipelined_requests=4,
