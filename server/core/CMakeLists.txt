@@ -89,6 +89,7 @@ add_library(core STATIC
     consumer/consumer_seat.c
     consumer/consumer_shards.c
     consumer/dismissal.c
+    consumer/handout.c
     consumer/hold.c
     consumer/group_plan.c
     consumer/job.c

@@ -755,17 +755,58 @@ def _(e, measured):
             ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
                 {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
                 for at in range(0, e.width, 2000)])
-        port = e.cluster.ports[e.cluster.wait_leader()]
-        with measured(), consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
-            answer = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
-            deadline = time.monotonic() + 30
-            while not answer.assigned and not answer.error and time.monotonic() < deadline:
-                time.sleep(0.05)
-                answer = client.beat(group, "m", answer.epoch)
-            client.beat(group, "m", consumers.LEAVE)
+        with measured():
+            await_share(e, group, names, bool)
         delete_topics(e, [names])
-    if not answer.assigned:
-        raise RuntimeError(f"the member gets no share: error {answer.error}")
+
+
+def split_all(e, topic, count):
+    """Splits so many shards at offset 1."""
+    def split(partitions):
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)
+        for partition in partitions:
+            body = json.dumps({"shards": [{"partition": partition, "end": 1}]}).encode()
+            connection.request("POST", f"/v1/topics/{topic}/shards/split", body,
+                               {"Content-Type": "application/json"})
+            reply = connection.getresponse()
+            text = reply.read()
+            if reply.status != 200:
+                raise RuntimeError(f"a split: {reply.status} {text[:200]}")
+        connection.close()
+
+    port = e.cluster.admin_ports[e.cluster.wait_leader()]
+    at_once(split, [range(i, count, AT_ONCE) for i in range(AT_ONCE)])
+
+
+def await_share(e, group, names, holds):
+    """A member joins, and leaves when [holds] is true of its partitions."""
+    port = e.cluster.ports[e.cluster.wait_leader()]
+    with consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+        answer = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=names)
+        deadline = time.monotonic() + 30
+        while not answer.error and not holds(answer.assigned or []) and time.monotonic() < deadline:
+            time.sleep(0.05)
+            answer = client.beat(group, "m", answer.epoch)
+        client.beat(group, "m", consumers.LEAVE)
+    if not holds(answer.assigned or []):
+        raise RuntimeError(f"the member does not get its share: error {answer.error}")
+
+
+@attack("ConsumerGroupHeartbeat", "one member gets 200,000 children that are ready at once",
+        is_long=True)
+def _(e, measured):
+    names, (group, holder) = [e.new_name() for _ in range(3)], (e.new_name(), e.new_name())
+    parents = e.width // 3
+    unread = array(int32(p) + int64(0) + string("") for p in range(parents))
+    with room_for_partitions(e):
+        e.add_topics(names, parents)
+        for name in names:  # the holder keeps the parents from their retirement
+            e.send(groups.OFFSET_COMMIT, 2, [commit(holder, [(name, unread)]),
+                                             commit(group, [(name, offsets(parents))])])
+            split_all(e, name, parents)
+        with measured():
+            await_share(e, group, names, lambda has: len(has) == len(names) * 2 * parents)
+        delete_topics(e, [names])
 
 
 @attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while another one changes",

@@ -9,10 +9,6 @@ enum { NAMES_LEAST = 100 };
 /* A group that waits for its census asks again after ASK_MS. It keeps its place for PLACE_MS. */
 enum { ASK_MS = 20, PLACE_MS = 500 };
 
-/* Topics that come and go all the time must not keep a group with many shards from its target. So
- * each second setback doubles the slices of its next look, until one turn suffices for any. */
-enum { SETBACKS_MAX = 24 };
-
 static bool is_heavy(const struct group *group)
 {
     const struct consumer_group *consumer = group->consumer;
@@ -54,7 +50,6 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
 {
     struct census *census = &live->consumer->census;
     const struct group *group = live->slot->facts;
-    uint64_t topics_set = state_totals(c->state)->topics_set;
     if (census->subscriptions == NULL) {
         bool must_queue = is_heavy(group);
         if (must_queue && !is_next(c, live)) {
@@ -63,17 +58,11 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         }
         census->subscriptions = job_subscriptions_new(group);
         census->subscriptions->is_taken = must_queue ? &c->census_queue.is_taken : NULL;
-        census->subscriptions->supply.doublings = census->setbacks / 2;
         census->version = group->version;
-        census->topics_set = topics_set;
         census->topics_version = state_totals(c->state)->topics_version;
     }
     /* One that is out of date ends with this turn, so that members get in before the next. */
-    bool is_current = census->version == group->version && census->topics_set == topics_set;
-    if (census->topics_set != topics_set && census->subscriptions->supply.shards_count > 0 &&
-        census->setbacks < SETBACKS_MAX) {
-        census->setbacks++;
-    }
+    bool is_current = census->version == group->version;
     if (is_current && census->holds_epoch && deadline_is_set(&live->consumer->slice)) {
         census->is_awaited = true; /* it goes on with a tick, not with each call of the group */
         return NULL;
@@ -88,7 +77,6 @@ struct job_subscriptions *census_take(struct coordinator *c, struct live_group *
         c->counters.topics_missed += census->subscriptions->has_missed;
     }
     if (is_current && !census->is_awaited) {
-        census->setbacks = 0;
         live->consumer->topics_filter = 0;
         for (int32_t i = 0; i < census->subscriptions->topics_count; i++) {
             live->consumer->topics_filter |= state_topic_bit(census->subscriptions->topics[i]);
@@ -117,6 +105,5 @@ void census_end_turn(struct coordinator *c, struct live_group *live)
         wait_end_all(c, live);
     }
     job_subscriptions_free(census->subscriptions);
-    *census = (struct census){
-        .since_ms = census->since_ms, .until_ms = census->until_ms, .setbacks = census->setbacks};
+    *census = (struct census){.since_ms = census->since_ms, .until_ms = census->until_ms};
 }

@@ -1,6 +1,7 @@
 /* Finds out which topics the members of a server-assigned group subscribe to (job_subscriptions.h).
  * With millions of names that takes many turns. The group epoch stays meanwhile, as it does while a
- * target is computed.
+ * target is computed. The topics may change meanwhile. The census then goes on all the same, and
+ * the group looks again afterwards.
  *
  * Each subscription with both names and a regular expression gets a list of all that the expression
  * matches, so 32 of them take 50 times the memory that the matches have in the facts. If these
@@ -15,13 +16,11 @@
 struct census {
     struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
     uint64_t version;                        /* of the group, when it began */
-    uint64_t topics_set;
     uint64_t topics_version; /* when it began; 0: shards have changed for the group since */
     int64_t since_ms; /* when the group began to wait for other groups, ... */
     int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */
     bool holds_epoch; /* it has done so in an earlier one */
-    uint8_t setbacks; /* looks at shards in a row that a new or deleted topic has cut short */
 
     /* How far topic_changes.c has compared the target with the topics. */
     int64_t *missing; /* partitions of each topic that the members so far have not got; NULL: it has

@@ -9,30 +9,24 @@
 #include "server/core/consumer/topic_changes.h"
 #include "server/core/live/live.h"
 
-void consumer_compute_turn(struct coordinator *c, struct live_group *live)
+static bool wants_look(const struct coordinator *c, const struct live_group *live)
+{
+    const struct consumer_live *own = live->consumer;
+    /* Each new topic causes a job for the expressions, so that must not end a look. */
+    bool may_look =
+        (own->patterns_job == 0 || own->census.holds_epoch) && !consumer_shards_are_left(live);
+    return may_look && (own->topics_version != state_totals(c->state)->topics_version ||
+                        consumer_shards_is_due(live));
+}
+
+/* Finds out whether the group needs a target, and begins to compute it. */
+static void look(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    const struct group *group = live->slot->facts;
-    patterns_look(c, live);
-    if (own->building != NULL) {
-        target_build(c, live);
-    }
-    if (live->gates > 0 || own->batch.records.len > 0) {
-        return; /* the records in the batch suppose that the group stays as it is */
-    }
-    if (own->target != NULL) {
-        target_propose(c, live);
-        return;
-    }
-    if (own->target_job != 0 || group->members_count == 0) {
-        return;
-    }
-    if (own->patterns != NULL && !patterns_propose(c, live)) {
+    if (own->patterns != NULL && !own->census.holds_epoch && !patterns_propose(c, live)) {
         return; /* a target now would know only some of the topics */
     }
-    if (live->gates == 0 && own->patterns_job == 0 &&
-        (own->topics_version != state_totals(c->state)->topics_version ||
-         consumer_shards_is_due(live))) {
+    if (live->gates == 0 && wants_look(c, live)) {
         if (!topic_changes_may_look(c, live)) {
             return; /* no target before that: it might be void at once */
         }
@@ -47,6 +41,32 @@ void consumer_compute_turn(struct coordinator *c, struct live_group *live)
         target_try(c, live);
     }
     census_end_turn(c, live);
+}
+
+void consumer_compute_turn(struct coordinator *c, struct live_group *live)
+{
+    struct consumer_live *own = live->consumer;
+    patterns_look(c, live);
+    if (own->building != NULL) {
+        target_build(c, live);
+    }
+    if (live->gates > 0 || own->batch.records.len > 0) {
+        return; /* the records in the batch suppose that the group stays as it is */
+    }
+    if (own->target != NULL) {
+        target_propose(c, live);
+        return;
+    }
+    if (live->slot->facts->members_count == 0) {
+        consumer_shards_close(&own->shards);
+        return;
+    }
+    if (own->target_job == 0) {
+        look(c, live);
+    }
+    if (live->gates == 0 && !own->census.holds_epoch) { /* a census for a target goes first */
+        consumer_shards_propose(c, live);
+    }
 }
 
 void consumer_compute_done(struct coordinator *c, struct job *job)

@@ -109,7 +109,7 @@ void consumer_live_free(struct coordinator *c, struct live_group *live)
     job_free(own->building);
     job_free(own->target);
     job_free(own->patterns);
-    free(own->released);
+    consumer_shards_close(&own->shards);
     free(own);
     live->consumer = NULL;
 }
@@ -189,7 +189,7 @@ void consumer_live_look(struct coordinator *c, struct live_group *live)
      * anew. */
     bool can_look = live->gates == 0 && own->target_job == 0 && own->patterns_job == 0 &&
                     own->target == NULL && !own->census.holds_epoch &&
-                    !deadline_is_set(&live->retry);
+                    !consumer_shards_are_left(live) && !deadline_is_set(&live->retry);
     if (!can_look || own->topics_version == state_totals(c->state)->topics_version) {
         return;
     }

@@ -10,8 +10,8 @@
 #include "server/core/consumer/balance.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/census.h"
+#include "server/core/consumer/consumer_shards.h"
 #include "server/core/consumer/job.h"
-#include "server/core/facts/runs.h"
 #include "server/core/live/live.h"
 
 /* The steps that a heartbeat has behind it, or the JoinGroup of a classic member (call->done). */
@@ -81,8 +81,7 @@ struct consumer_live {
     uint64_t topics_version; /* of the registry, when the group was last compared with it; 0: what
                               * the group may be given has changed since */
     uint64_t topics_filter;  /* of the last census, for state_topics_concern() */
-    struct run *released;    /* shards that are consumed but still held, so that children wait */
-    int32_t released_count;
+    struct consumer_shards shards;
 };
 
 /* The functions of live/kind.h. */

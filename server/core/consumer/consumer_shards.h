@@ -2,17 +2,40 @@
  *
  * A child shard is handed out to the group when the group has consumed and released the parents. A
  * group that starts at the latest offset is not given the shards that had ended before it came to
- * the topic. */
+ * the topic.
+ *
+ * One look finds all of that, and then it is written portion by portion (handout.h). Between two
+ * portions the group decides its calls, and gets a target if it needs one. */
 #ifndef SERVER_CORE_CONSUMER_CONSUMER_SHARDS_H
 #define SERVER_CORE_CONSUMER_CONSUMER_SHARDS_H
 
-#include "server/core/consumer/consumer_live.h"
+#include "server/core/consumer/supply.h"
+#include "server/core/live/live.h"
 
-/* Proposes what the group may be given now, and returns whether there was anything, or a later turn
- * must tell (census.h). The gate must be open, and no target may be being computed. Costs nothing
- * while no shard of any topic has ended. */
+struct consumer_shards {
+    struct handout handout; /* what is left of the last look */
+    struct awaited awaited; /* of that look; its parents are owned */
+    bool is_resting;        /* the next turn leaves the gate to the calls */
+    bool holds_target;      /* the target waits until the handout is empty */
+    bool has_held_target;   /* the target that is due has waited for children once */
+};
+
+void consumer_shards_close(struct consumer_shards *shards);
+
+/* Finds out what the group may be given now, and returns whether there is anything, or a later turn
+ * must tell (census.h). No target may be being computed. Costs nothing while no shard of any topic
+ * has ended. */
 bool consumer_shards_look(struct coordinator *c, struct live_group *live);
-/* Whether a parent that a child waits for has been released since the last look. */
+/* The same before a target. Returns whether the target must wait. It waits until all new topics are
+ * noted, and once for as many children as a portion has. */
+bool consumer_shards_hold_target(struct coordinator *c, struct live_group *live);
+/* Proposes the next portion, if there is one. The gate must be open. The last one raises the group
+ * epoch, or else the group looks again. */
+void consumer_shards_propose(struct coordinator *c, struct live_group *live);
+
+/* Whether portions are left. */
+bool consumer_shards_are_left(const struct live_group *live);
+/* Whether a parent that a child waits for may have been released since the last look. */
 bool consumer_shards_is_due(const struct live_group *live);
 
 #endif

@@ -23,7 +23,6 @@ static struct job *job_new(const struct state *state, const struct group *group,
     job->creator = group->creator;
     job->epoch = group->generation;
     job->topics_version = state_totals(state)->topics_version;
-    job->topics_set = state_totals(state)->topics_set;
     return job;
 }
 

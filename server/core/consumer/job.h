@@ -67,7 +67,6 @@ struct job {
     uint64_t creator;        /* of the group (facts/usage.h) */
     int32_t epoch;           /* of the group */
     uint64_t topics_version; /* of the registry */
-    uint64_t topics_set;     /* the same */
     struct arena arena;      /* has all that follows, except the chunks */
 
     /* JOB_TARGET */
@@ -132,7 +131,7 @@ struct job *job_new_target(const struct state *state,
  * but static members may have been replaced. */
 bool job_add_members(struct job *job, const struct group *group, int32_t most);
 /* Copies the weights, loads and pins of the next topics, if the job needs them. Returns true after
- * the last one. The topics must be the same as at first. */
+ * the last one. Topics may have grown or gone since the census. */
 bool job_add_loads(struct job *job,
                    const struct state *state,
                    const struct balance *balance,

@@ -20,18 +20,20 @@ static bool is_withheld(const struct assignor_topic *topic, int32_t partition)
 
 /* ---- In the loop ---- */
 
-/* A load that is not known is -1. */
-static void copy_topic(struct job *job,
-                       const struct topic *topic,
-                       const struct balance *balance,
-                       int64_t now_ms)
+/* A load that is not known is -1. Returns the number of partitions. */
+static int32_t copy_topic(struct job *job,
+                          const struct state *state,
+                          const struct balance *balance,
+                          int64_t now_ms)
 {
-    const struct topic_loads *known = roll_find(&balance->loads.topics, topic->id);
+    uint64_t id = job->topics[job->loads_count];
+    const struct topic *topic = state_topic_by_id(state, id); /* NULL: it has been deleted */
+    const struct topic_loads *known = roll_find(&balance->loads.topics, id);
     struct assignor_topic *input = topic_at(job, job->loads_count);
     size_t count = (size_t)input->partition_count; /* the topic may have grown since */
     float *loads = arena_alloc_raw(&job->arena, count * sizeof *loads);
     uint64_t *pinned = arena_alloc(&job->arena, (count + 63) / 64 * sizeof *pinned);
-    bool has_weights = shard_names_counts(topic).weighted > 0;
+    bool has_weights = topic != NULL && shard_names_counts(topic).weighted > 0;
     for (int32_t i = 0; i < (int32_t)count; i++) {
         const struct shard_load *found =
             known == NULL ? NULL : sparse_find(&known->shards, sizeof *found, i);
@@ -50,6 +52,7 @@ static void copy_topic(struct job *job,
     }
     input->pinned = pinned;
     job->loads[job->loads_count++] = loads;
+    return input->partition_count;
 }
 
 bool job_add_loads(struct job *job,
@@ -65,9 +68,7 @@ bool job_add_loads(struct job *job,
         job->loads = arena_alloc_raw(&job->arena, ((size_t)count + 1) * sizeof *job->loads);
     }
     for (int32_t work = 0; job->loads_count < count && work < LIMIT_SLICE_LOOKS;) {
-        const struct topic *topic = state_topic_by_id(state, job->topics[job->loads_count]);
-        copy_topic(job, topic, balance, now_ms);
-        work += TOPIC_WORK + topic->partitions_count;
+        work += TOPIC_WORK + copy_topic(job, state, balance, now_ms);
     }
     return job->loads_count == count;
 }

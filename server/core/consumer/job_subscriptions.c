@@ -264,6 +264,7 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
             *subscriptions->is_taken = false;
         }
         end_survey(subscriptions);
+        supply_close(&subscriptions->supply);
         arena_close(&subscriptions->arena);
         free(subscriptions);
     }

@@ -27,8 +27,8 @@ struct job_subscriptions {
 struct job_subscriptions *job_subscriptions_new(const struct group *group);
 void job_subscriptions_free(struct job_subscriptions *subscriptions); /* NULL is fine */
 /* Goes on with the work until it has gone over [most] names and topics, or the matches of one
- * expression more. Shards count, too. Returns their number. Topics, members and subscriptions must
- * be the same in all calls. */
+ * expression more. Shards count, too. Returns their number. Members and subscriptions must be the
+ * same in all calls. A topic that is made or deleted meanwhile may be in the result or not. */
 int64_t job_subscriptions_work(struct job_subscriptions *subscriptions,
                                const struct state *state,
                                const struct group *group,

@@ -1,5 +1,7 @@
 #include "server/core/consumer/supply.h"
 
+#include <stdlib.h>
+
 #include "server/core/consumer/job_subscriptions.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/shard_names.h"
@@ -16,13 +18,27 @@ struct look {
     int64_t most;
 };
 
+static void add_awaited(struct awaited *awaited, struct run parent)
+{
+    const struct run *last = awaited->count == 0 ? NULL : &awaited->parents[awaited->count - 1];
+    if (last != NULL && last->topic == parent.topic && last->first == parent.first) {
+        return; /* both children of a split wait for it */
+    }
+    if (awaited->count == LIMIT_AWAITED_SHARDS) {
+        awaited->is_cut = true;
+        return;
+    }
+    awaited->parents = memory_grow(awaited->parents, awaited->count, sizeof parent);
+    awaited->parents[awaited->count++] = parent;
+}
+
 static void note_awaited(struct look *look, const struct topic *topic, const struct shard *child)
 {
     for (int32_t i = 0; i < SHARD_PARENTS && child->parents[i] >= 0; i++) {
         int32_t parent = child->parents[i];
         if (lineage_is_consumed(look->group, topic, parent) &&
             consumer_owner(look->group, topic->id, parent) != NULL) {
-            run_set_push(&look->supply->awaited, look->arena, (struct run){topic->id, parent, 1});
+            add_awaited(&look->supply->awaited, (struct run){topic->id, parent, 1});
         }
     }
 }
@@ -32,10 +48,7 @@ static void look_at_child(struct look *look, const struct topic *topic, int32_t 
     struct supply *supply = look->supply;
     if (lineage_is_ready(look->group, topic, child, supply->ready_bits)) {
         lineage_mark(supply->ready_bits, child);
-        if (supply->ready_count < LIMIT_HANDED_SHARDS) {
-            run_set_push(&supply->ready, look->arena, (struct run){topic->id, child, 1});
-            supply->ready_count++;
-        }
+        handout_add_child(&supply->handout, topic->id, child);
     } else if (!group_shards_was_handed_out(look->group, topic->id, child)) {
         note_awaited(look, topic, lineage_shard(topic, child));
     }
@@ -91,28 +104,47 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
                     int64_t most)
 {
     struct supply *supply = &subscriptions->supply;
-    int64_t piece = (int64_t)PIECE << supply->doublings;
-    struct look look = {supply, &subscriptions->arena, group, 0, most * piece};
+    struct look look = {supply, &subscriptions->arena, group, 0, most * PIECE};
+    bool starts_latest = group_shards_starts_latest(group);
     size_t place = 0;
     if (supply->topics == NULL) {
         supply->topics = arena_alloc_raw(
             look.arena, (size_t)subscriptions->topics_count * sizeof *supply->topics);
+        supply->awaited.steps = group->consumer->step_parts;
     }
     while (supply->topics_count < subscriptions->topics_count && look.cost < look.most) {
         uint64_t id = subscriptions->topics[supply->topics_count];
         struct assignor_topic *out = &supply->topics[supply->topics_count];
         struct topic_outline outline = state_outline(state, id, &place);
-        if (supply->next == 0) {
+        if (supply->next == 0 || !outline.exists) {
             *out = (struct assignor_topic){.partition_count = outline.partitions_count};
         }
-        look.cost++;
-        if (outline.is_plain ||
+        if (supply->next == 0 && starts_latest && group_shards_is_new_to(group, id)) {
+            handout_add_topic(&supply->handout, id);
+        }
+        look.cost += starts_latest ? LOOKUP : 1;
+        if (!outline.exists || outline.is_plain ||
             look_at_shards(&look, state_topic_in_order(state, id, &place), out)) {
             supply->topics_count++;
             supply->next = 0;
         }
     }
-    return (look.cost + piece - 1) / piece;
+    return (look.cost + PIECE - 1) / PIECE;
+}
+
+void supply_take(struct supply *supply, struct handout *handout, struct awaited *awaited)
+{
+    *handout = supply->handout;
+    *awaited = supply->awaited;
+    supply->handout = (struct handout){0};
+    supply->awaited = (struct awaited){0};
+    supply->is_taken = true;
+}
+
+void supply_close(struct supply *supply)
+{
+    handout_close(&supply->handout);
+    free(supply->awaited.parents);
 }
 
 int32_t supply_withheld(const struct assignor_topic *topic, int32_t first, int32_t count)

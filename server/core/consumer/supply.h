@@ -3,27 +3,36 @@
  * many turns, as the last part of a census (census.h).
  *
  * Each shard is seen as it is in its turn. Whatever changes one later also changes the version of
- * the topics, or is told to the group, which then looks again. */
+ * the topics, or is told to the group, which then looks again. A topic that is deleted before its
+ * last shard has been seen has no partitions. */
 #ifndef SERVER_CORE_CONSUMER_SUPPLY_H
 #define SERVER_CORE_CONSUMER_SUPPLY_H
 
 #include "server/core/assignor/assignor.h"
-#include "server/core/facts/run_set.h"
+#include "server/core/consumer/handout.h"
+#include "server/core/facts/runs.h"
 
 struct group;
 struct job_subscriptions;
 struct state;
 
-/* Zeroed, it has seen nothing. Its memory is in the arena of its subscriptions. */
+/* Parents that are consumed and still held, so that their children wait. */
+struct awaited {
+    struct run *parents; /* each is one shard; in no order */
+    int32_t count;
+    bool is_cut;    /* there are more than LIMIT_AWAITED_SHARDS, so any step may release one */
+    uint64_t steps; /* consumer_group.step_parts, when the look began */
+};
+
+/* Zeroed, it has seen nothing. Its bits and topics are in the arena of its subscriptions. */
 struct supply {
-    int doublings;                 /* of the work that makes a piece; the owner may set it */
     struct assignor_topic *topics; /* one for each topic of the subscriptions */
     int32_t topics_count;          /* that are complete */
     int64_t shards_count;          /* of the topics that may withhold some */
     bool has_weights;              /* an operator gave one to a shard */
-    struct run_set ready;          /* the first LIMIT_HANDED_SHARDS children to hand out */
-    int32_t ready_count;
-    struct run_set awaited; /* parents that are consumed and still held; in no order */
+    struct handout handout;
+    struct awaited awaited;
+    bool is_taken; /* supply_take() has moved these two out */
 
     /* Of the topic at hand. */
     int32_t next;
@@ -38,6 +47,10 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
                     const struct state *state,
                     const struct group *group,
                     int64_t most);
+
+/* The caller then owns the handout and the awaited parents. */
+void supply_take(struct supply *supply, struct handout *handout, struct awaited *awaited);
+void supply_close(struct supply *supply);
 
 /* How many of so many partitions from [first] on are withheld. Those that the topic lacks are not.
  */

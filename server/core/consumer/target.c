@@ -30,12 +30,7 @@ void target_build(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
     struct job *job = own->building;
-    if (job->topics_set != state_totals(c->state)->topics_set) { /* begins anew */
-        job_free(job);
-        own->building = NULL;
-        own->target_job = 0;
-        live_mark(c, live);
-    } else if (job_add_loads(job, c->state, &own->balance, c->now_ms) &&
+    if (job_add_loads(job, c->state, &own->balance, c->now_ms) &&
                job_add_members(job, live->slot->facts, LIMIT_SLICE_SHARES)) {
         own->building = NULL;
         job->number = own->target_job;
@@ -93,16 +88,16 @@ void target_look(struct coordinator *c, struct live_group *live)
         return;
     }
     deadline_clear(&c->deadlines, &own->target_due);
-    if (consumer_shards_look(c, live)) {
-        return; /* the target will have the shards that this hands out */
+    if (!consumer_shards_hold_target(c, live)) {
+        begin(c, live, false);
     }
-    begin(c, live, false);
 }
 
 void target_try(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    if (own->target_job != 0 || !balance_wants_trial(&own->balance)) {
+    if (own->target_job != 0 || !balance_wants_trial(&own->balance) ||
+        consumer_shards_are_left(live)) {
         return;
     }
     if (topic_changes_may_look(c, live)) {

@@ -73,7 +73,6 @@ struct state_totals {
      * partitions may be handed out, at least to the index of its batch. That index alone would not
      * do, because the leader decides between two proposals of one batch. */
     uint64_t topics_version;
-    uint64_t topics_set; /* a hash of which topics there are */
     /* The size of the facts is the sum of these two (weight.h). */
     int64_t stored_weight;    /* topics, groups, offsets and users */
     int64_t members_weight;   /* what groups know of their members, and staged chunks */

@@ -103,21 +103,88 @@ static void check_overtaken_look(void)
     end();
 }
 
-/* Each new topic cuts the look short, and one comes before each turn. */
+/* Counts the looks at topic 0, and the most shards that one input has seen. */
+static struct {
+    int count, most, next;
+} looks;
+
+static void note_look(void)
+{
+    const struct job_subscriptions *census = own()->census.subscriptions;
+    int next = census == NULL ? 0 : census->supply.next;
+    looks.count += next > 0 && (looks.next == 0 || next < looks.next);
+    looks.most = next - looks.next > looks.most ? next - looks.next : looks.most;
+    looks.next = next;
+}
+
+static void watched_step(void)
+{
+    step();
+    note_look();
+}
+
+static void watch(void)
+{
+    memset(&looks, 0, sizeof looks);
+    lead();
+    watched_step();
+}
+
+static uint64_t add_other_topic(int i, int partitions)
+{
+    struct record_topic_created other = {.name = name_of("t", i), .partitions = partitions};
+    memcpy(other.uuid.bytes + 1, &i, sizeof i);
+    apply(RECORD_TOPIC_CREATED, &other);
+    return state_topic(core->state, other.name)->id;
+}
+
+/* A topic comes and another goes before each turn, while a long target is made and then renewed. */
 static void check_look_among_new_topics(void)
+{
+    enum { RUNS = LIMIT_PARTITIONS / 2 };
+    begin_with(2 * RUNS);
+    seal(1, RUNS, 2, 0, 0);
+    add_member(0);
+    watch();
+    uint64_t last = add_other_topic(1, 1);
+    for (int round = 0, i = 2; round < 2; round++) {
+        for (; group("g")->consumer->assignment_epoch < group("g")->generation; i++) {
+            ensure(i < 3000);
+            apply(RECORD_TOPIC_DELETED, &(struct record_topic_deleted){last});
+            note_look();
+            last = add_other_topic(i, 1);
+            note_look();
+            watched_step();
+            consumer_live_look(core, own()->live);
+        }
+        ensure(target().count == RUNS && looks.most <= 2 * LIMIT_SLICE_NAMES);
+        ensure(round > 0 || looks.count == 2); /* the second has begun behind the target */
+        apply(RECORD_CONSUMER_UNEVEN,
+              &(struct record_consumer_uneven){group("g")->id, group("g")->generation + 1});
+    }
+    end();
+}
+
+/* The group's own topic goes while it is looked at, or while its loads are copied for a job. */
+static void check_deleted_meanwhile(bool is_building)
 {
     begin_with(LIMIT_PARTITIONS);
     seal(0, LIMIT_PARTITIONS, 1, 5, 0);
-    add_member(0);
-    lead();
-    for (int i = 1; jobs_count == 0; i++, step()) {
-        ensure(i < 200);
-        apply(RECORD_TOPIC_CREATED, &(struct record_topic_created){.name = name_of("new", i),
-                                                                   .uuid = {{2, (uint8_t)i}},
-                                                                   .partitions = 1});
+    uint64_t second = add_other_topic(1, 1);
+    struct record_consumer_member member = member_of("g", 0);
+    member.topics_count = 2;
+    apply(RECORD_CONSUMER_MEMBER, &member);
+    watch();
+    ensure(looks.next > 0);
+    own()->balance.heard_until_ms = INT64_MAX;
+    while (is_building && own()->building == NULL) {
+        step();
     }
+    apply(RECORD_TOPIC_DELETED, &(struct record_topic_deleted){is_building ? second : topic()});
     await_target();
-    ensure(runs_partitions(target().at, target().count) == LIMIT_PARTITIONS);
+    ensure(target().count == 1 + is_building);
+    pass_ms(1100);
+    ensure(target().count == 1 && (target().at->topic == second) != is_building);
     end();
 }
 
@@ -130,9 +197,111 @@ static void check_hand_out(int children, int decisions)
     }
     add_member(0);
     lead();
-    await_target();
+    pass_ms(1100);
     ensure(committed[RECORD_SHARDS_HANDED_OUT] == decisions);
+    ensure(committed[RECORD_CONSUMER_TARGET] == decisions); /* a target waits only for one */
     ensure(target().count == 1 && target().at->first == 2 * children);
+    end();
+}
+
+enum { PORTIONS = 30, CHILDREN = PORTIONS * LIMIT_HANDED_SHARDS, PARENTS = CHILDREN / 2 };
+
+static int64_t targeted(void)
+{
+    return runs_partitions(target().at, target().count);
+}
+
+/* Two members have so many shards, and then all are split. */
+static void begin_split(int parents, int64_t end_offset)
+{
+    begin_with(parents);
+    add_member(0);
+    add_member(1);
+    watch();
+    await_target();
+    pass_ms(1100);
+    for (int i = 0; i < parents; i++) {
+        seal(i, 1, 1, end_offset, 2);
+    }
+    consumer_live_look(core, own()->live);
+    memset(committed, 0, sizeof committed);
+}
+
+/* One look finds all children, and one more is for their target. */
+static void check_many_children(void)
+{
+    begin_split(PARENTS, 0);
+    while (committed[RECORD_CONSUMER_TARGET] == 0) {
+        watched_step();
+    }
+    ensure(committed[RECORD_SHARDS_HANDED_OUT] == PORTIONS && looks.count == 2);
+    ensure(targeted() == CHILDREN / 2);
+    end();
+}
+
+/* A member leaves after the first portion. The other has its target long before the last one. */
+static void check_target_between_portions(void)
+{
+    begin_split(PARENTS, 0);
+    while (committed[RECORD_SHARDS_HANDED_OUT] == 0) {
+        watched_step();
+    }
+    struct consumer_group_heartbeat_request *leave = first_beat(0);
+    leave->member_id = names[1];
+    leave->member_epoch = -1;
+    leave->instance_id = names[1];
+    leave->subscribed_topic_names_count = leave->topic_partitions_count = -1;
+    ensure(beat(leave)->error_code == KAFKA_NONE && group("g")->members_count == 1);
+    while (committed[RECORD_CONSUMER_TARGET] == 0) {
+        watched_step();
+    }
+    ensure(committed[RECORD_SHARDS_HANDED_OUT] <= 3 && targeted() >= LIMIT_HANDED_SHARDS);
+    for (int64_t until_ms = now_ms + 2000; targeted() < CHILDREN; watched_step()) {
+        ensure(now_ms < until_ms);
+    }
+    ensure(committed[RECORD_SHARDS_HANDED_OUT] == PORTIONS - 1 && looks.count <= 5);
+    end();
+}
+
+/* Each look finds new children, and the target comes all the same. */
+static void check_children_without_end(void)
+{
+    begin_with(PARENTS);
+    seal(0, PARENTS / 2, 1, 5, 0);
+    add_member(0);
+    watch();
+    for (int i = PARENTS / 2; committed[RECORD_CONSUMER_TARGET] == 0; i++) {
+        ensure(looks.count <= 2);
+        seal(i, 1, 1, 0, 2);
+        watched_step();
+    }
+    end();
+}
+
+/* A member holds so many consumed parents, and gives up the last one. */
+static void check_awaited(int parents, bool is_cut)
+{
+    begin_with(parents);
+    lead();
+    struct consumer_group_heartbeat_request *request = first_beat(1);
+    request->member_epoch = beat(request)->member_epoch;
+    for (int i = 0; i < parents; i++) {
+        seal(i, 1, 1, 0, 2);
+    }
+    consumer_live_look(core, own()->live);
+    pass_ms(1100);
+    ensure(target().count == 0 && own()->shards.awaited.is_cut == is_cut);
+    ensure(!consumer_shards_is_due(own()->live));
+    struct record_run rest = {topic(), 0, (uint64_t)parents - 1};
+    apply(RECORD_CONSUMER_CURRENT,
+          &(struct record_consumer_current){.group = group("g")->id,
+                                            .member = group("g")->members[0]->id,
+                                            .epoch = request->member_epoch,
+                                            .owned = &rest,
+                                            .owned_count = 1});
+    live_mark(core, own()->live);
+    pass_ms(1100);
+    ensure(targeted() == 2 && target().at->first == 3 * parents - 2);
     end();
 }
 
@@ -259,6 +428,13 @@ int main(void)
     check_look(5, LIMIT_SLICE_NAMES / 4);
     check_overtaken_look();
     check_look_among_new_topics();
+    check_deleted_meanwhile(false);
+    check_deleted_meanwhile(true);
+    check_many_children();
+    check_target_between_portions();
+    check_children_without_end();
+    check_awaited(LIMIT_AWAITED_SHARDS, false);
+    check_awaited(LIMIT_AWAITED_SHARDS + 1, true);
     check_hand_out(LIMIT_HANDED_SHARDS, 1);
     check_hand_out(LIMIT_HANDED_SHARDS + 1, 2);
     check_pieces(LIMIT_SHARE_RUNS, 0);

@@ -7,9 +7,11 @@
 #include "server/core/limits.h"
 #include "server/core/records/feature_level.h"
 
+#define LIMIT_AWAITED_SHARDS 1
 #define LIMIT_CHUNK_MEMBERS 2
 #define LIMIT_CHEAP_STEPS 0
 #define LIMIT_FREED_RUNS 1
+#define LIMIT_HANDED_SHARDS 1
 #define LIMIT_HEAVY_BYTES 40
 #define LIMIT_LEAVING_MEMBERS 1
 #define LIMIT_LOST_RUNS 3
@@ -20,6 +22,7 @@
 #define LIMIT_SLICE_BLOCKS 1
 #define LIMIT_SLICE_LOOKS 1
 #define LIMIT_SLICE_MEMBERS 1
+#define LIMIT_SLICE_NAMES 1
 #define LIMIT_SLICE_SEATS 1
 #define LIMIT_STEP_OWNERS 3
 #define LIMIT_STEP_RUNS 2

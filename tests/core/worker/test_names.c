@@ -126,7 +126,6 @@ Test(names, a_name_concerns_only_the_groups_of_its_topic)
     cr_assert(state_topics_concern(state(), before.topics_version, bit));
     cr_assert_not(state_topics_concern(state(), before.topics_version, ~bit));
     cr_assert(state_topics_concern(state(), before.topics_version - 1, ~bit), "a new topic does");
-    cr_assert_eq(state_totals(state())->topics_set, before.topics_set);
 }
 
 Test(names, waits_are_limited_in_number_and_time)
