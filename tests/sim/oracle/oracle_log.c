@@ -11,6 +11,8 @@
 
 typedef void record_look_fn(struct life *life, void *ctx, const struct record *record);
 
+/* A batch that goes to the log in parts counts as the records that it holds. No batch of a life is
+ * long enough for a second part. */
 static void each_record(struct life *life, struct span records, record_look_fn *look, void *ctx)
 {
     struct reader reader = reader_of(records);
@@ -18,7 +20,13 @@ static void each_record(struct life *life, struct span records, record_look_fn *
     struct record record;
     arena_init(&arena, SIZE_MAX);
     while (record_read(&reader, &arena, &record) > 0) {
-        look(life, ctx, &record);
+        if (record.type == RECORD_PART) {
+            const struct record_part *part = record.body;
+            ensure(part->is_first && part->is_last);
+            each_record(life, part->bytes, look, ctx);
+        } else {
+            look(life, ctx, &record);
+        }
     }
     arena_close(&arena);
 }
