@@ -45,7 +45,6 @@ static void serve(struct coordinator *c)
         reclaim_start(c);
     }
     nodes_propose(c);
-    live_mark_all(c);
     for (size_t n = c->unsettled.count; n > 0; n--) {
         struct call *call = call_list_pop(&c->unsettled);
         call->deadline_ms = INT64_MAX;

@@ -29,7 +29,7 @@ void dismissal_begin(struct coordinator *c, struct seat *seat)
                 "hint=\"its partitions move when it has stopped, or its session has ended\"",
                 effect_text(&c->effects, seat->live->slot->facts->name),
                 effect_text(&c->effects, seat_id(seat)),
-                (long long)(seat->session.at_ms - c->now_ms));
+                (long long)(deadline_at_ms(&c->deadlines, &seat->session) - c->now_ms));
 }
 
 void dismissal_hear(struct coordinator *c, struct seat *seat, struct call *call)

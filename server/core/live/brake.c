@@ -222,7 +222,7 @@ static void park(struct coordinator *c, struct brake *brake, struct call *call, 
         return;
     }
     int64_t due_ms = free_ms < last_ms ? free_ms : last_ms;
-    if (brake->held.count == 0 || due_ms < brake->held_due.at_ms) {
+    if (brake->held.count == 0 || due_ms < deadline_at_ms(&c->deadlines, &brake->held_due)) {
         deadline_set(&c->deadlines, &brake->held_due, due_ms);
     }
     live_lodge(c, brake->live, call);
@@ -231,7 +231,7 @@ static void park(struct coordinator *c, struct brake *brake, struct call *call, 
 
 static void put_off(struct coordinator *c, struct deadline *deadline, int64_t at_ms)
 {
-    if (deadline_is_set(deadline) && deadline->at_ms < at_ms) {
+    if (deadline_at_ms(&c->deadlines, deadline) < at_ms) {
         deadline_set(&c->deadlines, deadline, at_ms);
     }
 }

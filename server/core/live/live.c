@@ -249,13 +249,6 @@ void live_mark(struct coordinator *c, struct live_group *live)
     c->live.dirty_last = &live->next_dirty;
 }
 
-void live_mark_all(struct coordinator *c)
-{
-    for (struct live_group *live = c->live.first; live != NULL; live = live->next) {
-        live_mark(c, live);
-    }
-}
-
 void live_turn(struct coordinator *c)
 {
     if (c->role != ROLE_LEADING) {

@@ -142,7 +142,6 @@ void live_forget_lineup(struct live_group *live);
 
 /* Something has changed in the group: the next live_turn() looks at it. */
 void live_mark(struct coordinator *c, struct live_group *live);
-void live_mark_all(struct coordinator *c);
 /* Decides what the marked groups ask for. */
 void live_turn(struct coordinator *c);
 

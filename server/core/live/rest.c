@@ -69,7 +69,7 @@ void rest_touch(struct coordinator *c, const struct group_slot *slot, const stru
     int64_t end_ms = c->now_ms + member->session_timeout_ms;
     ensure(rest->members_changes == slot->facts->members_changes);
     rest->members[member->place].end_ms = since(base_of(c, rest), end_ms);
-    if (end_ms < rest->look.at_ms) { /* the session was longer than usual */
+    if (end_ms < deadline_at_ms(&c->deadlines, &rest->look)) { /* the session was longer before */
         deadline_set(&c->deadlines, &rest->look, end_ms);
     }
 }
@@ -124,7 +124,7 @@ static bool is_calm(const struct coordinator *c, const struct seat *seat)
 {
     return seat->kind == SEAT_MEMBER && seat->join == NULL && seat->sync == NULL &&
            seat->has_synced && !seat->is_unheard && !seat->is_replaced && seat->share == NULL &&
-           seat->removal == CAUSE_NONE && seat->session.at_ms > c->now_ms;
+           seat->removal == CAUSE_NONE && deadline_at_ms(&c->deadlines, &seat->session) > c->now_ms;
 }
 
 /* Whether the live group knows nothing that a rest would lose. */
@@ -159,8 +159,8 @@ static void begin(struct coordinator *c, struct live_group *live)
             bearers_of(rest)[place] = seat->bearer;
             seat->bearer = NULL;
         }
-        rest->members[place] =
-            (struct rest_member){since(c->now_ms, seat->session.at_ms), seat->joined_s};
+        int64_t end_ms = deadline_at_ms(&c->deadlines, &seat->session);
+        rest->members[place] = (struct rest_member){since(c->now_ms, end_ms), seat->joined_s};
         seat->joined_from = 0; /* the member is not leaving, so the brake must not count it */
     }
     live_free(c, live);

@@ -13,7 +13,8 @@ static void log_fenced(struct coordinator *c,
 {
     int64_t beat_ms = -1;
     if (holder != NULL && seat != NULL) {
-        beat_ms = c->now_ms - (seat->session.at_ms - holder->session_timeout_ms);
+        int64_t end_ms = deadline_at_ms(&c->deadlines, &seat->session);
+        beat_ms = c->now_ms - (end_ms - holder->session_timeout_ms);
     }
     effects_log(&c->effects, EFFECT_WARN,
                 "member_fenced group=%s instance=%s member=%s holder=%s holder_host=%s "

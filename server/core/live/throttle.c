@@ -126,8 +126,9 @@ static void charge(struct coordinator *c, const struct call *call, int64_t steps
 {
     struct throttle *throttle = c->throttle;
     if (throttle->charged != call->sequence || throttle->charged_ms != c->now_ms) {
-        bool is_resting = deadline_is_set(&throttle->rest) && throttle->rest.at_ms > c->now_ms;
-        int64_t from_ms = is_resting ? throttle->rest.at_ms : c->now_ms;
+        int64_t over_ms = deadline_at_ms(&c->deadlines, &throttle->rest);
+        bool is_resting = deadline_is_set(&throttle->rest) && over_ms > c->now_ms;
+        int64_t from_ms = is_resting ? over_ms : c->now_ms;
         throttle->rest_began_ms =
             deadline_is_set(&throttle->rest) ? throttle->rest_began_ms : c->now_ms;
         int64_t end_ms = from_ms + steps / LIMIT_STEPS_PER_MS;

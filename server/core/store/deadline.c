@@ -11,7 +11,7 @@ enum { COPIED_MAX = 10000, MAPPED_MIN = 90000 };
 
 /* The heap has the keys, so that a comparison need not fetch two scattered structs. */
 struct deadline_entry {
-    int64_t ms; /* never later than the deadline's at_ms */
+    int64_t ms; /* never later than the deadline's kept_ms */
     uint64_t order;
     struct deadline *deadline;
 };
@@ -29,7 +29,7 @@ void deadlines_close(struct deadlines *deadlines)
 
 void deadline_init(struct deadline *deadline, deadline_fn *fire)
 {
-    *deadline = (struct deadline){.at_ms = INT64_MAX, .fire = fire};
+    *deadline = (struct deadline){.fire = fire};
 }
 
 static bool is_before(struct deadline_entry a, struct deadline_entry b)
@@ -94,7 +94,7 @@ static void settle(struct deadlines *deadlines, struct deadline *deadline)
     sift_down(deadlines, deadline->place - 1);
 }
 
-/* Sorts the deadline in by its at_ms, behind others of the same time. */
+/* Sorts the deadline in by its kept_ms, behind others of the same time. */
 static void enter(struct deadlines *deadlines, struct deadline *deadline)
 {
     if (deadline->place == 0) {
@@ -104,23 +104,23 @@ static void enter(struct deadlines *deadlines, struct deadline *deadline)
         deadline->place = ++deadlines->count;
     }
     deadlines->heap[deadline->place - 1] =
-        (struct deadline_entry){deadline->at_ms, deadlines->next_order++, deadline};
+        (struct deadline_entry){deadline->kept_ms, deadlines->next_order++, deadline};
     settle(deadlines, deadline);
 }
 
 void deadline_set(struct deadlines *deadlines, struct deadline *deadline, int64_t at_ms)
 {
     ensure(deadline->fire != NULL);
-    bool is_sooner = at_ms < deadline->at_ms;
-    deadline->at_ms = at_ms;
-    if (deadline->place == 0 || (is_sooner && at_ms < deadlines->heap[deadline->place - 1].ms)) {
+    int64_t ms = at_ms - deadlines->shifted_ms;
+    bool is_sooner = ms < deadline->kept_ms;
+    deadline->kept_ms = ms;
+    if (deadline->place == 0 || (is_sooner && ms < deadlines->heap[deadline->place - 1].ms)) {
         enter(deadlines, deadline);
     }
 }
 
 void deadline_clear(struct deadlines *deadlines, struct deadline *deadline)
 {
-    deadline->at_ms = INT64_MAX;
     if (deadline->place == 0) {
         return;
     }
@@ -137,11 +137,11 @@ void deadline_clear(struct deadlines *deadlines, struct deadline *deadline)
 bool deadlines_run(struct deadlines *deadlines, void *ctx, int64_t now_ms, size_t most)
 {
     for (size_t i = 0; i < most; i++) {
-        if (deadlines->count == 0 || deadlines->heap[0].ms > now_ms) {
+        if (deadlines->count == 0 || deadlines_next(deadlines) > now_ms) {
             return false;
         }
         struct deadline *first = deadlines->heap[0].deadline;
-        if (first->at_ms > deadlines->heap[0].ms) { /* was moved later meanwhile */
+        if (first->kept_ms > deadlines->heap[0].ms) { /* was moved later meanwhile */
             enter(deadlines, first);
             continue;
         }
@@ -155,10 +155,6 @@ void deadlines_shift(struct deadlines *deadlines, int64_t by_ms)
 {
     ensure(by_ms >= 0);
     deadlines->shifted_ms += by_ms;
-    for (size_t i = 0; i < deadlines->count; i++) {
-        deadlines->heap[i].ms += by_ms;
-        deadlines->heap[i].deadline->at_ms += by_ms;
-    }
 }
 
 void deadlines_check(const struct deadlines *deadlines)
@@ -166,12 +162,12 @@ void deadlines_check(const struct deadlines *deadlines)
     for (size_t i = 0; i < deadlines->count; i++) {
         struct deadline_entry entry = deadlines->heap[i];
         ensure(entry.deadline->place == i + 1);
-        ensure(entry.ms <= entry.deadline->at_ms);
+        ensure(entry.ms <= entry.deadline->kept_ms);
         ensure(i == 0 || !is_before(entry, deadlines->heap[(i - 1) / 2]));
     }
 }
 
 int64_t deadlines_next(const struct deadlines *deadlines)
 {
-    return deadlines->count == 0 ? INT64_MAX : deadlines->heap[0].ms;
+    return deadlines->count == 0 ? INT64_MAX : deadlines->heap[0].ms + deadlines->shifted_ms;
 }

@@ -3,7 +3,9 @@
  *
  * A heartbeat moves a deadline to a later time. That is O(1): the heap keeps the old time, and puts
  * the entry back into place when the old time comes. Deadlines of equal time fire in the order in
- * which they were put into the heap, so equal inputs give equal order. */
+ * which they were put into the heap, so equal inputs give equal order.
+ *
+ * Times are kept without what deadlines_shift() has added, so that it need not touch any. */
 #ifndef SERVER_CORE_STORE_DEADLINE_H
 #define SERVER_CORE_STORE_DEADLINE_H
 
@@ -19,8 +21,8 @@ typedef void deadline_fn(void *ctx, struct deadline *deadline);
 
 /* Part of the struct that it belongs to; container_of() leads back. */
 struct deadline {
-    int64_t at_ms; /* when it is really due; INT64_MAX: off */
-    size_t place;  /* index + 1 in the heap; 0: not in it */
+    int64_t kept_ms; /* see deadline_at_ms() */
+    size_t place;    /* index + 1 in the heap; 0: not in it */
     deadline_fn *fire;
 };
 
@@ -45,6 +47,12 @@ void deadline_clear(struct deadlines *deadlines, struct deadline *deadline);
 static inline bool deadline_is_set(const struct deadline *deadline)
 {
     return deadline->place != 0;
+}
+/* When it is due; INT64_MAX: it is not set. */
+static inline int64_t deadline_at_ms(const struct deadlines *deadlines,
+                                     const struct deadline *deadline)
+{
+    return deadline_is_set(deadline) ? deadline->kept_ms + deadlines->shifted_ms : INT64_MAX;
 }
 
 /* Fires the deadlines that are due at [now_ms], but at most [most]. Returns true if there may be
