@@ -172,6 +172,7 @@ add_library(core STATIC
     live/bearer.c
     live/brake.c
     live/cause.c
+    live/eviction.c
     live/gate.c
     live/join_request.c
     live/leavers.c

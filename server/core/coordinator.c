@@ -86,7 +86,7 @@ struct coordinator *coordinator_new(const struct coordinator_limits *limits, uin
     call_list_init(&c->unsettled);
     call_list_init(&c->orphans);
     call_list_init(&c->spreading);
-    c->lodgers_last = &c->lodgers;
+    call_list_init(&c->evicted);
     c->live.dirty_last = &c->live.dirty;
     c->past = past_new();
     expiry_init(c);
@@ -106,6 +106,7 @@ void coordinator_free(struct coordinator *c)
         return;
     }
     coordinator_deposed(c, c->now_ms); /* its answers are effects that nobody carries out */
+    coordinator_flush(c);
     seating_clear(c, INT32_MAX);
     past_free(c->past);
     expiry_close(c);
@@ -170,7 +171,7 @@ void coordinator_gone(struct coordinator *c, struct call *call, int64_t now_ms)
 {
     c->now_ms = now_ms;
     call->gone = true;
-    if (call->seat != NULL) {
+    if (call->seat != NULL && !c->live.is_void) {
         seat_disconnected(c, call->seat, call);
     }
     coordinator_hurry(c, call, now_ms);

@@ -7,7 +7,7 @@
 #include "server/core/consumer/catalog.h"
 #include "server/core/coordinator.h"
 #include "server/core/gateway/wishes.h"
-#include "server/core/live/backlog.h"
+#include "server/core/live/eviction.h"
 #include "server/core/live/seating.h"
 #include "server/core/nodes.h"
 #include "server/core/offsets/expiry.h"
@@ -107,12 +107,20 @@ static bool wants_barrier(const struct coordinator *c)
     return c->role == ROLE_SETTLING && c->is_elected && c->barrier_needed && c->barrier == 0;
 }
 
+/* Does a slice of what a former leadership, or the node's end, has left to do. */
+static void tidy_up(struct coordinator *c)
+{
+    if (eviction_is_due(c)) {
+        eviction_slice(c);
+    } else if (c->live.is_void) {
+        seating_clear(c, LIMIT_SLICE_SEATS);
+    }
+}
+
 void leadership_tick(struct coordinator *c)
 {
-    if (c->live.is_void) {
-        seating_clear(c, LIMIT_SLICE_SEATS);
-        serve_if_ready(c);
-    }
+    tidy_up(c);
+    serve_if_ready(c);
     if (wants_barrier(c) && c->barrier_at_ms <= c->now_ms) {
         propose_barrier(c);
     }
@@ -120,6 +128,9 @@ void leadership_tick(struct coordinator *c)
 
 int64_t leadership_next_deadline(const struct coordinator *c)
 {
+    if (eviction_is_due(c)) {
+        return c->now_ms;
+    }
     if (c->live.is_void) {
         return c->now_ms + (c->role == ROLE_FOLLOWING); /* otherwise calls wait for the end */
     }
@@ -134,7 +145,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     if (c->role != ROLE_FOLLOWING) {
         coordinator_deposed(c, now_ms);
     }
-    seating_clear(c, LIMIT_SLICE_SEATS);
+    tidy_up(c);
     c->role = ROLE_SETTLING;
     c->term = term;
     c->leader_id = c->node_id;
@@ -196,15 +207,21 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     wishes_drop(c);
     retirement_stop(c);
     reclaim_stop(c);
-    for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
-        reply_deposed(c, call);
-    }
+    call_list_move(&c->evicted, &c->unsettled);
     audit_tell(c, INT32_MAX);
     reply_spread_end(c, INT64_MAX);
-    backlog_flush(c);
     proposals_drop(c);
     live_drop_all(c);
     catalog_forget(c);
+    eviction_slice(c);
+}
+
+void coordinator_flush(struct coordinator *c)
+{
+    ensure(c->role == ROLE_FOLLOWING);
+    while (eviction_is_due(c)) {
+        eviction_slice(c);
+    }
 }
 
 void coordinator_leader(struct coordinator *c, uint64_t node_id)
@@ -224,12 +241,10 @@ void coordinator_stopping(struct coordinator *c, int64_t now_ms)
     c->is_stopping = true;
     wishes_drop(c);
     reclaim_stop(c);
-    for (struct call *call; (call = call_list_pop(&c->unsettled)) != NULL;) {
-        reply_deposed(c, call);
+    call_list_move(&c->evicted, &c->unsettled);
+    if (!c->live.is_void) {
+        c->live.evicting = c->live.first;
     }
-    struct live_group *first = c->live.is_void ? NULL : c->live.first;
-    for (struct live_group *live = first; live != NULL; live = live->next) {
-        live_stop(c, live);
-    }
+    eviction_slice(c);
     live_turn(c);
 }

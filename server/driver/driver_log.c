@@ -189,6 +189,7 @@ static void on_log_closed(void *ctx)
     driver->log = NULL; /* driver_begin_input() may make a proposal */
     int64_t now_ms = driver_begin_input(driver);
     coordinator_deposed(driver->coordinator, now_ms); /* answers calls, and logs what is untold */
+    coordinator_flush(driver->coordinator);
     driver_end_input(driver, now_ms);
     driver->is_log_closed = true;
     if (driver->compute.running == 0) {

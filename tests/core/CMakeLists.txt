@@ -86,6 +86,10 @@ add_executable(check_lines call/check_lines.c)
 target_link_libraries(check_lines PRIVATE core_rig core)
 add_test(NAME core.lines COMMAND check_lines)
 
+add_executable(check_eviction live/check_eviction.c)
+target_link_libraries(check_eviction PRIVATE core_rig core)
+add_test(NAME core.eviction COMMAND check_eviction)
+
 add_executable(check_heartbeats classic/check_heartbeats.c)
 target_link_libraries(check_heartbeats PRIVATE core_rig core core_allocations)
 add_test(NAME core.classic.heartbeats COMMAND check_heartbeats)

@@ -20,7 +20,7 @@ static void propose(struct rig *rig, const struct effect *effect)
     buf_append(&entry->records, effect->records.data, effect->records.len);
 }
 
-static void drain(struct rig *rig)
+void rig_drain(struct rig *rig)
 {
     struct effects *effects = coordinator_effects(rig->core);
     for (struct effect *effect; (effect = effects_next(effects)) != NULL;) {
@@ -48,7 +48,7 @@ void rig_init(struct rig *rig, void (*reply)(struct call *call, const void *resp
     };
     coordinator_winning(rig->core, TERM, rig->now_ms);
     coordinator_elected(rig->core, TERM, rig->now_ms);
-    drain(rig);
+    rig_drain(rig);
 }
 
 void rig_close(struct rig *rig)
@@ -64,19 +64,19 @@ void rig_close(struct rig *rig)
 void rig_request(struct rig *rig, struct call *call)
 {
     coordinator_request(rig->core, call, rig->now_ms);
-    drain(rig);
+    rig_drain(rig);
 }
 
 void rig_card(struct rig *rig, uint64_t node_id, struct span card)
 {
     coordinator_node(rig->core, node_id, card, rig->now_ms);
-    drain(rig);
+    rig_drain(rig);
 }
 
 void rig_depose(struct rig *rig)
 {
     coordinator_deposed(rig->core, rig->now_ms);
-    drain(rig);
+    rig_drain(rig);
 }
 
 void rig_tick(struct rig *rig, int64_t to_ms)
@@ -85,7 +85,7 @@ void rig_tick(struct rig *rig, int64_t to_ms)
     rig->now_ms = to_ms;
     while (coordinator_next_deadline(rig->core) <= to_ms) {
         coordinator_tick(rig->core, to_ms, to_ms);
-        drain(rig);
+        rig_drain(rig);
     }
 }
 
@@ -103,7 +103,7 @@ void rig_commit(struct rig *rig)
         };
         coordinator_apply(rig->core, &applied, rig->now_ms);
         buf_close(&records);
-        drain(rig); /* may add to what waits */
+        rig_drain(rig); /* may add to what waits */
     }
     rig->waiting_count = 0;
 }

@@ -29,6 +29,9 @@ void rig_init(struct rig *rig, void (*reply)(struct call *call, const void *resp
 /* Aborts unless the coordinator's facts and counters fit together. */
 void rig_close(struct rig *rig);
 
+/* Carries out the effects of an input that the test has given. */
+void rig_drain(struct rig *rig);
+
 /* Each function gives the coordinator one input and carries out the effects that follow. */
 void rig_request(struct rig *rig, struct call *call);
 /* The leader hears of a node's card. */

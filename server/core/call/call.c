@@ -23,7 +23,6 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
     call->link = NULL;
     call->seat = NULL;
     call->keys = NULL;
-    call->lodging.link = NULL;
     call->arrived_ms = c->now_ms;
     call->deadline_ms = INT64_MAX;
     call->promised = (struct promise){0};
@@ -86,29 +85,6 @@ void call_decide(struct coordinator *c, struct call *call)
 
 /* ---- Lists ---- */
 
-void call_lodge(struct coordinator *c, struct call *call, uint64_t group)
-{
-    call->lodging.group = group;
-    if (call->lodging.link == NULL) {
-        call->lodging.next = NULL;
-        call->lodging.link = c->lodgers_last;
-        *c->lodgers_last = call;
-        c->lodgers_last = &call->lodging.next;
-    }
-}
-
-void call_unlodge(struct coordinator *c, struct call *call)
-{
-    struct lodging *lodging = &call->lodging;
-    *lodging->link = lodging->next;
-    if (lodging->next != NULL) {
-        lodging->next->lodging.link = lodging->link;
-    } else {
-        c->lodgers_last = lodging->link;
-    }
-    lodging->link = NULL;
-}
-
 void call_list_init(struct call_list *list)
 {
     *list = (struct call_list){.first = NULL, .last = &list->first};
@@ -136,6 +112,17 @@ void call_list_remove(struct call_list *list, struct call *call)
     call->next = NULL;
     call->link = NULL;
     list->count--;
+}
+
+void call_list_move(struct call_list *list, struct call_list *from)
+{
+    if (from->first != NULL) {
+        from->first->link = list->last;
+        *list->last = from->first;
+        list->last = from->last;
+        list->count += from->count;
+        call_list_init(from);
+    }
 }
 
 struct call *call_list_pop(struct call_list *list)

@@ -25,14 +25,6 @@ struct call;
  * response has copies of what it takes from the facts. */
 typedef const void *call_maker(struct coordinator *c, struct call *call);
 
-/* The calls that have waited in a live group are in a list until they are answered. So a node that
- * leads no more finds them without a look at every group. */
-struct lodging {
-    uint64_t group;
-    struct call *next;
-    struct call **link; /* NULL: the call is not in the list */
-};
-
 struct call {
     int16_t api_key;
     int16_t api_version;
@@ -62,7 +54,6 @@ struct call {
     uint64_t fresh;      /* the number of the first proposal that was made after the call came */
     struct seat *seat;   /* the member that waits with it; NULL: none */
     uint64_t *keys;      /* of the protocols of a JoinGroup (live/seat_view.h); NULL: not made */
-    struct lodging lodging;
     struct promise promised; /* room in the state (call/room.h) */
     int32_t done;            /* enum heartbeat_step: the steps that were taken for it already */
     bool is_permitted;       /* its principal has what its row needs */
@@ -116,11 +107,6 @@ void call_begin(struct coordinator *c, struct call *call, const struct call_kind
 /* Gives up the call's pin of the facts, if it has one. */
 void call_unpin(struct coordinator *c, struct call *call);
 
-/* The call waits in the live group of the group with this id. */
-void call_lodge(struct coordinator *c, struct call *call, uint64_t group);
-/* It waits there no more. [call->lodging.link] is not NULL. */
-void call_unlodge(struct coordinator *c, struct call *call);
-
 /* Decides a call: when it comes, and again each time when what it waited for has happened. If this
  * node is LEADING, the call's handler runs. If it is SETTLING, the call waits. Otherwise it is
  * refused. */
@@ -137,5 +123,7 @@ void call_list_push(struct call_list *list, struct call *call);
 /* NULL: the list is empty. */
 struct call *call_list_pop(struct call_list *list);
 void call_list_remove(struct call_list *list, struct call *call);
+/* Appends all calls of [from], which is empty then. It touches only the first of them. */
+void call_list_move(struct call_list *list, struct call_list *from);
 
 #endif

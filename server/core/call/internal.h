@@ -24,6 +24,7 @@ struct live_groups {
     struct live_group *unfinished; /* those whose members still get their seats (live/seating.h) */
     bool is_void;             /* all groups and rests are of an earlier leadership (the same) */
     struct seat *seats_left;  /* of those that are freed already */
+    struct live_group *evicting; /* it and those behind it may still have calls: live/eviction.h */
     struct live_group *dirty; /* those that live_turn() looks at when this input ends, in order */
     struct live_group **dirty_last;
     int64_t looked;      /* members and shards that this input has gone over: LIMIT_SLICE_LOOKS */
@@ -64,8 +65,7 @@ struct coordinator {
     uint64_t next_sequence;
     struct call_list unsettled; /* These wait until this node serves. */
     struct call_list spreading; /* Their answers are ready: reply_spread(). */
-    struct call *lodgers;       /* These have waited in live groups: struct lodging. */
-    struct call **lodgers_last;
+    struct call_list evicted;   /* Ticks send them to the next leader: live/eviction.h. */
     struct audit *untold;     /* Their lines are still to be logged: audit_tell(). */
     int64_t told_ms;          /* when some were last */
     int64_t swept_ms;         /* when state_sweep() ran last */

@@ -161,7 +161,7 @@ void proposals_drop(struct coordinator *c)
     while (c->proposals.first != NULL) {
         struct proposal *proposal = take(c, c->proposals.first);
         if (proposal->call != NULL) {
-            reply_deposed(c, proposal->call);
+            call_list_push(&c->evicted, proposal->call);
         }
         dispose(proposal);
     }

@@ -96,7 +96,7 @@ void proposals_refused(struct coordinator *c, uint64_t number, bool full);
 void proposals_expire(struct coordinator *c);
 /* When proposals_expire() is due; INT64_MAX: never. */
 int64_t proposals_next_deadline(const struct coordinator *c);
-/* This node does not lead any more. Answers all calls and forgets all proposals. */
+/* This node does not lead any more. Evicts all calls and forgets all proposals. */
 void proposals_drop(struct coordinator *c);
 
 #endif

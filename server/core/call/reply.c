@@ -65,18 +65,12 @@ void reply_send(struct coordinator *c, struct call *call, const void *response)
 {
     ensure(c->parked > 0 && call->link == NULL && call->seat == NULL);
     c->parked--;
-    if (call->lodging.link != NULL) {
-        call_unlodge(c, call);
-    }
     promise_end(&c->promises, &call->promised);
     effects_reply(&c->effects, call, response);
 }
 
 void reply_make(struct coordinator *c, struct call *call, call_maker *make)
 {
-    if (call->lodging.link != NULL) {
-        call_unlodge(c, call);
-    }
     if (call->is_sliced) {
         call->make = make;
         effects_make(&c->effects, call);
@@ -202,13 +196,13 @@ int16_t reply_error_of_role(const struct coordinator *c, const struct call *call
 
 void reply_deposed(struct coordinator *c, struct call *call)
 {
-    int16_t error = reply_error_of_role(c, call);
-    if (call->kind->asked == ASKED_EVERY_NODE) {
-        error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* not an empty list, as above */
-    } else if (error == KAFKA_COORDINATOR_NOT_AVAILABLE) {
-        error = KAFKA_NOT_COORDINATOR; /* so that the client looks for the new leader */
-    }
-    reply_error(c, call, error);
+    static const int16_t errors[] = {
+        [ASKED_COORDINATOR] = KAFKA_NOT_COORDINATOR, /* so the client looks for the new leader */
+        [ASKED_CONTROLLER] = KAFKA_NOT_CONTROLLER,
+        [ASKED_EVERY_NODE] = KAFKA_COORDINATOR_NOT_AVAILABLE, /* not an empty list, as above */
+        [ASKED_ANY_NODE] = KAFKA_NOT_CONTROLLER,
+    };
+    reply_error(c, call, errors[call->kind->asked]);
 }
 
 void reply_timed_out(struct coordinator *c, struct call *call)

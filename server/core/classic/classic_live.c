@@ -30,13 +30,6 @@ void classic_live_arm(struct coordinator *c, struct live_group *live)
     }
 }
 
-void classic_live_answer(struct coordinator *c, struct live_group *live, int16_t error)
-{
-    for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
-        seat_answer(c, seat, error);
-    }
-}
-
 void classic_live_orphan(struct coordinator *c, struct live_group *live)
 {
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
@@ -44,22 +37,34 @@ void classic_live_orphan(struct coordinator *c, struct live_group *live)
         if (join != NULL) {
             call_list_push(&c->orphans, join);
         }
+        seat_answer(c, seat, KAFKA_UNKNOWN_MEMBER_ID);
     }
 }
 
-void classic_live_stop(struct coordinator *c, struct live_group *live)
+static void evict(struct coordinator *c, struct call *call)
+{
+    if (call != NULL) {
+        call_list_push(&c->evicted, call);
+    }
+}
+
+bool classic_live_evict(struct coordinator *c, struct live_group *live, size_t most)
 {
     if (live->gates > 0) {
-        return; /* parked joins and syncs may be part of the decision in flight */
+        return true; /* parked joins and syncs may be part of the decision in flight */
     }
     for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
         next = seat->next;
-        if (seat->kind == SEAT_CANDIDATE) {
+        if (c->evicted.count >= most) {
+            return false;
+        }
+        evict(c, seat_take_join(seat));
+        evict(c, seat_take_sync(seat));
+        if (seat->kind == SEAT_CANDIDATE && !c->live.is_void) {
             seat_reject(c, seat, KAFKA_NOT_COORDINATOR, CAUSE_NONE);
-        } else {
-            seat_answer(c, seat, KAFKA_NOT_COORDINATOR);
         }
     }
+    return true;
 }
 
 bool classic_live_is_idle(const struct live_group *live)

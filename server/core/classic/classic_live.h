@@ -7,9 +7,8 @@
 
 void classic_live_arm_member(struct coordinator *c, struct seat *seat, const struct member *member);
 void classic_live_arm(struct coordinator *c, struct live_group *live);
-void classic_live_answer(struct coordinator *c, struct live_group *live, int16_t error);
 void classic_live_orphan(struct coordinator *c, struct live_group *live);
-void classic_live_stop(struct coordinator *c, struct live_group *live);
+bool classic_live_evict(struct coordinator *c, struct live_group *live, size_t most);
 bool classic_live_is_idle(const struct live_group *live);
 
 #endif

@@ -287,7 +287,7 @@ void leave_group(struct coordinator *c, struct group_slot *slot, struct call *ca
                     effect_text(&c->effects, call->client_host));
     }
     if (progress.is_deferred && live->removals != NULL) {
-        leavers_add(c, live, call, progress.response);
+        leavers_add(live, call, progress.response);
     } else {
         reply_items(c, call, progress.response);
     }

@@ -2,6 +2,7 @@
 #include "rpc/errors.h"
 #include "server/core/classic/rebalance.h"
 #include "server/core/live/cause.h"
+#include "server/core/live/eviction.h"
 #include "server/core/live/gate.h"
 
 /* Decides the calls that have waited for the gate, in order. One of them may close it again; then
@@ -75,7 +76,7 @@ void rebalance_turn(struct coordinator *c, struct live_group *live)
         admit_waiting(c, live);
     }
     if (live->gates == 0 && c->is_stopping) {
-        live_stop(c, live);
+        eviction_of_group(c, live);
     } else if (live->gates == 0 && !deadline_is_set(&live->retry)) {
         if (live->removals != NULL) {
             removal_propose(c, live);

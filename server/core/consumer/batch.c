@@ -172,7 +172,6 @@ bool batch_add(struct coordinator *c,
         own->batch.seats[own->batch.seats_count++] = seat;
     }
     call->attempts++;
-    live_lodge(c, live, call);
     call_list_push(&own->in_batch, call);
     live_mark(c, live);
     return true;

@@ -11,6 +11,7 @@
 #include "server/core/consumer/hold.h"
 #include "server/core/consumer/job.h"
 #include "server/core/consumer/wait.h"
+#include "server/core/live/eviction.h"
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
 
@@ -124,7 +125,7 @@ bool consumer_live_is_idle(const struct live_group *live)
 
 enum { LISTS = 5 };
 
-/* [in_batch] stands first, since consumer_live_stop() may leave it out. */
+/* [in_batch] stands first, since consumer_live_evict() may leave it out. */
 static void each_list(struct consumer_live *own, struct call_list *lists[LISTS])
 {
     lists[0] = &own->in_batch;
@@ -134,28 +135,14 @@ static void each_list(struct consumer_live *own, struct call_list *lists[LISTS])
     lists[4] = &own->for_removal;
 }
 
-void consumer_live_answer(struct coordinator *c, struct live_group *live, int16_t error)
+bool consumer_live_evict(struct coordinator *c, struct live_group *live, size_t most)
 {
     struct call_list *lists[LISTS];
-    hold_end_all(c, live);
-    each_list(live->consumer, lists);
-    for (int i = 0; i < LISTS; i++) {
-        for (struct call *call; (call = call_list_pop(lists[i])) != NULL;) {
-            reply_error(c, call, error);
-        }
-    }
-}
-
-void consumer_live_stop(struct coordinator *c, struct live_group *live)
-{
-    struct call_list *lists[LISTS];
-    hold_end_all(c, live);
     each_list(live->consumer, lists);
     for (int i = live->gates > 0 ? 1 : 0; i < LISTS; i++) {
-        for (struct call *call; (call = call_list_pop(lists[i])) != NULL;) {
-            reply_error(c, call, KAFKA_NOT_COORDINATOR);
-        }
+        call_list_move(&c->evicted, lists[i]);
     }
+    return hold_evict(c, live, most);
 }
 
 void consumer_live_orphan(struct coordinator *c, struct live_group *live)
@@ -244,7 +231,7 @@ bool consumer_live_turn(struct coordinator *c, struct live_group *live)
     struct consumer_live *own = live->consumer;
     if (c->is_stopping) {
         if (live->gates == 0) {
-            live_stop(c, live);
+            eviction_of_group(c, live);
         }
         return false;
     }

@@ -91,9 +91,8 @@ void consumer_live_arm_member(struct coordinator *c,
 void consumer_live_arm(struct coordinator *c, struct live_group *live);
 /* Returns whether there was nothing to propose. */
 bool consumer_live_turn(struct coordinator *c, struct live_group *live);
-void consumer_live_answer(struct coordinator *c, struct live_group *live, int16_t error);
 void consumer_live_orphan(struct coordinator *c, struct live_group *live);
-void consumer_live_stop(struct coordinator *c, struct live_group *live);
+bool consumer_live_evict(struct coordinator *c, struct live_group *live, size_t most);
 bool consumer_live_is_idle(const struct live_group *live);
 void consumer_live_free(struct coordinator *c, struct live_group *live);
 

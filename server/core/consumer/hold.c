@@ -50,7 +50,6 @@ void hold_begin(struct coordinator *c, struct seat *seat, struct hold *hold, int
     hold->version = seat_member(seat)->consumer->worker.version;
     deadline_init(&hold->due, due);
     deadline_set(&c->deadlines, &hold->due, due_ms);
-    live_lodge(c, seat->live, hold->call);
     call_list_push(&seat->live->consumer->held, hold->call);
     c->holds->count++;
 }
@@ -69,10 +68,19 @@ void hold_end_all(struct coordinator *c, struct live_group *live)
     }
 }
 
+bool hold_evict(struct coordinator *c, struct live_group *live, size_t most)
+{
+    const struct call_list *held = &live->consumer->held;
+    while (held->first != NULL && c->evicted.count < most) {
+        call_list_push(&c->evicted, take(c, held->first->hold));
+    }
+    return held->first == NULL;
+}
+
 void hold_hurry(struct coordinator *c, struct call *call)
 {
     call->is_hurried = true;
-    if (call->hold != NULL && call->hold->seat != NULL) {
+    if (call->hold != NULL && call->hold->seat != NULL && !c->live.is_void) {
         call_decide(c, take(c, call->hold));
     }
 }
@@ -102,7 +110,7 @@ void hold_turn(struct coordinator *c, struct live_group *live)
 void hold_look_at_topics(struct coordinator *c)
 {
     struct holds *holds = c->holds;
-    if (holds->count == 0 || deadline_is_set(&holds->slice)) {
+    if (holds->count == 0 || c->live.is_void || deadline_is_set(&holds->slice)) {
         return;
     }
     uint64_t version = state_totals(c->state)->topics_version;

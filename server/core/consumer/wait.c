@@ -12,14 +12,9 @@ bool wait_is_allowed(struct coordinator *c, struct call *call, int32_t timeout_m
     return c->now_ms + timeout_ms <= call->arrived_ms + LIMIT_WAITS_MS;
 }
 
-static void park(struct coordinator *c,
-                 const struct consumer_live *own,
-                 struct call_list *list,
-                 struct call *call,
-                 int32_t timeout_ms)
+static void park(struct coordinator *c, struct call_list *list, struct call *call, int32_t wait_ms)
 {
-    call->deadline_ms = c->now_ms + timeout_ms;
-    live_lodge(c, own->live, call);
+    call->deadline_ms = c->now_ms + wait_ms;
     call_list_push(list, call);
 }
 
@@ -34,7 +29,7 @@ static void park_watched(struct coordinator *c,
         reply_timed_out(c, call);
         return;
     }
-    park(c, own, list, call, LIMIT_PROPOSAL_TIMEOUT_MS);
+    park(c, list, call, LIMIT_PROPOSAL_TIMEOUT_MS);
     if (!deadline_is_set(&own->parked_due)) {
         deadline_set(&c->deadlines, &own->parked_due, call->deadline_ms);
     }
@@ -76,7 +71,7 @@ void wait_for_target(struct coordinator *c, struct live_group *live, struct call
         wait_is_over(c, live, call);
         return;
     }
-    park(c, own, &own->for_target, call, first_target_ms(c));
+    park(c, &own->for_target, call, first_target_ms(c));
     if (!deadline_is_set(&own->for_target_due)) {
         deadline_set(&c->deadlines, &own->for_target_due, call->deadline_ms);
     }

@@ -39,8 +39,10 @@ static size_t answer_first(struct coordinator *c)
                       slot->facts->consumer == NULL;
     const struct member *member =
         is_current ? group_member_by_id(slot->facts, waiter.member) : NULL;
-    if (member != NULL) {
+    if (member != NULL && c->role == ROLE_LEADING) {
         live_touch(c, slot, member); /* its session runs from the answer */
+    }
+    if (member != NULL) {
         bundle->answer(c, slot, member, span_of(bundle->leader, bundle->leader_len), waiter.call);
     } else {
         reply_error(c, waiter.call, KAFKA_REBALANCE_IN_PROGRESS);
@@ -52,24 +54,36 @@ static size_t answer_first(struct coordinator *c)
     return member == NULL ? 0 : member_assignment(member).len;
 }
 
-static void answer_some(void *ctx, struct deadline *deadline)
+bool backlog_has_calls(const struct coordinator *c)
 {
-    struct coordinator *c = ctx;
+    return c->backlog->first != NULL;
+}
+
+void backlog_answer_some(struct coordinator *c)
+{
     size_t bytes = 0;
-    for (int n = 0; n < LIMIT_SLICE_ANSWERS && bytes < LIMIT_SLICE_BYTES; n++) {
+    for (int n = 0; n < LIMIT_SLICE_ANSWERS && bytes < LIMIT_SLICE_BYTES && backlog_has_calls(c);
+         n++) {
         bytes += answer_first(c);
-        if (c->backlog->first == NULL) {
-            return;
-        }
     }
-    deadline_set(&c->deadlines, deadline, c->now_ms + 1);
+    if (backlog_has_calls(c)) {
+        deadline_set(&c->deadlines, &c->backlog->due, c->now_ms + 1);
+    } else {
+        deadline_clear(&c->deadlines, &c->backlog->due);
+    }
+}
+
+static void slice_due(void *ctx, struct deadline *deadline)
+{
+    (void)deadline;
+    backlog_answer_some(ctx);
 }
 
 void backlog_init(struct coordinator *c)
 {
     c->backlog = calloc(1, sizeof *c->backlog);
     ensure(c->backlog != NULL);
-    deadline_init(&c->backlog->due, answer_some);
+    deadline_init(&c->backlog->due, slice_due);
 }
 
 void backlog_close(struct coordinator *c)
@@ -119,12 +133,4 @@ void backlog_add(struct coordinator *c,
 {
     struct bundle *bundle = bundle_for(c, group, leader, answer);
     bundle->waiters[bundle->count++] = (struct waiter){call, member->id};
-}
-
-void backlog_flush(struct coordinator *c)
-{
-    deadline_clear(&c->deadlines, &c->backlog->due);
-    while (c->backlog->first != NULL) {
-        answer_first(c);
-    }
 }

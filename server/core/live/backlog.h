@@ -30,7 +30,8 @@ void backlog_add(struct coordinator *c,
                  struct span leader,
                  struct call *call,
                  backlog_fn *answer);
-/* Answers all calls now, since this node leads no more. */
-void backlog_flush(struct coordinator *c);
+/* For a node that leads no more, whose deadlines do not run. */
+bool backlog_has_calls(const struct coordinator *c);
+void backlog_answer_some(struct coordinator *c);
 
 #endif

@@ -225,7 +225,6 @@ static void park(struct coordinator *c, struct brake *brake, struct call *call, 
     if (brake->held.count == 0 || due_ms < deadline_at_ms(&c->deadlines, &brake->held_due)) {
         deadline_set(&c->deadlines, &brake->held_due, due_ms);
     }
-    live_lodge(c, brake->live, call);
     call_list_push(&brake->held, call);
 }
 

@@ -40,7 +40,6 @@ void gate_wait(struct coordinator *c, struct live_group *live, struct call *call
     if (call->deadline_ms == INT64_MAX) {
         call->deadline_ms = c->now_ms + LIMIT_PROPOSAL_TIMEOUT_MS;
     }
-    live_lodge(c, live, call);
     call_list_push(&live->waiting, call);
     if (!deadline_is_set(&live->waiting_due)) {
         deadline_set(&c->deadlines, &live->waiting_due, call->deadline_ms);

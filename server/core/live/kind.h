@@ -8,7 +8,7 @@
 #define SERVER_CORE_KIND_H
 
 #include <stdbool.h>
-#include <stdint.h>
+#include <stddef.h>
 
 struct coordinator;
 struct live_group;
@@ -23,13 +23,13 @@ struct live_kind {
     void (*arm)(struct coordinator *c, struct live_group *live);
     /* Decides what follows from all that has changed in this input. */
     void (*turn)(struct coordinator *c, struct live_group *live);
-    /* Answers every call that is parked in a place of this kind's own. */
-    void (*answer)(struct coordinator *c, struct live_group *live, int16_t error);
-    /* The group was deleted: moves the parked calls that may create it anew to c->orphans. */
+    /* The group was deleted: moves the parked calls that may create it anew to c->orphans, and
+     * answers the others. */
     void (*orphan)(struct coordinator *c, struct live_group *live);
-    /* The node ends: answers the parked calls with NOT_COORDINATOR, but not those that a decision
-     * in flight is about. */
-    void (*stop)(struct coordinator *c, struct live_group *live);
+    /* Moves the calls that are parked in places of this kind's own to c->evicted, but not those
+     * that a decision in flight is about. It may stop once that list has [most] calls, and then
+     * returns false. The group may be void. */
+    bool (*evict)(struct coordinator *c, struct live_group *live, size_t most);
     /* Whether nothing of this kind's own is left to remember. */
     bool (*is_idle)(const struct live_group *live);
     /* Frees what this kind has added to the live group; NULL: it adds nothing. */

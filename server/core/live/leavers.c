@@ -11,17 +11,13 @@ struct leaver {
     struct leaver *next;
 };
 
-void leavers_add(struct coordinator *c,
-                 struct live_group *live,
-                 struct call *call,
-                 const void *response)
+void leavers_add(struct live_group *live, struct call *call, const void *response)
 {
     struct leaver *leaver = arena_alloc(call->arena, sizeof *leaver);
     leaver->call = call;
     leaver->response = response;
     leaver->next = live->leavers;
     live->leavers = leaver;
-    live_lodge(c, live, call);
 }
 
 void leavers_propose(struct live_group *live)
@@ -55,4 +51,12 @@ void leavers_answer(struct coordinator *c, struct leaver **leavers, int16_t erro
             reply_error(c, leaver->call, error);
         }
     }
+}
+
+void leavers_evict(struct coordinator *c, struct leaver **leavers)
+{
+    for (struct leaver *leaver = reverse(*leavers); leaver != NULL; leaver = leaver->next) {
+        call_list_push(&c->evicted, leaver->call);
+    }
+    *leavers = NULL;
 }

@@ -10,10 +10,7 @@ struct leaver;
 struct live_group;
 
 /* Parks a call that has flagged members for removal (seat_flag()), with its answer. */
-void leavers_add(struct coordinator *c,
-                 struct live_group *live,
-                 struct call *call,
-                 const void *response);
+void leavers_add(struct live_group *live, struct call *call, const void *response);
 
 /* The leader has proposed all flagged removals. Moves the parked calls to live->leavers_proposed,
  * where they wait for that proposal. */
@@ -22,5 +19,7 @@ void leavers_propose(struct live_group *live);
 /* Answers all calls of a list, live->leavers or live->leavers_proposed, and empties it. KAFKA_NONE:
  * with the answers that they were parked with. */
 void leavers_answer(struct coordinator *c, struct leaver **leavers, int16_t error);
+/* Moves them to c->evicted instead (eviction.h). */
+void leavers_evict(struct coordinator *c, struct leaver **leavers);
 
 #endif

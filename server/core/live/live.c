@@ -41,8 +41,11 @@ static void enlist(struct live_group **first, struct live_group *live)
     *first = live;
 }
 
-static void unlist(struct live_group *live)
+static void unlist(struct coordinator *c, struct live_group *live)
 {
+    if (c->live.evicting == live) {
+        c->live.evicting = live->next;
+    }
     *live->link = live->next;
     if (live->next != NULL) {
         live->next->link = live->link;
@@ -100,7 +103,7 @@ bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most
 static void finish(struct coordinator *c, struct live_group *live)
 {
     deadline_clear(&c->deadlines, &live->pause);
-    unlist(live);
+    unlist(c, live);
     enlist(&c->live.first, live);
     live->slot->live = live;
     kind_of(c, live)->arm(c, live);
@@ -137,7 +140,7 @@ static void unmark(struct coordinator *c, struct live_group *live)
 void live_discard(struct coordinator *c, struct live_group *live)
 {
     ensure(live->waiting.count == 0 && live->leavers == NULL && live->leavers_proposed == NULL);
-    unlist(live);
+    unlist(c, live);
     live->slot->live = NULL;
     if (live->consumer != NULL) {
         c->kinds->server_assigned.free(c, live);
@@ -184,18 +187,6 @@ static bool is_idle(const struct coordinator *c, const struct live_group *live)
     return live->seats == NULL && live_is_quiet(live) && kind_of(c, live)->is_idle(live);
 }
 
-static void answer_all(struct coordinator *c, struct live_group *live, int16_t error)
-{
-    brake_release(c, live);
-    throttle_release(c, live);
-    for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
-        reply_error(c, call, error);
-    }
-    leavers_answer(c, &live->leavers, error);
-    leavers_answer(c, &live->leavers_proposed, error);
-    kind_of(c, live)->answer(c, live, error);
-}
-
 void live_orphan(struct coordinator *c, struct group_slot *slot)
 {
     struct live_group *live = slot->live;
@@ -207,8 +198,9 @@ void live_orphan(struct coordinator *c, struct group_slot *slot)
     for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
         call_list_push(&c->orphans, call);
     }
+    leavers_answer(c, &live->leavers, KAFKA_UNKNOWN_MEMBER_ID);
+    leavers_answer(c, &live->leavers_proposed, KAFKA_UNKNOWN_MEMBER_ID);
     kind_of(c, live)->orphan(c, live);
-    answer_all(c, live, KAFKA_UNKNOWN_MEMBER_ID);
     live_free(c, live);
 }
 
@@ -217,17 +209,19 @@ void live_drop_all(struct coordinator *c)
     while (c->live.unfinished != NULL) {
         finish(c, c->live.unfinished); /* without the seats that are missing */
     }
-    throttle_release_all(c);
-    while (c->lodgers != NULL) {
-        const struct group_slot *slot = state_group_by_id(c->state, c->lodgers->lodging.group);
-        call_unlodge(c, c->lodgers);
-        if (slot != NULL && slot->live != NULL) {
-            answer_all(c, slot->live, KAFKA_NOT_COORDINATOR);
-        }
-    }
     c->live.is_void = c->live.is_void || c->live.first != NULL || c->live.rests_count > 0;
+    c->live.evicting = c->live.first;
     c->live.dirty = NULL;
     c->live.dirty_last = &c->live.dirty;
+}
+
+void live_evict_next(struct coordinator *c, struct live_group *live)
+{
+    if (c->live.evicting != live) {
+        unlist(c, live);
+        enlist(c->live.evicting != NULL ? c->live.evicting->link : &c->live.first, live);
+        c->live.evicting = live;
+    }
 }
 
 void live_forget_lineup(struct live_group *live)
@@ -240,7 +234,7 @@ void live_forget_lineup(struct live_group *live)
 
 void live_mark(struct coordinator *c, struct live_group *live)
 {
-    if (live->is_dirty) {
+    if (live->is_dirty || c->live.is_void) {
         return;
     }
     live->is_dirty = true;
@@ -340,15 +334,4 @@ void live_touch(struct coordinator *c, struct group_slot *slot, const struct mem
     if (seat != NULL) { /* else its session has not begun yet */
         seat_touch(c, seat, member->session_timeout_ms);
     }
-}
-
-void live_stop(struct coordinator *c, struct live_group *live)
-{
-    brake_release(c, live);
-    throttle_release(c, live);
-    for (struct call *call; (call = call_list_pop(&live->waiting)) != NULL;) {
-        reply_error(c, call, KAFKA_NOT_COORDINATOR);
-    }
-    leavers_answer(c, &live->leavers, KAFKA_NOT_COORDINATOR);
-    kind_of(c, live)->stop(c, live);
 }

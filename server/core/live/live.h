@@ -113,26 +113,18 @@ struct live_group *live_of(struct coordinator *c, struct group_slot *slot);
  * slot does not point to yet. The second returns whether all members have their seats. */
 struct live_group *live_begin(struct coordinator *c, struct group_slot *slot);
 bool live_add_seats(struct coordinator *c, struct live_group *live, int32_t most);
-/* Whoever parks a call in the live group must say so, or live_drop_all() would not find it. */
-static inline void live_lodge(struct coordinator *c,
-                              const struct live_group *live,
-                              struct call *call)
-{
-    call_lodge(c, call, live->slot->facts->id);
-}
 /* No call may be parked in it. */
 void live_free(struct coordinator *c, struct live_group *live);
 /* For seating.h: frees a live group, but not its seats. It looks at no facts. */
 void live_discard(struct coordinator *c, struct live_group *live);
-/* The node leads no more: answers all parked calls. All live groups and rests are void from now on,
- * and seating_clear() frees them. */
+/* The node leads no more: all live groups and rests are void from now on. Their calls are
+ * evicted (eviction.h), and then seating_clear() frees them. */
 void live_drop_all(struct coordinator *c);
 /* The group is about to be deleted: answers the calls of its members. Calls that may create it anew
  * go to c->orphans, and are decided anew when the deletion has been applied. */
 void live_orphan(struct coordinator *c, struct group_slot *slot);
-/* The node ends: answers parked calls with NOT_COORDINATOR, but not those that a decision in flight
- * is about. */
-void live_stop(struct coordinator *c, struct live_group *live);
+/* For eviction.h: the group is the next one that it looks at. */
+void live_evict_next(struct coordinator *c, struct live_group *live);
 
 /* No further chunk of the generation is written: it is complete, or a seat or a JoinGroup that it
  * points to has gone. */

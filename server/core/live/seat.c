@@ -265,7 +265,6 @@ void seat_park_join(struct coordinator *c, struct seat *seat, struct call *call)
     ensure(call->link == NULL && call->seat == NULL);
     call->seat = seat;
     seat->join = call;
-    live_lodge(c, live, call);
     seat->bytes = join_request_bytes(request);
     if (member != NULL) {
         seat->bytes -= join_request_member_bytes(member);
@@ -308,7 +307,6 @@ void seat_park_sync(struct coordinator *c, struct seat *seat, struct call *call)
     ensure(call->link == NULL && call->seat == NULL);
     call->seat = seat;
     seat->sync = call;
-    live_lodge(c, seat->live, call);
     seat->has_synced = true;
 }
 

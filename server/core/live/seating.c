@@ -1,5 +1,7 @@
 #include "server/core/live/seating.h"
 
+#include "server/core/live/eviction.h"
+
 bool seating_is_large(const struct group *group)
 {
     return group->members_count > LIMIT_SLICE_MEMBERS;
@@ -34,6 +36,7 @@ void seating_forget(struct coordinator *c, struct group_slot *slot)
 {
     struct live_group *live = slot->live;
     if (live != NULL) {
+        eviction_before_free(c, live);
         *live->seats_last = c->live.seats_left;
         c->live.seats_left = live->seats;
         live_discard(c, live);

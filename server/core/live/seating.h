@@ -33,8 +33,8 @@ static inline bool seating_holds(struct coordinator *c, struct group_slot *slot,
 }
 
 /* While c->live.is_void, slots still point to live groups and rests that do not follow the facts
- * any more. They have no calls, and their deadlines do not run. An answer that is still being made
- * must not look for members in them. The node does not serve before all are freed.
+ * any more. Their calls only wait to be evicted, and their deadlines do not run. An answer that is
+ * still being made must not look for members in them. The node does not serve before all are freed.
  *
  * The first function frees up to [most] groups, rests and seats. The second is for a group that is
  * about to be deleted. */

@@ -94,7 +94,6 @@ static void park(struct coordinator *c, struct live_group *live, struct call *ca
     if (live->lane->waiting.count == 0) {
         deadline_set(&c->deadlines, &live->lane->expiry, call->deadline_ms);
     }
-    live_lodge(c, live, call);
     call_list_push(&live->lane->waiting, call);
 }
 
@@ -192,13 +191,6 @@ void throttle_release(struct coordinator *c, struct live_group *live)
             gate_wait(c, live, call);
         }
         remove_lane(c, live);
-    }
-}
-
-void throttle_release_all(struct coordinator *c)
-{
-    while (c->throttle->lane != NULL) {
-        throttle_release(c, c->throttle->lane->live);
     }
 }
 

@@ -35,7 +35,6 @@ void throttle_note_applied(struct coordinator *c,
 
 /* The calls that wait here go to the group's gate, because the live group is about to end. */
 void throttle_release(struct coordinator *c, struct live_group *live);
-void throttle_release_all(struct coordinator *c);
 
 /* The steps that it takes to go over the subscription and the partitions of a member of a
  * server-assigned group. [member] may be NULL. */

@@ -148,6 +148,7 @@ static void end(struct life *life)
         if (machine->core != NULL) {
             cluster_begin_input(life, machine);
             coordinator_deposed(machine->core, life->now_ms);
+            coordinator_flush(machine->core);
             cluster_end_input(life, machine);
             machine->term = 0;
             if (coordinator_parked_calls(machine->core) != 0) {
