@@ -15,6 +15,7 @@ import http.client
 import json
 import os
 import random
+import signal
 import socket
 import struct
 import time
@@ -388,6 +389,37 @@ for api, *what in (("CreateAcls", acls.CREATE_ACLS, "1,000 ACLs each"),
     attack(api, what[1])(functools.partial(with_acls, tuple(what)))
 
 
+# What may happen to a leader
+
+
+def change_leader(e):
+    old = e.cluster.wait_leader()
+    ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
+    e.cluster.wait_leader(other_than=old)
+
+
+def freeze(e):
+    """All nodes stand still, so that no other one takes over."""
+    leader = e.cluster.wait_leader()
+    nodes = sorted(e.cluster.ids, key=lambda i: i != leader)
+    goal = e.count("core_suspensions") + 1
+    for sig in signal.SIGSTOP, signal.SIGCONT:
+        for i in nodes:
+            e.cluster.kill(i, sig)
+        time.sleep(0.5)
+    if e.count("core_suspensions", leader) < goal:
+        raise RuntimeError("the leader has not noticed that it stood still")
+
+
+def end_leader(e):
+    """Its turns count while it lingers for its clients, and its next start does not count."""
+    old = e.cluster.wait_leader()
+    with e.connect(), e.restarting(old):
+        e.cluster.processes[old].terminate()
+        e.cluster.wait_leader(other_than=old)
+        time.sleep(1)
+
+
 # Large groups
 
 
@@ -441,6 +473,30 @@ def _(e, measured):
     joined = e.gather(group, e.part(9000), b"1" * 100, join_all)
     with e.connect() as client:
         client.leave(group, [(member, None) for member in joined.members])
+
+
+def under_waiting_joins(happen, e, measured):
+    def join_again(joined, clients):
+        members = [client.join_end().member for client in clients]
+        goal = e.count("core_joins") + len(clients)
+        for i, (client, member) in enumerate(zip(clients, members), 1):
+            client.join_begin(group, member, instance=f"i{i}", session_ms=LONG_MS,
+                              rebalance_ms=LONG_MS, protocols=[("range", b"2")])
+        e.until(lambda: e.count("core_joins") >= goal, "the joins do not arrive")
+        with measured():
+            happen(e)
+            if any(client.join_end().error != groups.NOT_COORDINATOR for client in clients):
+                raise RuntimeError("a member is not sent to the next leader")
+
+    group = e.new_name()
+    joined = e.gather(group, 9900, b"1", join_again)
+    with e.connect() as client:
+        client.leave(group, [(member, None) for member in joined.members])
+
+
+for what, event in ("changes", change_leader), ("ends", end_leader):
+    attack("JoinGroup", f"the leader {what} while 9,900 members wait", is_long=True, terms=1)(
+        functools.partial(under_waiting_joins, event))
 
 
 @attack("SyncGroup", "9,000 members wait for their assignments")
@@ -666,9 +722,7 @@ def _(e, measured):
         is_long=True, terms=1)
 def _(e, measured):
     with multitude(e) as beat, measured():
-        old = e.cluster.wait_leader()
-        ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
-        e.cluster.wait_leader(other_than=old)
+        change_leader(e)
         beat()
 
 
@@ -705,15 +759,17 @@ def _(e, measured):
         join()
 
 
-@attack("ConsumerGroupHeartbeat", "the leader changes under 100,000 groups", is_long=True, terms=1)
-def _(e, measured):
+def under_lone_members(happen, e, measured):
     with lone_members(e, 100_000) as join:
         join()
         with measured():
-            old = e.cluster.wait_leader()
-            ask_admin(e, "POST", "/v1/cluster/leader", [{"node": old % len(e.cluster.ids) + 1}])
-            e.cluster.wait_leader(other_than=old)
-            time.sleep(2)  # one node frees the groups meanwhile, and the other takes them over
+            happen(e)
+            time.sleep(2)  # nodes free the groups meanwhile, take them over, or look at them
+
+
+for what, event in ("changes", change_leader), ("stands still", freeze), ("ends", end_leader):
+    attack("ConsumerGroupHeartbeat", f"the leader {what} under 100,000 groups", is_long=True,
+           terms=1)(functools.partial(under_lone_members, event))
 
 
 @attack("ConsumerGroupHeartbeat", "18 members get a partition of each of 40,000 topics, and leave",

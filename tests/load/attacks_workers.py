@@ -4,9 +4,10 @@ import contextlib
 import functools
 import http.client
 import json
+import socket
 import uuid
 
-from attacks import attack, delete_topics
+from attacks import attack, change_leader, delete_topics, end_leader
 from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
@@ -151,3 +152,28 @@ def _(e, measured):
         at_once(join, paths)
         at_once(lambda path: ask(e, "DELETE", path), paths)
     delete_topics(e, [[topic]])
+
+
+def under_held_beats(happen, e, measured):
+    """Each worker has a group and a connection of its own. 20,000 open files allow few more."""
+    def hold(one):
+        body = json.dumps({"version": one.version, "wait_ms": 30_000}).encode()
+        link = stack.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE_S))
+        link.sendall(f"PUT {MEMBER.format(**one.who)} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                     f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
+                     .encode() + body)
+        return link
+
+    with crew(e, 8000, 1) as workers, contextlib.ExitStack() as stack:
+        port = e.cluster.workers_ports[e.cluster.wait_leader()]
+        links = [hold(one) for one in workers]
+        e.until(lambda: e.count("parked") >= len(links), "the beats are not held")
+        with measured():
+            happen(e)
+            if any(link.recv(12)[-3:] not in (b"307", b"503") for link in links):
+                raise RuntimeError("a worker is not sent to the next leader")
+
+
+for what, event in ("changes", change_leader), ("ends", end_leader):
+    attack("workers", f"PUT {MEMBER}, 8,000 wait while the leader {what}", is_long=True, terms=1)(
+        functools.partial(under_held_beats, event))

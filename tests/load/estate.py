@@ -76,6 +76,7 @@ class Estate:
         self.width = self.part(100_000)
         self.groups = [f"g{i}" for i in range(self.part(200_000))]  # with one offset each
         self.names = 0
+        self.absent = set()  # nodes that are meant to end
         self.turn_us = 0  # the longest turn that count() was told; a node tells each only once
         self.closed = 0  # connections that the node closed instead of answering
 
@@ -87,7 +88,7 @@ class Estate:
         return f"new{self.names}"
 
     def check_alive(self):
-        if self.cluster.alive() != self.cluster.ids:
+        if {*self.cluster.alive(), *self.absent} != {*self.cluster.ids}:
             raise ClusterError("a node has ended\n" + self.cluster.tails())
 
     def connect(self):
@@ -113,10 +114,22 @@ class Estate:
         self.closed += replies.count(None)
         return [reply for reply in replies if reply is not None]
 
-    def count(self, what):
-        said = status.ask(self.cluster, self.cluster.wait_leader(), PATIENCE_S)
+    def count(self, what, node=None):
+        said = status.ask(self.cluster, node or self.cluster.wait_leader(), PATIENCE_S)
         self.turn_us = max(self.turn_us, said["longest_turn_cpu_us"])
         return said[what]
+
+    @contextlib.contextmanager
+    def restarting(self, node):
+        """The node begins to end within this. Notes its longest turn, and starts it again."""
+        self.absent = {node}
+        yield
+        self.count("parked", node)
+        self.cluster.processes[node].wait(PATIENCE_S)
+        self.cluster.restart(node, PATIENCE_S)
+        self.cluster.wait_agreed(timeout_s=PATIENCE_S)
+        status.ask(self.cluster, node, PATIENCE_S)
+        self.absent = set()
 
     def add(self, what, count, key, version, bodies, window=1):
         """Sends the requests until the state has [count] more of [what]."""
