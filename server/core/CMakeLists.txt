@@ -189,6 +189,7 @@ add_library(core STATIC
     live/seat_view.c
     live/seating.c
     live/throttle.c
+    live/vote.c
     mixed/downgrade.c
     mixed/joiner.c
     mixed/kinds.c

@@ -100,7 +100,8 @@ add_test(NAME core.classic.crowd COMMAND check_crowd)
 
 add_executable(check_votes classic/check_votes.c)
 target_link_libraries(check_votes PRIVATE core_rig core)
-target_link_options(check_votes PRIVATE LINKER:--wrap=key_hash LINKER:--wrap=group_number_members)
+target_link_options(check_votes PRIVATE
+    LINKER:--wrap=key_hash LINKER:--wrap=group_number_members LINKER:--wrap=vote_cast)
 add_test(NAME core.classic.votes COMMAND check_votes)
 
 add_executable(check_beats worker/check_beats.c)

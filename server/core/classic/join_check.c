@@ -165,7 +165,7 @@ bool join_check_group_refuses(struct coordinator *c, struct group_slot *slot, st
         }
         return true;
     }
-    if (!protocols_accept(c, slot, call)) {
+    if (!protocols_accept(slot, call)) {
         protocols_log_misfit(c, slot, call);
         refuse(c, call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return true;

@@ -16,8 +16,8 @@
 #include "server/core/live/gate.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/member_id.h"
-#include "server/core/live/protocols.h"
 #include "server/core/live/seat_view.h"
+#include "server/core/live/vote.h"
 
 /* A replacement whose record is in flight. It is on the heap, since its call may be answered before
  * the record has been applied. */
@@ -93,7 +93,7 @@ static bool is_protocol_kept(struct coordinator *c, struct live_group *live)
     if (!live->vote_is_known) {
         int32_t count;
         struct seat_view *views = seat_views(c, live, &count);
-        struct span vote = protocols_elect(views, count);
+        struct span vote = vote_among(c, views, count);
         if (span_is_null(vote)) {
             return false;
         }

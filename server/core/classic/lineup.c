@@ -13,43 +13,49 @@ bool lineup_keeps(const struct seat_view *view)
     return view->request != NULL || !span_is_null(view->instance_id);
 }
 
-/* The first member of the highest rank leads the generation. */
-enum rank { RANK_ABSENT, RANK_DISTRUSTED, RANK_JOINED, RANK_LAST_LEADER };
-
-static enum rank rank_of(const struct coordinator *c,
-                         const struct live_group *live,
-                         const struct seat_view *view)
+static enum lineup_rank rank_of(const struct coordinator *c,
+                                const struct live_group *live,
+                                const struct seat_view *view)
 {
     if (view->request == NULL) {
-        return RANK_ABSENT;
+        return LINEUP_ABSENT;
     }
     if (brake_distrusts(c, live, view->member)) {
-        return RANK_DISTRUSTED;
+        return LINEUP_DISTRUSTED;
     }
     bool has_led =
         view->member != NULL && view->member->id == group_annex(live->slot->facts)->leader;
-    return has_led ? RANK_LAST_LEADER : RANK_JOINED;
+    return has_led ? LINEUP_LAST_LEADER : LINEUP_JOINED;
 }
 
-struct lineup lineup_make(struct coordinator *c, const struct live_group *live)
+struct lineup *lineup_new(const struct live_group *live)
 {
-    struct lineup lineup = {.leader = -1};
-    int32_t count;
-    lineup.views = seat_views(c, live, &count);
-    enum rank highest = RANK_ABSENT;
-    for (int32_t i = 0; i < count; i++) {
-        if (!lineup_keeps(&lineup.views[i])) {
-            continue;
-        }
-        lineup.views[lineup.count] = lineup.views[i];
-        enum rank rank = rank_of(c, live, &lineup.views[lineup.count]);
-        if (rank > highest) {
-            highest = rank;
-            lineup.leader = lineup.count;
-        }
-        lineup.count++;
-    }
+    int32_t most = live->slot->facts->members_count + live->candidates_joined;
+    struct lineup *lineup = malloc(sizeof *lineup + (size_t)most * VOTE_BALLOT_BYTES);
+    ensure(lineup != NULL);
+    *lineup = (struct lineup){.generation = live_next_generation(live),
+                              .is_large = most > 2 * LIMIT_CHUNK_MEMBERS};
+    vote_init(&lineup->vote, lineup->ballots);
     return lineup;
+}
+
+static void add(const struct coordinator *c, struct live_group *live, const struct seat_view *view)
+{
+    struct lineup *lineup = live->lineup;
+    enum lineup_rank rank = rank_of(c, live, view);
+    if (rank > lineup->rank) {
+        lineup->rank = rank;
+        lineup->leader = view->seat;
+    }
+    vote_cast(&lineup->vote, view);
+}
+
+struct span lineup_protocol(const struct lineup *lineup)
+{
+    struct seat_view leader = seat_view_of_join(lineup->leader->join);
+    struct span name = vote_result(&lineup->vote, &leader);
+    ensure(!span_is_null(name)); /* protocols_accept() has let no other in */
+    return name;
 }
 
 /* ---- The record ---- */
@@ -76,53 +82,42 @@ static struct record_member record_of(const struct seat_view *view)
     return record;
 }
 
-struct lineup_writer *lineup_writer_new(const struct lineup *lineup,
-                                        int32_t generation,
-                                        struct span protocol_name)
+static bool next_kept(const struct live_group *live, struct seat_walk *walk, struct seat_view *view)
 {
-    struct lineup_writer *writer =
-        malloc(sizeof *writer + (size_t)lineup->count * sizeof(struct seat *) + protocol_name.len);
-    ensure(writer != NULL);
-    void *name = memcpy(writer->seats + lineup->count, protocol_name.data, protocol_name.len);
-    writer->generation = generation;
-    writer->leader = lineup->leader;
-    writer->written = 0;
-    writer->count = lineup->count;
-    writer->protocol_name = span_of(name, protocol_name.len);
-    for (int32_t i = 0; i < lineup->count; i++) {
-        writer->seats[i] = lineup->views[i].seat;
-    }
-    return writer;
-}
-
-/* The turns of a large generation's first and last record go over all members. So these two records
- * have only one. */
-static int32_t most_members(const struct lineup_writer *writer)
-{
-    int32_t left = writer->count - writer->written;
-    if (writer->count > 2 * LIMIT_CHUNK_MEMBERS) {
-        left = writer->written == 0 || left == 1 ? 1 : left - 1;
-    }
-    return left < LIMIT_CHUNK_MEMBERS ? left : LIMIT_CHUNK_MEMBERS;
-}
-
-struct record_member *lineup_write(struct coordinator *c,
-                                   struct lineup_writer *writer,
-                                   int32_t *count)
-{
-    int32_t most = most_members(writer);
-    struct record_member *members =
-        arena_alloc_raw(&c->effects.arena, (size_t)most * sizeof *members);
-    size_t bytes = 0;
-    for (*count = 0; *count < most; ++*count, writer->written++) {
-        struct seat *seat = writer->seats[writer->written];
-        struct seat_view view = seat_view(seat, seat_member(seat));
-        members[*count] = record_of(&view);
-        bytes += bytes_of(&members[*count]);
-        bool is_full = *count > 0 && bytes > LIMIT_CHUNK_BYTES;
-        if (is_full) {
-            break;
+    while (seat_walk_next(live, walk, view)) {
+        if (lineup_keeps(view)) {
+            return true;
         }
     }
+    return false;
+}
+
+/* To apply a large generation's first or last record goes over all members. So these two records
+ * have only one. */
+struct record_member *lineup_write(struct coordinator *c, struct live_group *live, int32_t *count)
+{
+    struct lineup *lineup = live->lineup;
+    struct seat_walk ahead = lineup->walk;
+    struct seat_view next;
+    int32_t left = live->slot->facts->members_count + live->candidates_joined - ahead.passed;
+    int32_t most = lineup->is_large && ahead.passed == 0 ? 1 : LIMIT_CHUNK_MEMBERS;
+    struct record_member *members =
+        arena_alloc_raw(&c->effects.arena, (size_t)(left < most ? left : most) * sizeof *members);
+    size_t bytes = 0;
+    bool has_next = next_kept(live, &ahead, &next);
+    for (*count = 0; has_next && *count < most; ++*count) {
+        struct seat_view view = next;
+        struct seat_walk walk = ahead;
+        has_next = next_kept(live, &ahead, &next);
+        members[*count] = record_of(&view);
+        bytes += bytes_of(&members[*count]);
+        bool is_full = *count > 0 && (bytes > LIMIT_CHUNK_BYTES || (lineup->is_large && !has_next));
+        if (is_full) {
+            return members;
+        }
+        add(c, live, &view);
+        lineup->walk = walk;
+    }
+    lineup->is_complete = !has_next;
     return members;
 }

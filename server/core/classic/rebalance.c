@@ -11,8 +11,7 @@
 /* How long sync_due() waits before it looks again, if a decision is in flight. */
 enum { SYNC_AGAIN_MS = 1000 };
 
-/* The longest timeout of all: that of a parked JoinGroup, or else that in the facts. This is what
- * seat_views_timeout_ms() says, without a search for each member's seat. */
+/* The longest timeout of all: that of a parked JoinGroup, or else that in the facts. */
 static int32_t rebalance_timeout_ms(const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
@@ -39,7 +38,7 @@ static int32_t rebalance_timeout_ms(const struct live_group *live)
 static void answer_syncs(struct coordinator *c, struct live_group *live)
 {
     deadline_clear(&c->deadlines, &live->sync_due);
-    for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
+    for (struct seat *seat = live->seats; live->syncs > 0; seat = seat->next) {
         seat_expect(seat);
         seat_answer_sync(c, seat, KAFKA_REBALANCE_IN_PROGRESS);
     }

@@ -26,30 +26,27 @@ static bool never_learns(const struct seat *seat, const struct call *join)
     return join->gone && join_request_is_without_id(join) && seat->kind == SEAT_MEMBER;
 }
 
+/* [views] are those of all members, and [first] is the leader's place in them. */
 static void answer_joins(struct coordinator *c,
                          struct live_group *live,
-                         const struct lineup *lineup,
-                         int32_t generation,
-                         struct span leader,
-                         struct span protocol_name)
+                         struct seat_view *views,
+                         int32_t count,
+                         int32_t first,
+                         struct join_answer answer)
 {
-    struct join_answer answer = {
-        .generation = generation,
-        .protocol_type = protocols_type(live),
-        .protocol_name = protocol_name,
-        .leader = leader,
-    };
+    answer.protocol_type = protocols_type(live);
+    answer.leader = seat_view_id(&views[first], &c->effects.arena);
+    answer.members_count = count;
     /* The leader is answered first, since its list of members borrows from the other JoinGroups. */
-    for (int32_t n = 0; n < lineup->count; n++) {
-        int32_t i = n == 0 ? lineup->leader : n <= lineup->leader ? n - 1 : n;
-        struct seat_view *view = &lineup->views[i];
+    for (int32_t n = 0; n < count; n++) {
+        int32_t i = n == 0 ? first : n <= first ? n - 1 : n;
+        struct seat_view *view = &views[i];
         struct call *join = view->seat == NULL ? NULL : seat_take_join(view->seat);
         if (join == NULL) {
             continue;
         }
         answer.member_id = seat_view_id(view, &c->effects.arena);
-        answer.members = i == lineup->leader ? lineup->views : NULL;
-        answer.members_count = lineup->count;
+        answer.members = i == first ? views : NULL;
         join_answer(c, join, &answer);
         if (never_learns(view->seat, join)) {
             seat_flag(c, view->seat, CAUSE_LEAVE);
@@ -100,18 +97,19 @@ static struct seat *give_seat(struct coordinator *c,
 static void seat_and_answer(struct coordinator *c, struct live_group *live)
 {
     const struct group *group = live->slot->facts;
-    struct lineup lineup = {.count = group->members_count};
-    lineup.views = arena_alloc_raw(&c->effects.arena, (size_t)lineup.count * sizeof *lineup.views);
+    int32_t count = group->members_count;
+    int32_t leader = 0;
+    struct seat_view *views = arena_alloc_raw(&c->effects.arena, (size_t)count * sizeof *views);
     struct seat *seat = NULL;
-    for (int32_t i = 0; i < group->members_count; i++) {
+    for (int32_t i = 0; i < count; i++) {
         const struct member *member = group->members[i];
         seat = give_seat(c, live, seat, member);
-        lineup.views[i] = seat_view(seat, member);
-        lineup.leader = member->id == group_annex(group)->leader ? i : lineup.leader;
+        views[i] = seat_view(seat, member);
+        leader = member->id == group_annex(group)->leader ? i : leader;
     }
-    struct span leader = seat_view_id(&lineup.views[lineup.leader], &c->effects.arena);
-    answer_joins(c, live, &lineup, group->generation, leader,
-                 group_protocol_name(group));
+    answer_joins(c, live, views, count, leader,
+                 (struct join_answer){.generation = group->generation,
+                                      .protocol_name = group_protocol_name(group)});
 }
 
 /* Goes over a large group only once, since most of the time is spent waiting for memory. */
@@ -239,22 +237,22 @@ static void propose_chunk(struct coordinator *c,
 /* Proposes the generation, or its next chunk (R8, large decisions). */
 static void propose_next(struct coordinator *c, struct live_group *live)
 {
-    struct lineup_writer *writer = live->lineup; /* NULL: the generation has no members */
+    const struct lineup *lineup = live->lineup; /* NULL: the generation has no members */
     struct record_generation record = {
         .group = live->slot->facts->id,
-        .generation = writer == NULL ? live_next_generation(live) : writer->generation,
+        .generation = lineup == NULL ? live_next_generation(live) : lineup->generation,
         .protocol_type = protocols_type(live),
         .cause = (int8_t)live->cause,
     };
     cause_tell(c, live, &record);
-    if (writer != NULL) {
-        record.leader = seat_id(writer->seats[writer->leader]);
-        record.protocol_name = writer->protocol_name;
-        record.members = lineup_write(c, writer, &record.members_count);
-        if (writer->written < writer->count) {
+    if (lineup != NULL) {
+        record.members = lineup_write(c, live, &record.members_count);
+        if (!lineup->is_complete) {
             propose_chunk(c, live, &record);
             return;
         }
+        record.leader = seat_id(lineup->leader);
+        record.protocol_name = lineup_protocol(lineup);
     }
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_GENERATION, &record);
@@ -262,25 +260,32 @@ static void propose_next(struct coordinator *c, struct live_group *live)
     live_forget_lineup(live);
 }
 
-static void propose(struct coordinator *c, struct live_group *live, const struct lineup *lineup)
+static void propose(struct coordinator *c, struct live_group *live, bool has_members)
 {
     ensure(live->lineup == NULL);
-    if (lineup->count > 0) {
-        struct span protocol_name = protocols_elect(lineup->views, lineup->count);
-        ensure(!span_is_null(protocol_name)); /* protocols_accept() has let no other in */
-        live->lineup = lineup_writer_new(lineup, live_next_generation(live), protocol_name);
-    }
+    live->lineup = has_members ? lineup_new(live) : NULL;
     live->stage = REBALANCE_GENERATING;
     live->is_overdue = false;
     deadline_clear(&c->deadlines, &live->join_due);
     propose_next(c, live);
 }
 
-/* Only static members are left, and none of them has joined again. Then the group waits for them
- * for one more rebalance timeout, and the other members lose their places now. */
-static bool wait_for_static(struct coordinator *c, struct live_group *live, struct lineup *lineup)
+/* Nobody has joined. If static members are left, the group waits for them for one more rebalance
+ * timeout, and the other members lose their places now. */
+static bool wait_for_static(struct coordinator *c, struct live_group *live)
 {
-    if (lineup->count == 0 || lineup->leader >= 0) {
+    const struct group *group = live->slot->facts;
+    bool has_static = false;
+    int32_t longest_ms = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (!span_is_null(member_instance_id(member))) {
+            int32_t timeout_ms = member->rebalance_timeout_ms;
+            longest_ms = timeout_ms > longest_ms ? timeout_ms : longest_ms;
+            has_static = true;
+        }
+    }
+    if (!has_static) {
         return false;
     }
     for (struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
@@ -292,7 +297,7 @@ static bool wait_for_static(struct coordinator *c, struct live_group *live, stru
         }
     }
     live->is_overdue = false;
-    rebalance_expect_joins(c, live, seat_views_timeout_ms(lineup->views, lineup->count));
+    rebalance_expect_joins(c, live, longest_ms);
     return true;
 }
 
@@ -327,8 +332,8 @@ void rebalance_end(struct coordinator *c, struct live_group *live)
 {
     deadline_clear(&c->deadlines, &live->late_due);
     dismiss_excess(c, live);
-    struct lineup lineup = lineup_make(c, live);
-    if (!wait_for_static(c, live, &lineup)) {
-        propose(c, live, &lineup);
+    bool has_joins = live->members_joined + live->candidates_joined > 0;
+    if (has_joins || !wait_for_static(c, live)) {
+        propose(c, live, has_joins);
     }
 }

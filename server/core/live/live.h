@@ -59,6 +59,7 @@ struct live_group {
     struct leaver *leavers; /* LeaveGroups that wait for flagged removals (live/leavers.h) */
     struct leaver *leavers_proposed; /* LeaveGroups that wait for removals in flight */
     int32_t members_joined;          /* members with a parked JoinGroup */
+    int32_t syncs;                   /* parked SyncGroups */
     int32_t members_unheard;   /* members that may not know their ids (R3, unlearned member ids) */
     int32_t candidates;        /* clients that join for the first time */
     int32_t candidates_joined; /* candidates with a parked JoinGroup */
@@ -78,8 +79,8 @@ struct live_group {
     struct deadline grace;    /* until then members_unheard are waited for */
     int32_t generation_tried; /* chunks of this generation may be in the log, so its number cannot
                                * be used again (R8, large decisions) */
-    struct lineup_writer *lineup; /* classic/lineup.h; NULL: no generation is being written */
-    int32_t shares_written;       /* of the assignment (classic/sync_assignment.h) */
+    struct lineup *lineup;    /* classic/lineup.h; NULL: no generation is being written */
+    int32_t shares_written;   /* of the assignment (classic/sync_assignment.h) */
 
     /* Why the group rebalances, or will (live/cause.h). */
     enum rebalance_cause cause;

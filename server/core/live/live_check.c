@@ -27,6 +27,7 @@ static void check_seat(const struct seat *seat)
 static void check_group(const struct live_group *live)
 {
     int32_t joined = 0, unheard = 0, candidates = 0, candidates_joined = 0, pending = 0;
+    int32_t syncs = 0;
     int64_t bytes = 0;
     size_t seats = 0;
     for (const struct seat *seat = live->seats; seat != NULL; seat = seat->next) {
@@ -37,12 +38,13 @@ static void check_group(const struct live_group *live)
         candidates += seat->kind == SEAT_CANDIDATE;
         candidates_joined += seat->kind == SEAT_CANDIDATE && seat->join != NULL;
         pending += seat->kind == SEAT_PENDING;
+        syncs += seat->sync != NULL;
         unheard += seat->is_unheard;
     }
     ensure(seats == live->by_id.count && bytes == live->bytes);
     ensure(joined == live->members_joined && unheard == live->members_unheard);
     ensure(candidates == live->candidates && pending == live->pending);
-    ensure(candidates_joined == live->candidates_joined);
+    ensure(candidates_joined == live->candidates_joined && syncs == live->syncs);
     ensure(live->slot->live == live && !rest_is_on(live->slot));
     ensure(live->leavers_proposed == NULL || live->gates > 0);
     check_members(live);

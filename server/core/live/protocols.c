@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "server/core/facts/expect.h"
 #include "server/core/live/join_request.h"
 #include "server/core/live/protocol_set.h"
 
@@ -21,25 +22,31 @@ struct span protocols_type(const struct live_group *live)
 
 /* ---- What all have in common ---- */
 
-/* Finds the keys that all support, in the order of the first view. */
-static void in_common(const struct seat_view *views, int32_t count, struct protocol_set *set)
+/* A member's seat matters only if a JoinGroup is parked there. None is when a rebalance begins. */
+static bool next_view(const struct live_group *live, struct seat_walk *walk, struct seat_view *view)
 {
-    protocol_set_init(set, NULL, 0);
-    if (count > 0) {
-        protocol_set_init_from(set, &views[0]);
+    const struct group *group = live->slot->facts;
+    if (live->members_joined > 0 || walk->passed >= group->members_count) {
+        return seat_walk_next(live, walk, view);
     }
-    for (int32_t i = 1; i < count && set->count > 0; i++) {
-        seat_views_expect(views, count, i);
-        protocol_set_narrow(set, &views[i]);
-    }
+    expect_members(group, walk->passed);
+    *view = (struct seat_view){.member = group->members[walk->passed++]};
+    return true;
 }
 
-static void find_common(struct coordinator *c, struct live_group *live)
+/* Finds the keys that all support, in the order of the first one. */
+static void find_common(struct live_group *live)
 {
     struct protocol_set set;
-    int32_t count;
-    struct seat_view *views = seat_views(c, live, &count);
-    in_common(views, count, &set);
+    struct seat_walk walk = {0};
+    struct seat_view view;
+    protocol_set_init(&set, NULL, 0);
+    if (next_view(live, &walk, &view)) {
+        protocol_set_init_from(&set, &view);
+    }
+    while (set.count > 0 && next_view(live, &walk, &view)) {
+        protocol_set_narrow(&set, &view);
+    }
     free(live->common);
     live->common = malloc((size_t)set.count * sizeof *set.keys + 1);
     ensure(live->common != NULL);
@@ -56,7 +63,7 @@ static void keep_common(const struct live_group *live, struct call *join, struct
     protocol_set_narrow(set, &view);
 }
 
-bool protocols_accept(struct coordinator *c, const struct group_slot *slot, struct call *call)
+bool protocols_accept(const struct group_slot *slot, struct call *call)
 {
     const struct join_group_request *request = call->request;
     struct live_group *live = slot->live;
@@ -68,7 +75,7 @@ bool protocols_accept(struct coordinator *c, const struct group_slot *slot, stru
         return false;
     }
     if (!live->common_is_known) {
-        find_common(c, live);
+        find_common(live);
     }
     struct protocol_set set;
     keep_common(live, call, &set);
@@ -137,29 +144,4 @@ void protocols_changed(struct live_group *live,
         live->common_count = set.count;
         memcpy(live->common, set.keys, (size_t)set.count * sizeof *set.keys);
     }
-}
-
-/* ---- The vote ---- */
-
-struct span protocols_elect(const struct seat_view *views, int32_t count)
-{
-    struct protocol_set set;
-    int32_t votes[LIMIT_PROTOCOLS] = {0};
-    in_common(views, count, &set);
-    if (set.count == 0) {
-        return SPAN_NULL;
-    }
-    for (int32_t v = 0; v < count && set.count > 1; v++) {
-        seat_views_expect(views, count, v);
-        int32_t choice = -1; /* its first one that all support */
-        for (const uint64_t *key = seat_view_keys(&views[v]); choice < 0; key++) {
-            choice = protocol_set_find(&set, *key);
-        }
-        votes[choice]++;
-    }
-    int32_t best = 0;
-    for (int32_t k = 1; k < set.count; k++) {
-        best = votes[k] > votes[best] ? k : best;
-    }
-    return seat_view_protocol(&views[0], set.keys[best]).name;
 }

@@ -1,4 +1,4 @@
-/* What the protocols of a classic group's members have in common, and which one they vote for. */
+/* What the protocols of a classic group's members have in common. */
 #ifndef SERVER_CORE_PROTOCOLS_H
 #define SERVER_CORE_PROTOCOLS_H
 
@@ -8,13 +8,9 @@
 /* The protocol type of members and candidates; without any, the last one that the group had. */
 struct span protocols_type(const struct live_group *live);
 /* Whether a JoinGroup has the group's protocol type, and a protocol that everybody supports. */
-bool protocols_accept(struct coordinator *c, const struct group_slot *slot, struct call *call);
+bool protocols_accept(const struct group_slot *slot, struct call *call);
 /* Logs why protocols_accept() has refused the JoinGroup, and which members block it. */
 void protocols_log_misfit(struct coordinator *c, const struct group_slot *slot, struct call *call);
-/* The protocol that the members choose. Each votes for the first of its protocols that all support;
- * between equal numbers of votes the first member's order decides. SPAN_NULL: they have none in
- * common. */
-struct span protocols_elect(const struct seat_view *views, int32_t count);
 /* A JoinGroup was parked. [member]: whose it is; NULL: a candidate's. [had_join]: it replaces one
  * that was parked before. */
 void protocols_changed(struct live_group *live,

@@ -307,6 +307,7 @@ void seat_park_sync(struct coordinator *c, struct seat *seat, struct call *call)
     ensure(call->link == NULL && call->seat == NULL);
     call->seat = seat;
     seat->sync = call;
+    seat->live->syncs++;
     seat->has_synced = true;
 }
 
@@ -316,6 +317,7 @@ struct call *seat_take_sync(struct seat *seat)
     seat->sync = NULL;
     if (call != NULL) {
         call->seat = NULL;
+        seat->live->syncs--;
     }
     return call;
 }

@@ -1,7 +1,6 @@
 #include "server/core/live/seat_view.h"
 
 #include "server/core/facts/expect.h"
-#include "server/core/live/join_request.h"
 #include "server/core/store/editions.h"
 #include "server/core/store/key.h"
 
@@ -37,44 +36,39 @@ struct span seat_view_id(const struct seat_view *view, struct arena *arena)
     return view->member != NULL ? member_id_copy(view->member, arena) : seat_id(view->seat);
 }
 
-struct seat_view *seat_views(struct coordinator *c, const struct live_group *live, int32_t *count)
+bool seat_walk_next(const struct live_group *live, struct seat_walk *walk, struct seat_view *view)
 {
     const struct group *group = live->slot->facts;
-    size_t most = (size_t)group->members_count + (size_t)live->candidates;
-    struct seat_view *views = arena_alloc_raw(&c->effects.arena, most * sizeof *views);
-    int32_t n = 0;
-    struct seat *seat = NULL;
-    for (int32_t i = 0; i < group->members_count; i++) {
-        expect_members(group, i);
-        seat = seat_find_behind(live, seat, group->members[i]);
-        views[n++] = seat_view(seat, group->members[i]);
+    if (walk->passed < group->members_count) {
+        const struct member *member = group->members[walk->passed];
+        expect_members(group, walk->passed++);
+        walk->seat = seat_find_behind(live, walk->seat, member);
+        *view = seat_view(walk->seat, member);
+        return true;
     }
-    for (seat = live->seats; seat != NULL && (size_t)n < most; seat = seat->next) {
-        seat_expect(seat);
-        if (seat->kind == SEAT_CANDIDATE && seat->join != NULL) {
-            views[n++] = seat_view(seat, NULL);
-        }
+    int32_t candidates = walk->passed - group->members_count;
+    if (candidates == live->candidates_joined) {
+        return false;
     }
-    *count = n;
+    struct seat *seat = candidates == 0 ? live->seats : walk->seat->next;
+    for (seat_expect(seat); seat->kind != SEAT_CANDIDATE || seat->join == NULL; seat_expect(seat)) {
+        seat = seat->next;
+    }
+    walk->passed++;
+    walk->seat = seat;
+    *view = seat_view(seat, NULL);
+    return true;
+}
+
+struct seat_view *seat_views(struct coordinator *c, const struct live_group *live, int32_t *count)
+{
+    struct seat_walk walk = {0};
+    *count = live->slot->facts->members_count + live->candidates_joined;
+    struct seat_view *views = arena_alloc_raw(&c->effects.arena, (size_t)*count * sizeof *views);
+    for (int32_t i = 0; i < *count; i++) {
+        seat_walk_next(live, &walk, &views[i]);
+    }
     return views;
-}
-
-static int32_t timeout_ms(const struct seat_view *view)
-{
-    if (view->request != NULL) {
-        return join_request_timeout_ms(view->seat->join);
-    }
-    return view->member != NULL ? view->member->rebalance_timeout_ms : 0;
-}
-
-int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count)
-{
-    int32_t longest_ms = 0;
-    for (int32_t i = 0; i < count; i++) {
-        int32_t view_ms = timeout_ms(&views[i]);
-        longest_ms = view_ms > longest_ms ? view_ms : longest_ms;
-    }
-    return longest_ms;
 }
 
 /* ---- Protocols ---- */

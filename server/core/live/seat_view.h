@@ -23,11 +23,18 @@ struct seat_view seat_view(struct seat *seat, const struct member *member);
 struct seat_view seat_view_of_join(struct call *join);
 /* The member id. It borrows from the seat, or is in the arena. */
 struct span seat_view_id(const struct seat_view *view, struct arena *arena);
-/* Views of all members in their order, then of the candidates in the order of their joins. They
- * live until the end of this input. */
+
+/* Goes over all members in their order, then over the candidates in the order of their joins. It
+ * begins zeroed. It may go on in a later input, unless one of these or a JoinGroup has come or
+ * gone. */
+struct seat_walk {
+    int32_t passed;
+    struct seat *seat; /* the last one of them */
+};
+/* Returns false at the end. */
+bool seat_walk_next(const struct live_group *live, struct seat_walk *walk, struct seat_view *view);
+/* The views of a whole walk. They live until the end of this input. */
 struct seat_view *seat_views(struct coordinator *c, const struct live_group *live, int32_t *count);
-/* The longest rebalance timeout among them. */
-int32_t seat_views_timeout_ms(const struct seat_view *views, int32_t count);
 
 /* For a loop that is at views[at]: asks the processor for the keys of the next ones. */
 void seat_views_expect(const struct seat_view *views, int32_t count, int32_t at);

@@ -9,8 +9,8 @@
 #include "server/core/live/cause.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
-#include "server/core/live/protocols.h"
 #include "server/core/live/seat_view.h"
+#include "server/core/live/vote.h"
 #include "server/core/mixed/mixed.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/store/editions.h"
@@ -143,7 +143,7 @@ void downgrade_group(struct coordinator *c, struct live_group *live)
         return;
     }
     struct seat_view *views = seat_views(c, live, &count);
-    struct span name = protocols_elect(views, count);
+    struct span name = vote_among(c, views, count);
     if (span_is_null(name)) {
         return; /* cannot be: each JoinGroup has a protocol in common with the members before it */
     }

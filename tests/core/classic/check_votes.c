@@ -1,5 +1,6 @@
 /* No input reads the names of all protocols of a large classic group, neither for the vote nor to
- * check a newcomer. The record that closes a generation numbers only its own members. */
+ * check a newcomer, and none lets more than a chunk of members vote. The record that closes
+ * a generation numbers only its own members. */
 #include <stdio.h>
 
 #include "rpc/api.h"
@@ -7,6 +8,7 @@
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/facts/group.h"
+#include "server/core/live/vote.h"
 #include "server/core/records/feature_level.h"
 #include "tests/core/rig.h"
 
@@ -20,13 +22,28 @@ static struct rig rig;
 static struct arena arena;
 static struct span names[2 * LIMIT_PROTOCOLS];
 static struct span elected;
-static int32_t refused, looked;
+static int32_t refused, looked, voters;
 static size_t hashed;
 
 uint64_t __real_key_hash(struct span bytes);
 uint64_t __wrap_key_hash(struct span bytes);
 uint64_t __real_group_number_members(struct group *group, int32_t from, uint64_t first_id);
 uint64_t __wrap_group_number_members(struct group *group, int32_t from, uint64_t first_id);
+
+void __real_vote_cast(struct vote *vote, const struct seat_view *view);
+void __wrap_vote_cast(struct vote *vote, const struct seat_view *view);
+
+/* Each input of a commit has an index of its own. */
+void __wrap_vote_cast(struct vote *vote, const struct seat_view *view)
+{
+    static uint64_t index;
+    static int32_t count;
+    count = index == rig.index ? count + 1 : 1;
+    index = rig.index;
+    ensure(count <= LIMIT_CHUNK_MEMBERS);
+    voters++;
+    __real_vote_cast(vote, view);
+}
 
 uint64_t __wrap_key_hash(struct span bytes)
 {
@@ -114,7 +131,7 @@ int main(void)
     }
     rig_commit(&rig);
     rig_tick(&rig, rig.now_ms + 100);
-    ensure(span_equal(elected, names[3]) && looked == 1);
+    ensure(span_equal(elected, names[3]) && looked == 1 && voters == MEMBERS);
 
     /* Now the members' protocols are in the facts. */
     join(LIMIT_PROTOCOLS, 0);
