@@ -222,6 +222,13 @@ static struct refusal check_request(struct call *call)
                : shard_calls_check_names(call, request->remove, request->remove_count);
 }
 
+/* Returns the response, with an error if the request is refused. */
+static const void *study(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    return shard_calls_error(call, check_request(call));
+}
+
 /* Whether the call only makes sure that shards exist, and those of its portion do. The names are
  * looked up only in the call's turn, since many calls may wait for theirs. */
 static bool may_be_done_already(const struct call *call, const struct topic *topic, bool has_turn)
@@ -300,16 +307,21 @@ static bool takes_turn(struct coordinator *c, const struct call *call)
 
 void shard_naming_handle(struct coordinator *c, struct call *call)
 {
+    const struct shard_names_request *request = call->request;
     if (is_denied(c, call, false)) {
         return;
     }
     if (call->attempts++ == 0) {
-        struct refusal refusal = check_request(call);
-        call->response = shard_calls_error(call, refusal);
-        if (refusal.error != KAFKA_NONE) {
-            reply_send(c, call, call->response);
+        if (request->create_count + request->remove_count > LIMIT_SHARD_PORTION) {
+            reply_after_study(c, call, study);
             return;
         }
+        call->response = study(c, call);
+    }
+    const struct shard_names_response *response = call->response;
+    if (response->error_code == KAFKA_INVALID_REQUEST) {
+        reply_send(c, call, response);
+        return;
     }
     if (c->is_stopping || c->now_ms - call->arrived_ms > LIMIT_SHARD_WAIT_MS) {
         reply_timed_out(c, call);

@@ -3,6 +3,7 @@
 
 #include "rpc/codec.h"
 #include "rpc/errors.h"
+#include "rpc/pace.h"
 #include "server/core/facts/shard_names.h"
 #include "tests/core/worker/crew.h"
 
@@ -100,6 +101,40 @@ Test(names, each_portion_is_an_entry)
     cr_assert_eq(crew.rig.index, index + 1);
     crew_create(1000, LIMIT_SHARD_PORTION + 1, -1);
     cr_assert_eq(crew.rig.index, index + 3);
+}
+
+static int32_t pauses;
+
+static void count_pause(struct pace *pace)
+{
+    pace->pause_at = pace->steps + LIMIT_SHARD_PORTION;
+    pauses++;
+}
+
+static void refused(struct call *call, const void *response)
+{
+    call->error = ((const struct shard_names_response *)response)->error_code;
+}
+
+Test(names, many_are_checked_in_slices_before_the_first_is_made)
+{
+    struct span *names = crew_names(0, LIMIT_SHARD_NAMES);
+    names[LIMIT_SHARD_NAMES - 1] = SPAN_LITERAL("..");
+    struct shard_names_request request = {
+        .topic = SPAN_LITERAL("t"), .create = names, .create_count = LIMIT_SHARD_NAMES};
+    struct call call = {.api_key = SHARD_CALL_ShardNames,
+                        .request = &request,
+                        .arena = &crew.arena,
+                        .is_sliced = true};
+    struct pace pace = {.pause = count_pause};
+    crew.rig.reply = refused;
+    rig_request(&crew.rig, &call);
+    cr_assert(call.is_studying);
+    const void *found = coordinator_make(crew.rig.core, &call, &pace);
+    cr_assert_eq(pauses, LIMIT_SHARD_NAMES / LIMIT_SHARD_PORTION);
+    coordinator_made(crew.rig.core, &call, found, crew.rig.now_ms);
+    rig_drain(&crew.rig);
+    cr_assert(call.error == KAFKA_INVALID_REQUEST && crew.rig.waiting_count == 0);
 }
 
 Test(names, all_calls_together_have_two_portions_in_the_log)
