@@ -43,7 +43,7 @@ core_test(apply
     test_staging.c
     test_timeline.c
     test_users.c)
-core_test(snapshot test_snapshot.c)
+core_test(snapshot test_rows.c test_snapshot.c)
 core_test(call test_access.c test_call_list.c test_effect.c test_releases.c)
 core_test(offsets test_past.c)
 core_test(live test_member_id.c)

@@ -1,6 +1,7 @@
 /* Records about offsets that move between Kafka and Roster (facts/group_move.h). */
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/facts/offsets_pen.h"
 #include "server/core/store/hash.h"
 
 static void set_move(struct state *state, struct group_slot *slot, struct group_move move)

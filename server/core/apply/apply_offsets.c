@@ -2,6 +2,7 @@
  * log, R4 (checked commits). So no commit of a former member can slip in. */
 #include "rpc/errors.h"
 #include "server/core/apply/apply.h"
+#include "server/core/facts/offsets_pen.h"
 
 /* Room for so many rows of a record is made at once. More could be wasted, since a record may name
  * one partition again and again. */

@@ -101,35 +101,6 @@ uint32_t offsets_drop(struct editions *editions,
 
 /* ---- state_offsets.c: the caller edits a version of its own (state_edit_group()) ---- */
 
-struct offset_before {
-    bool was_there;
-    int64_t offset;
-    int64_t commit_ms;
-};
-
-/* Writes offsets of one group and topic. The totals count them when the pen is closed. */
-struct offsets_pen {
-    struct group *group;
-    uint64_t topic;
-    uint64_t head; /* offset_row_hash_head() */
-    uint32_t next; /* clients commit in the same order each time, so this row is tried first */
-    /* This partition and all higher ones have no row, so they need no search. */
-    uint32_t new_from;
-    struct usage more;
-};
-
-struct offsets_pen state_open_pen(struct group *group, uint64_t topic);
-/* Adds an offset, or replaces it, and returns what the partition had before. */
-struct offset_before state_put_offset(struct state *state,
-                                      struct offsets_pen *pen,
-                                      int32_t partition,
-                                      const struct offset_value *value);
-/* Adds the offset of a partition that has none. */
-void state_add_offset(struct state *state,
-                      struct offsets_pen *pen,
-                      int32_t partition,
-                      const struct offset_value *value);
-void state_close_pen(struct state *state, const struct offsets_pen *pen);
 void state_remove_offset(struct state *state, struct group *group, const struct offset_row *row);
 /* Removes all offsets of a group that is about to be dropped, however many, in a moment. Their
  * memory is left to state_sweep_offsets(), which frees up to [most] rows. */

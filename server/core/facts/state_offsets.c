@@ -1,12 +1,7 @@
 /* Offsets come and go here, with the state's totals and hash. */
 #include <stdlib.h>
 
-#include "server/core/facts/offsets_table.h"
-#include "server/core/facts/state_internal.h"
-#include "server/core/facts/weight.h"
-
-/* A start writes millions of rows, and a call would cost as much as the work. */
-#define PER_ROW static inline __attribute__((always_inline))
+#include "server/core/facts/offsets_pen.h"
 
 /* Rows of a deleted group. They count for nothing, and wait to be freed. */
 struct remains {
@@ -27,31 +22,22 @@ struct offsets_sums state_sum_offsets(const struct group *group)
 }
 
 /* Adds a row's hash and weight to the sums, or takes them away ([sign] -1). */
-PER_ROW void count_sums(struct state *state,
-                        struct offsets_pen *pen,
-                        struct offsets_sums sums,
-                        int sign)
+static inline void count_row(struct state *state,
+                             struct offsets_pen *pen,
+                             const struct offset_row *row,
+                             int sign)
 {
     struct offsets_many *many = pen->group->offsets.many;
-    sums.hash *= (uint64_t)(int64_t)sign;
-    sums.weight *= sign;
-    state->rows_hash += sums.hash;
-    pen->more.stored_weight += sums.weight;
+    bool is_plain = offset_row_is_plain(row);
+    uint64_t hash = (uint64_t)(int64_t)sign * (is_plain ? offset_row_hash_plainly(pen->head, row)
+                                                        : offset_row_hash(pen->group->id, row));
+    int64_t weight = sign * (is_plain ? weight_of_offset(SPAN_EMPTY) : weight_of_row(row));
+    state->rows_hash += hash;
+    pen->more.stored_weight += weight;
     if (many != NULL) {
-        many->sums.hash += sums.hash;
-        many->sums.weight += sums.weight;
+        many->sums.hash += hash;
+        many->sums.weight += weight;
     }
-}
-
-PER_ROW struct offsets_sums sums_of_plain(const struct offsets_pen *pen, struct offset_row row)
-{
-    return (struct offsets_sums){offset_row_hash_plainly(pen->head, &row),
-                                 weight_of_offset(SPAN_EMPTY)};
-}
-
-static struct offsets_sums sums_of(const struct offsets_pen *pen, const struct offset_row *row)
-{
-    return (struct offsets_sums){offset_row_hash(pen->group->id, row), weight_of_row(row)};
 }
 
 struct offsets_pen state_open_pen(struct group *group, uint64_t topic)
@@ -67,86 +53,33 @@ void state_close_pen(struct state *state, const struct offsets_pen *pen)
     state_count_usage(state, pen->group->creator, pen->more, 1);
 }
 
-/* Writes all of [row]. A plain one is made in registers. */
-PER_ROW void fill_row(struct state *state,
-                      struct offsets_pen *pen,
-                      struct offset_row *row,
-                      int32_t partition,
-                      const struct offset_value *value)
-{
-    struct offset_row made = offsets_new_row(pen->topic, partition);
-    if (__builtin_expect(offset_row_fits_plainly(value), 1)) {
-        offset_row_set_plainly(&made, value);
-        *row = made;
-        count_sums(state, pen, sums_of_plain(pen, made), 1);
-    } else {
-        *row = made;
-        offset_row_set(&state->editions, row, value);
-        count_sums(state, pen, sums_of(pen, row), 1);
-    }
-}
-
-/* This is not inlined, so that state_add_offset() stays short. */
-static __attribute__((noinline)) void add_slowly(struct state *state,
-                                                 struct offsets_pen *pen,
-                                                 int32_t partition,
-                                                 const struct offset_value *value)
+void state_add_any_offset(struct state *state,
+                          struct offsets_pen *pen,
+                          int32_t partition,
+                          struct offset_value value)
 {
     struct offsets *offsets = &pen->group->offsets;
     const struct offsets_many *many = offsets->many;
     struct offset_row *row = offsets_add(&state->editions, offsets, pen->topic, partition);
-    fill_row(state, pen, row, partition, value);
+    offset_row_set(&state->editions, row, &value);
+    count_row(state, pen, row, 1);
     if (offsets->many != many) {
         offsets->many->sums = state_sum_offsets(pen->group);
     }
 }
 
-void state_add_offset(struct state *state,
-                      struct offsets_pen *pen,
-                      int32_t partition,
-                      const struct offset_value *value)
+struct offset_before state_replace_any_offset(struct state *state,
+                                              struct offsets_pen *pen,
+                                              uint32_t at,
+                                              struct offset_value value)
 {
-    struct offsets *offsets = &pen->group->offsets;
-    pen->more.offsets++;
-    if ((uint32_t)partition >= pen->new_from) {
-        pen->new_from = (uint32_t)partition + 1;
-    }
-    if (offsets_has_room(offsets)) {
-        fill_row(state, pen, &offsets->rows[offsets->count++], partition, value);
-    } else {
-        add_slowly(state, pen, partition, value);
-    }
-}
-
-struct offset_before state_put_offset(struct state *state,
-                                      struct offsets_pen *pen,
-                                      int32_t partition,
-                                      const struct offset_value *value)
-{
-    struct offsets *offsets = &pen->group->offsets;
-    uint32_t at = pen->next;
-    if ((uint32_t)partition >= pen->new_from) {
-        at = offsets->count;
-    } else if (at >= offsets->count || at >= OFFSETS_FIRST_ROWS ||
-               !offsets_is_row(&offsets->rows[at], pen->topic, partition)) {
-        at = offsets_number_of(offsets, pen->topic, partition);
-    }
-    if (at == offsets->count) {
-        state_add_offset(state, pen, partition, value);
-        return (struct offset_before){.was_there = false};
-    }
-    pen->next = at + 1;
-    struct offset_row *row =
-        at < OFFSETS_FIRST_ROWS ? &offsets->rows[at] : offsets_edit(&state->editions, offsets, at);
-    struct offset_before old = {true, row->offset, (int64_t)row->stamp};
-    if (__builtin_expect(offset_row_is_plain(row), 1)) {
-        count_sums(state, pen, sums_of_plain(pen, *row), -1);
-    } else {
-        count_sums(state, pen, sums_of(pen, row), -1);
-        old.commit_ms = offset_row_commit_ms(row);
-        offset_row_drop(&state->editions, row);
-    }
-    fill_row(state, pen, row, partition, value);
+    struct offset_row *row = offsets_edit(&state->editions, &pen->group->offsets, at);
+    struct offset_before old = {true, row->offset, offset_row_commit_ms(row)};
+    count_row(state, pen, row, -1);
+    offset_row_drop(&state->editions, row);
+    *row = offsets_new_row(pen->topic, row->partition);
+    offset_row_set(&state->editions, row, &value);
+    count_row(state, pen, row, 1);
     return old;
 }
 
@@ -154,7 +87,7 @@ void state_remove_offset(struct state *state, struct group *group, const struct 
 {
     struct offsets_pen pen = state_open_pen(group, row->topic);
     pen.more.offsets = -1;
-    count_sums(state, &pen, sums_of(&pen, row), -1);
+    count_row(state, &pen, row, -1);
     state_close_pen(state, &pen);
     offset_row_drop(&state->editions, row);
     offsets_remove(&state->editions, &group->offsets, row);

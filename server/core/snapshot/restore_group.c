@@ -1,5 +1,5 @@
+#include "rpc/codec.h"
 #include "server/core/facts/timeline.h"
-#include "server/core/limits.h"
 #include "server/core/snapshot/consumer_rows.h"
 #include "server/core/snapshot/restore.h"
 #include "server/core/store/key.h"
@@ -17,7 +17,9 @@ bool restore_finish_group(struct restoring *r)
     if (group == NULL) {
         return true;
     }
-    state_account_group(r->state, group, 0);
+    if (group->annex != NULL || group->consumer != NULL) { /* else it has only got offsets */
+        state_account_group(r->state, group, 0);
+    }
     r->group = NULL;
     if (group->consumer != NULL && !consumer_restore_finish(group)) {
         return false;
@@ -39,6 +41,9 @@ static bool restore_shards(struct state *state,
                            const struct snapshot_group *row)
 {
     struct arena *arena = &state->arena;
+    if (!row->starts_latest && (row->handed_out_count | row->passed_count | row->seen_count) == 0) {
+        return true;
+    }
     struct runs handed_out = {runs_read(arena, row->handed_out, row->handed_out_count),
                               row->handed_out_count};
     struct runs passed = {runs_read(arena, row->passed, row->passed_count), row->passed_count};
@@ -48,6 +53,43 @@ static bool restore_shards(struct state *state,
     }
     group_shards_set(&state->editions, group, row->starts_latest, handed_out, passed, seen);
     return group_shards_are_sound(group);
+}
+
+bool restore_read_group(struct reader *reader, struct snapshot_group *row)
+{
+    /* No start at the latest shards, and three empty arrays. */
+    static const uint8_t no_shards[] = {0, 1, 1, 1};
+    struct reader copy = *reader;
+    *row = (struct snapshot_group){.id = codec_read_number(&copy)};
+    row->name = codec_read_string(&copy);
+    row->version = codec_read_number(&copy);
+    row->generation = (int32_t)reader_be32(&copy);
+    row->protocol_type = codec_read_string(&copy);
+    row->protocol_name = reader_span(&copy);
+    row->empty_since_ms = reader_varint(&copy);
+    row->has_assignment = reader_u8(&copy) != 0;
+    row->is_changed = reader_u8(&copy) != 0;
+    row->leader = reader_uvarint(&copy);
+    const uint8_t *shards = reader_take(&copy, sizeof no_shards);
+    uint64_t tags = reader_uvarint(&copy);
+    if (shards == NULL || memcmp(shards, no_shards, sizeof no_shards) != 0 || tags > 1 ||
+        row->protocol_name.len > RPC_STRING_BYTES_MAX) {
+        return false;
+    }
+    if (tags == 1) {
+        bool is_creator = reader_uvarint(&copy) == 0;
+        uint64_t len = reader_uvarint(&copy);
+        const uint8_t *at = copy.at;
+        row->creator = reader_uvarint(&copy);
+        if (!is_creator || len != (uint64_t)(copy.at - at)) {
+            return false;
+        }
+    }
+    if (reader_is_failed(&copy)) {
+        return false;
+    }
+    *reader = copy;
+    return true;
 }
 
 bool restore_group(struct restoring *r, const void *body)
@@ -166,62 +208,4 @@ bool restore_rebalance(struct restoring *r, const void *body)
     struct rebalance rebalance;
     return timeline_decode(row->body, &r->state->arena, &rebalance) &&
            rebalance.id < r->state->next_id && timeline_put(r->state, r->group, &rebalance);
-}
-
-static bool restore_offset(struct restoring *r,
-                           struct offsets_pen *pen,
-                           const struct snapshot_offset *from)
-{
-    if (from->partition >= LIMIT_PARTITIONS || from->leader_epoch < -1 ||
-        from->leader_epoch > INT32_MAX || from->expire_ms < -1 || from->keeper > KEEPER_KAFKA) {
-        return false;
-    }
-    struct offset_value value = {
-        .leader_epoch = (int32_t)from->leader_epoch,
-        .offset = from->offset,
-        .commit_ms = from->commit_ms,
-        .expire_ms = from->expire_ms,
-        .version = from->version,
-        .metadata = from->metadata,
-        .keeper = (enum offset_keeper)from->keeper,
-        .series = from->series,
-    };
-    state_add_offset(r->state, pen, (int32_t)from->partition, &value);
-    return true;
-}
-
-/* Whether all offsets of the group ascend, so that no partition gets two rows. */
-static bool is_ascending(const struct offsets *offsets, const struct snapshot_offsets *row)
-{
-    if (offsets->count > 0 && row->offsets_count > 0) {
-        const struct offset_row *last = offsets_at(offsets, offsets->count - 1);
-        if (row->topic < last->topic ||
-            (row->topic == last->topic && row->offsets[0].partition <= (uint64_t)last->partition)) {
-            return false;
-        }
-    }
-    for (int32_t i = 1; i < row->offsets_count; i++) {
-        if (row->offsets[i].partition <= row->offsets[i - 1].partition) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool restore_offsets(struct restoring *r, const void *body)
-{
-    const struct snapshot_offsets *row = body;
-    if (row->topic == 0 || row->topic >= r->state->next_id ||
-        !is_ascending(&r->group->offsets, row)) {
-        return false;
-    }
-    offsets_reserve(&r->group->offsets, r->group->offsets.count + (uint32_t)row->offsets_count);
-    struct offsets_pen pen = state_open_pen(r->group, row->topic);
-    for (int32_t i = 0; i < row->offsets_count; i++) {
-        if (!restore_offset(r, &pen, &row->offsets[i])) {
-            return false;
-        }
-    }
-    state_close_pen(r->state, &pen);
-    return true;
 }

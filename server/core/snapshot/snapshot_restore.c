@@ -262,40 +262,7 @@ static bool can_follow(const struct restoring *r, unsigned row)
     return ranks[row] >= ranks[r->last_row] && (!is_of_group(row) || is_of_group(r->last_row));
 }
 
-/* Offsets of one commit end with the same bytes, from the time on. These are decoded once. */
-static int32_t read_offsets(struct reader *reader, void *out, int32_t count)
-{
-    struct reader copy = *reader;
-    struct span ending = SPAN_EMPTY;
-    int32_t n = 0;
-    for (struct snapshot_offset *offset = out; n < count; n++, offset++) {
-        offset->partition = codec_read_number(&copy);
-        offset->leader_epoch = reader_signed(codec_read_number(&copy));
-        offset->offset = reader_signed(codec_read_number(&copy));
-        const uint8_t *at = copy.at;
-        if (n > 0 && ending.len <= reader_left(&copy) && memcmp(at, ending.data, ending.len) == 0) {
-            offset->commit_ms = offset[-1].commit_ms;
-            offset->expire_ms = offset[-1].expire_ms;
-            offset->version = offset[-1].version;
-            offset->metadata = offset[-1].metadata;
-            copy.at += ending.len;
-        } else {
-            offset->commit_ms = reader_signed(codec_read_number(&copy));
-            offset->expire_ms = reader_signed(codec_read_number(&copy));
-            offset->version = codec_read_number(&copy);
-            offset->metadata = codec_read_string(&copy);
-            ending = span_of(at, (size_t)(copy.at - at));
-        }
-        if (!codec_read_end(&copy, reader)) {
-            break;
-        }
-    }
-    return n;
-}
-
-static const struct codec_shortcut offsets = {snapshot_offset_schema, read_offsets};
-
-static bool restore_row(struct restoring *r, struct reader *reader)
+static bool restore_body(struct restoring *r, unsigned row, unsigned version)
 {
     static restore_fn *const restorers[SNAPSHOT_ROWS_END] = {
         [SNAPSHOT_HEADER] = restore_header,
@@ -307,7 +274,6 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_MEMBER] = restore_member,
         [SNAPSHOT_PENDING] = restore_pending,
         [SNAPSHOT_REBALANCE] = restore_rebalance,
-        [SNAPSHOT_OFFSETS] = restore_offsets,
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_ACL] = restore_acl,
         [SNAPSHOT_QUOTA] = restore_quota,
@@ -316,11 +282,25 @@ static bool restore_row(struct restoring *r, struct reader *reader)
         [SNAPSHOT_CONSUMER_PATTERN] = restore_consumer_pattern,
         [SNAPSHOT_CONSUMER_MEMBER] = restore_consumer_member,
     };
+    struct snapshot_group group;
+    if (row == SNAPSHOT_OFFSETS) {
+        return restore_offsets(r, version);
+    }
+    if (row == SNAPSHOT_GROUP && version == 0 && restore_read_group(&r->reader, &group)) {
+        return restore_group(r, &group);
+    }
+    const struct kafka_schema *schema = snapshot_schema(row);
+    void *body = arena_alloc(&r->state->arena, schema->size);
+    return codec_decode_own(schema, (int)version, &r->reader, &r->state->arena, body) == CODEC_OK &&
+           restorers[row](r, body);
+}
+
+static bool restore_row(struct restoring *r, struct reader *reader)
+{
     r->before.len = (size_t)(reader->at - r->before.data);
     unsigned row = reader_u8(reader);
     unsigned version = reader_u8(reader);
-    const struct kafka_schema *schema = snapshot_schema(row);
-    if (schema == NULL || r->has_ended || !can_follow(r, row)) {
+    if (snapshot_schema(row) == NULL || r->has_ended || !can_follow(r, row)) {
         return false;
     }
     bool is_next_kind = row != r->last_row;
@@ -331,10 +311,7 @@ static bool restore_row(struct restoring *r, struct reader *reader)
     if (is_next_kind && !(is_of_group(r->last_row) && is_of_group(row))) {
         r->last_id = 0;
     }
-    void *body = arena_alloc(&r->state->arena, schema->size);
-    if (codec_decode_quickly(schema, (int)version, reader, &r->state->arena, body, &offsets) !=
-            CODEC_OK ||
-        !restorers[row](r, body)) {
+    if (!restore_body(r, row, version)) {
         return false;
     }
     arena_reset(&r->state->arena, ARENA_KEPT);

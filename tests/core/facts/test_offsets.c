@@ -2,8 +2,7 @@
 #include <stdlib.h>
 
 #include "rpc/arena.h"
-#include "server/core/facts/offsets_table.h"
-#include "server/core/facts/state_internal.h"
+#include "server/core/facts/offsets_pen.h"
 #include "server/core/limits.h"
 #include "server/core/records/record.h"
 #include "server/core/store/hash.h"
