@@ -61,6 +61,11 @@ void consumer_compute_turn(struct coordinator *c, struct live_group *live)
         consumer_shards_close(&own->shards);
         return;
     }
+    if (own->yields) {
+        own->yields = false;
+        deadline_set(&c->deadlines, &own->slice, c->now_ms);
+        return;
+    }
     if (own->target_job == 0) {
         look(c, live);
     }

@@ -38,6 +38,7 @@ struct consumer_live {
     struct deadline for_target_due;
     struct deadline parked_due; /* the first deadline in for_epoch, for_removal and ready */
     struct deadline slice;      /* a turn has left work for the next one */
+    bool yields; /* the next turn leaves the gate and the epoch to calls and removals */
 
     /* Beats that wait for news (hold.h), and the facts with which they were last compared. */
     struct call_list held;

@@ -120,11 +120,6 @@ void consumer_shards_propose(struct coordinator *c, struct live_group *live)
     if (!consumer_shards_are_left(live)) {
         return;
     }
-    if (shards->is_resting) {
-        shards->is_resting = false;
-        deadline_set(&c->deadlines, &own->slice, c->now_ms);
-        return;
-    }
     /* If no target is due, the group epoch has to rise, so that the shards get into one. */
     bool may_raise = !shards->handout.passes && !batch_holds_epoch(live);
     bool is_due = group->consumer->assignment_epoch < group->generation;
@@ -132,7 +127,7 @@ void consumer_shards_propose(struct coordinator *c, struct live_group *live)
     handout_take(&shards->handout, c->state, group,
                  may_raise && !is_due ? batch_next_epoch(live) : group->generation,
                  &c->effects.arena, portion);
-    shards->is_resting = consumer_shards_are_left(live);
+    own->yields = own->yields || consumer_shards_are_left(live);
     shards->holds_target = shards->holds_target && consumer_shards_are_left(live);
     if (!may_raise || consumer_shards_are_left(live) || portion->count == 0) {
         own->topics_version = 0; /* the group looks again behind the last portion */

@@ -15,7 +15,6 @@
 struct consumer_shards {
     struct handout handout; /* what is left of the last look */
     struct awaited awaited; /* of that look; its parents are owned */
-    bool is_resting;        /* the next turn leaves the gate to the calls */
     bool holds_target;      /* the target waits until the handout is empty */
     bool has_held_target;   /* the target that is due has waited for children once */
 };

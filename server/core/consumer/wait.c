@@ -91,6 +91,8 @@ void wait_is_over(struct coordinator *c, struct live_group *live, struct call *c
 void wait_end_all(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
+    /* Else the next look could hold the epoch at once, and so on while the shards change. */
+    own->yields = own->yields || own->for_epoch.count > 0 || live->removals != NULL;
     for (struct call *call; (call = call_list_pop(&own->for_target)) != NULL;) {
         park_watched(c, own, &own->ready, call);
     }

@@ -25,7 +25,8 @@ void wait_for_removal(struct coordinator *c, struct live_group *live, struct cal
 
 /* What the call waited for has happened. */
 void wait_is_over(struct coordinator *c, struct live_group *live, struct call *call);
-/* The same for all calls that wait for a target or for the epoch. */
+/* The same for all calls that wait for a target or for the epoch. The latter, and removals, get a
+ * turn before anything holds the epoch again. */
 void wait_end_all(struct coordinator *c, struct live_group *live);
 
 #endif

@@ -278,6 +278,27 @@ static void check_children_without_end(void)
     end();
 }
 
+/* Each look finds new children. A member joins all the same, or a silent one is removed. */
+static void check_members_among_children(bool joins)
+{
+    begin_with(PARENTS);
+    seal(0, PARENTS / 2, 1, 5, 0);
+    add_member(0);
+    add_member(1);
+    watch();
+    if (joins) {
+        send_call(API_ConsumerGroupHeartbeat, 1, first_beat(1));
+    } else {
+        seat_flag(core, seat_find(own()->live, names[1]), CAUSE_SESSION);
+    }
+    for (int i = PARENTS / 2; group("g")->members_count == 2; i++) {
+        ensure(looks.count <= 1);
+        seal(i, 1, 1, 0, 2);
+        watched_step();
+    }
+    end();
+}
+
 /* A member holds so many consumed parents, and gives up the last one. */
 static void check_awaited(int parents, bool is_cut)
 {
@@ -433,6 +454,8 @@ int main(void)
     check_many_children();
     check_target_between_portions();
     check_children_without_end();
+    check_members_among_children(true);
+    check_members_among_children(false);
     check_awaited(LIMIT_AWAITED_SHARDS, false);
     check_awaited(LIMIT_AWAITED_SHARDS + 1, true);
     check_hand_out(LIMIT_HANDED_SHARDS, 1);
