@@ -144,6 +144,7 @@ add_library(core STATIC
     facts/rehearsal.c
     facts/quota_entity.c
     facts/quotas.c
+    facts/run_pages.c
     facts/run_set.c
     facts/runs.c
     facts/shard_labels.c

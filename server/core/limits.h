@@ -114,6 +114,7 @@ enum {
     LIMIT_OWN_NAMES = 16,           /* topics of a member; its copies share a longer list */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_HANDED_SHARDS = 2000,     /* children that one decision hands out to a group */
+    LIMIT_PASSED_SHARDS = 5000,     /* that it looks at for a group with start=latest */
     LIMIT_AWAITED_SHARDS = 1000,    /* held parents that a group watches one by one (supply.h) */
     LIMIT_PATTERN_TOPICS = 50000,   /* that one record lists as matches of regular expressions */
     LIMIT_REMOVED_SEATS = 500,      /* that one decision removes from a classic group */

@@ -865,6 +865,27 @@ def _(e, measured):
         delete_topics(e, [names])
 
 
+@attack("ConsumerGroupHeartbeat", "a group starts behind 400,000 sealed shards, and gets children",
+        is_long=True)
+def _(e, measured):
+    names, (group, holder) = [e.new_name() for _ in range(8)], (e.new_name(), e.new_name())
+    width, parents = e.width - 200, 100
+    sealed = range(parents, width, 2)
+    unread = array(int32(p) + int64(0) + string("") for p in (*range(parents), *sealed))
+    with room_for_partitions(e):
+        e.add_topics(names, width)
+        for name in names:  # the holder keeps the shards from their retirement
+            e.send(groups.OFFSET_COMMIT, 2, [commit(holder, [(name, unread)])])
+            ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
+                {"shards": [{"partition": p, "end": 5} for p in sealed[at:at + 1000]]}
+                for at in range(0, len(sealed), 1000)])
+            split_all(e, name, parents)
+        ask_admin(e, "PUT", f"/v1/groups/{group}/start", [{"at": "latest"}])
+        with measured():
+            await_share(e, group, names, lambda has: has and not any(p in sealed for _, p in has))
+        delete_topics(e, [names])
+
+
 @attack("ConsumerGroupDescribe", "8 members with 40,000 topics, while another one changes",
         is_sliced=True, is_long=True)
 def _(e, measured):

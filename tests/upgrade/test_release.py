@@ -14,6 +14,7 @@ sys.path.insert(0, str(HERE.parent / "admin"))
 from operated import OperatedTest  # noqa: E402
 import apis  # noqa: E402
 import base  # noqa: E402
+import consumers  # noqa: E402
 from stand_in import StandIn  # noqa: E402
 from test_ctl import rosterctl  # noqa: E402
 from test_work import ALONE_S, Copies, journal, now as uptime  # noqa: E402
@@ -40,6 +41,16 @@ class Release(OperatedTest):
     def finish(self):
         return rosterctl("-b", self.bootstrap(), "upgrade", "finish")
 
+    def start_latest(self, name):
+        """A group passes over a parent in a topic that is large enough for parts."""
+        self.cluster.create_topic(name, 101)
+        self.ctl("topic", "split", name, "0=5")
+        self.ctl("group", "start", name, "latest")
+        member = consumers.Member(self.cluster, name, "m", [name])
+        self.addCleanup(member.close)
+        consumers.settle([member], 102)
+        member.leave()
+
     def work(self):
         """Causes many kinds of records, and a snapshot. The first members must notice nothing, and
         all nodes must come to the same state."""
@@ -57,6 +68,7 @@ class Release(OperatedTest):
         self.cluster.create_topic(name, 2)
         self.ctl("topic", "end", name, "0=5")
         self.classic(name)
+        self.start_latest(name + "-latest")
         before = snapshots()
         self.wait(fill, 20, "not all nodes have a new snapshot")
         self.assigned(name + "-assigned", 2).leave()

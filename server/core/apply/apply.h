@@ -35,7 +35,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_begun, apply_consumer_member, apply_consumer_removed, apply_consumer_dismissed,
     apply_consumer_target, apply_consumer_target_staged, apply_consumer_current,
     apply_consumer_step, apply_consumer_patterns, apply_consumer_ended, apply_consumer_uneven,
-    apply_consumer_share_continued, apply_forward_only;
+    apply_consumer_share_continued, apply_shards_passed_part, apply_forward_only;
 
 apply_fn apply_part, apply_consumer_upgrade, apply_consumer_downgrade;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten;
@@ -103,8 +103,8 @@ struct topic *apply_seal(struct apply *apply,
                          const struct record_shards_sealed *record);
 /* Forgets the end of a deleted shard. Returns false if its number must stay in the lineage. */
 bool apply_shard_forgotten(struct state *state, struct topic *topic, int32_t partition);
-/* Lets a group forget that it passes over shards that were deleted. */
-void apply_passed_forgotten(struct apply *apply, struct group_slot *slot);
+/* Lets a group forget that it passes over these shards, which were deleted. */
+void apply_passed_forgotten(struct apply *apply, struct group *group, const struct run_set *shards);
 /* Whether a commit to a partition of a named topic is stored. It may replace [*topic]. */
 bool apply_named_commit(struct state *state,
                         const struct topic **topic,

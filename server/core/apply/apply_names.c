@@ -162,17 +162,26 @@ void apply_shards_cleared(struct apply *apply, const void *body)
         return;
     }
     struct group *group = state_edit_group(apply->state, slot);
+    struct arena *arena = &apply->state->arena;
+    struct run *passed = arena_alloc_raw(arena, (size_t)record->partitions_count * sizeof *passed);
+    int32_t passed_count = 0;
     for (int32_t i = 0; i < record->partitions_count; i++) {
-        uint64_t partition = record->partitions[i];
-        const struct offset_row *row =
-            is_ending(topic, partition)
-                ? offsets_find(&group->offsets, topic->id, (int32_t)partition)
-                : NULL;
+        if (!is_ending(topic, record->partitions[i])) {
+            continue;
+        }
+        int32_t partition = (int32_t)record->partitions[i];
+        const struct offset_row *row = offsets_find(&group->offsets, topic->id, partition);
         if (row != NULL) {
             state_remove_offset(apply->state, group, row);
         }
+        if (group_shards_passes(group, topic->id, partition)) {
+            passed[passed_count++] = (struct run){topic->id, partition, 1};
+        }
     }
-    apply_passed_forgotten(apply, slot);
+    if (group_shards_of(group)->passed != NULL) {
+        struct run_set shards = run_set_of_any(arena, passed, passed_count);
+        apply_passed_forgotten(apply, group, &shards);
+    }
 }
 
 void apply_shards_freed(struct apply *apply, const void *body)

@@ -4,29 +4,57 @@
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/run_set.h"
 #include "server/core/facts/shard_names.h"
+#include "server/core/limits.h"
+#include "server/core/records/feature_level.h"
+#include "server/core/store/hash.h"
 
-static struct runs runs_of(const struct run_set *set)
+/* A record that adds to a set looks at so many of its runs, and at two for each that it adds. */
+enum { TIDIED_RUNS = 16 };
+
+static bool is_summed(const struct state *state)
 {
-    return (struct runs){set->runs, set->count};
+    return state->totals.feature_level >= FEATURE_LEVEL_SLICES;
+}
+
+/* ---- Forgetting ---- */
+
+/* Takes the runs of deleted topics out of a stretch of the set. The stretch is another each time,
+ * so those runs cannot pile up, and no record goes over all. */
+static struct run_pages *tidy(struct state *state, struct run_pages *set, int32_t most)
+{
+    int32_t count = run_pages_count(set);
+    uint64_t place = hash_of_id(state->totals.index + (set == NULL ? 0 : set->sum));
+    int32_t skipped = count <= most ? 0 : (int32_t)(place % (uint64_t)(count - most + 1));
+    struct runs runs = run_pages_copy(set, skipped, most, &state->arena);
+    struct run_set gone = {0};
+    bool is_gone = false;
+    for (int32_t i = 0; i < runs.count; i++) {
+        if (i == 0 || runs.at[i].topic != runs.at[i - 1].topic) {
+            is_gone = state_topic_by_id(state, runs.at[i].topic) == NULL;
+        }
+        if (is_gone) {
+            run_set_push(&gone, &state->arena, runs.at[i]);
+        }
+    }
+    return run_pages_remove(&state->editions, set, &gone, &state->arena);
 }
 
 /* Keeps the partitions that still matter, of topics that still exist. */
-static struct run_set still(const struct state *state,
-                            struct arena *arena,
-                            struct runs runs,
-                            bool (*matters)(const struct topic *topic, int32_t partition))
+static struct run_pages *still(struct state *state,
+                               struct run_pages *set,
+                               bool (*matters)(const struct topic *topic, int32_t partition))
 {
-    struct run_set kept = {0};
+    struct runs runs = run_pages_copy(set, 0, INT32_MAX, &state->arena);
+    struct run_set gone = {0};
     for (int32_t i = 0; i < runs.count; i++) {
         const struct topic *topic = state_topic_by_id(state, runs.at[i].topic);
-        for (int32_t p = 0; topic != NULL && p < runs.at[i].count; p++) {
-            int32_t partition = runs.at[i].first + p;
-            if (partition < topic->partitions_count && matters(topic, partition)) {
-                run_set_push(&kept, arena, (struct run){topic->id, partition, 1});
+        for (int32_t p = runs.at[i].first; p < runs.at[i].first + runs.at[i].count; p++) {
+            if (topic == NULL || p >= topic->partitions_count || !matters(topic, p)) {
+                run_set_push(&gone, &state->arena, (struct run){runs.at[i].topic, p, 1});
             }
         }
     }
-    return kept;
+    return run_pages_remove(&state->editions, set, &gone, &state->arena);
 }
 
 /* Whether it still matters that a child was handed out. After the retirement of all parents it does
@@ -48,41 +76,41 @@ static bool is_sealed(const struct topic *topic, int32_t partition)
            shard_names_phase(topic, partition) == SHARD_LIVE;
 }
 
-static bool is_there(const struct topic *topic, int32_t partition)
+/* ---- Changes ---- */
+
+/* Below FEATURE_LEVEL_SLICES a change first drops all that does not matter any more. */
+static struct group_shards begin_change(struct state *state, const struct group *group)
 {
-    (void)topic;
-    (void)partition;
-    return true;
+    struct group_shards shards = *group_shards_of(group);
+    if (!is_summed(state)) {
+        shards.handed_out = still(state, shards.handed_out, has_live_parent);
+        shards.passed = still(state, shards.passed, is_sealed);
+        shards.seen = tidy(state, shards.seen, INT32_MAX);
+    }
+    return shards;
 }
 
-/* Adds what is new, and drops what does not matter any more. */
-static void put_shards(struct apply *apply,
-                       struct group *group,
-                       bool starts_latest,
-                       const struct run_set *handed_out,
-                       const struct run_set *passed,
-                       const struct run_set *seen)
+static void add(struct state *state, struct run_pages **set, const struct run_set *more)
 {
-    struct state *state = apply->state;
-    struct arena *arena = &state->arena;
-    struct run_set old_handed =
-        still(state, arena, group_shards_handed_out(group), has_live_parent);
-    struct run_set old_passed = still(state, arena, group_shards_passed(group), is_sealed);
-    struct run_set old_seen = still(state, arena, group_shards_seen(group), is_there);
-    struct run_set all_handed = run_set_or(arena, &old_handed, handed_out);
-    struct run_set all_passed = run_set_or(arena, &old_passed, passed);
-    struct run_set all_seen = run_set_or(arena, &old_seen, seen);
-    group_shards_set(&state->editions, group, starts_latest, runs_of(&all_handed),
-                     runs_of(&all_passed), runs_of(&all_seen));
+    if (more->count > 0) {
+        *set = tidy(state, *set, TIDIED_RUNS + 2 * more->count);
+        *set = run_pages_add(&state->editions, *set, more, &state->arena);
+    }
+}
+
+static void end_change(struct state *state, struct group *group, struct group_shards shards)
+{
+    shards.is_summed = is_summed(state);
+    group_shards_set(&state->editions, group, shards);
     state_account_group(state, group, group->members_count);
 }
 
-void apply_passed_forgotten(struct apply *apply, struct group_slot *slot)
+void apply_passed_forgotten(struct apply *apply, struct group *group, const struct run_set *shards)
 {
-    if (group_shards_passed(slot->facts).count > 0) {
-        struct run_set none = {0};
-        put_shards(apply, state_edit_group(apply->state, slot), true, &none, &none, &none);
-    }
+    struct state *state = apply->state;
+    struct group_shards next = begin_change(state, group);
+    next.passed = run_pages_remove(&state->editions, next.passed, shards, &state->arena);
+    end_change(state, group, next);
 }
 
 /* ---- 27 ---- */
@@ -132,13 +160,14 @@ void apply_shards_handed_out(struct apply *apply, const void *body)
         apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
         return;
     }
-    struct run_set none = {0};
     struct group *group = state_edit_group(state, slot);
     apply_consumer_raise(apply, group, record->epoch);
-    put_shards(apply, group, group_shards_starts_latest(group), &ready, &none, &none);
+    struct group_shards shards = begin_change(state, group);
+    add(state, &shards.handed_out, &ready);
+    end_change(state, group, shards);
 }
 
-/* ---- 28, 29 ---- */
+/* ---- 28, 29, 119 ---- */
 
 static void changed(struct apply *apply, struct group_slot *slot)
 {
@@ -154,44 +183,89 @@ void apply_group_start(struct apply *apply, const void *body)
     if (slot == NULL) {
         return;
     }
-    struct group *group = state_edit_group(apply->state, slot);
-    if (record->at_latest) {
-        struct run_set none = {0};
-        put_shards(apply, group, true, &none, &none, &none);
-    } else {
-        struct runs none = {NULL, 0};
-        group_shards_set(&apply->state->editions, group, false, group_shards_handed_out(group),
-                         none, none);
-        state_account_group(apply->state, group, group->members_count);
+    struct state *state = apply->state;
+    struct group *group = state_edit_group(state, slot);
+    struct group_shards shards =
+        record->at_latest ? begin_change(state, group) : *group_shards_of(group);
+    shards.starts_latest = record->at_latest;
+    if (!record->at_latest) {
+        run_pages_drop(&state->editions, shards.passed);
+        run_pages_drop(&state->editions, shards.seen);
+        shards.passed = shards.seen = NULL;
     }
+    end_change(state, group, shards);
     changed(apply, slot);
+}
+
+static struct run_set list_passed(struct arena *arena,
+                                  const struct group *group,
+                                  const struct topic *topic,
+                                  int32_t first,
+                                  int32_t end)
+{
+    struct run_set passed = {0};
+    for (int32_t i = first; topic->lineage != NULL && i < end; i++) {
+        if (is_sealed(topic, i) && offsets_find(&group->offsets, topic->id, i) == NULL) {
+            run_set_push(&passed, arena, (struct run){topic->id, i, 1});
+        }
+    }
+    return passed;
+}
+
+/* An operator may have taken the setting back and given it again since the part before. */
+static bool may_begin_at(const struct group *group, uint64_t topic, uint64_t first)
+{
+    return group_shards_is_new_to(group, topic) &&
+           (first == 0 || run_pages_has(group_shards_of(group)->seen, topic, runs_bounded(first)));
+}
+
+/* Notes that all shards before [end] have been looked at (group_shards.seen). */
+static void see(struct state *state, struct run_pages **seen, uint64_t topic, int32_t end)
+{
+    struct run begun = {topic, 1, end < LIMIT_PARTITIONS ? end : LIMIT_PARTITIONS - 1};
+    add(state, seen, &(struct run_set){&begun, end > 0, 1});
+}
+
+static void see_all(struct state *state, struct run_pages **seen, uint64_t topic)
+{
+    if (run_pages_has(*seen, topic, 1)) {
+        struct run_set begun = {&(struct run){topic, 1, LIMIT_PARTITIONS - 1}, 1, 1};
+        *seen = run_pages_remove(&state->editions, *seen, &begun, &state->arena);
+    }
+    add(state, seen, &(struct run_set){&(struct run){topic, 0, 1}, 1, 1});
+}
+
+void apply_shards_passed_part(struct apply *apply, const void *body)
+{
+    const struct record_shards_passed_part *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_UNKNOWN_MEMBER_ID);
+    const struct topic *topic = slot == NULL ? NULL : apply_find_topic(apply, record->topic);
+    if (topic == NULL) {
+        return;
+    }
+    if (!may_begin_at(slot->facts, topic->id, record->first)) {
+        apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
+        return;
+    }
+    struct group *group = state_edit_group(state, slot);
+    int32_t first = (int32_t)record->first;
+    int32_t end = record->count < LIMIT_PARTITIONS ? first + (int32_t)record->count : INT32_MAX;
+    end = end < topic->partitions_count ? end : topic->partitions_count;
+    struct run_set passed = list_passed(&state->arena, group, topic, first, end);
+    struct group_shards shards = begin_change(state, group);
+    add(state, &shards.passed, &passed);
+    if (record->is_last) {
+        see_all(state, &shards.seen, topic->id);
+    } else {
+        see(state, &shards.seen, topic->id, end);
+    }
+    end_change(state, group, shards);
 }
 
 void apply_shards_passed(struct apply *apply, const void *body)
 {
     const struct record_shards_passed *record = body;
-    struct state *state = apply->state;
-    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_UNKNOWN_MEMBER_ID);
-    if (slot == NULL) {
-        return;
-    }
-    const struct topic *topic = apply_find_topic(apply, record->topic);
-    if (topic == NULL) {
-        return;
-    }
-    if (!group_shards_is_new_to(slot->facts, topic->id)) {
-        apply->verdict.error = KAFKA_REBALANCE_IN_PROGRESS;
-        return;
-    }
-    struct run_set none = {0};
-    struct run_set passed = {0};
-    struct run_set seen = {0};
-    struct group *group = state_edit_group(state, slot);
-    run_set_push(&seen, &state->arena, (struct run){topic->id, 0, 1});
-    for (int32_t i = 0; topic->lineage != NULL && i < topic->partitions_count; i++) {
-        if (is_sealed(topic, i) && offsets_find(&group->offsets, topic->id, i) == NULL) {
-            run_set_push(&passed, &state->arena, (struct run){topic->id, i, 1});
-        }
-    }
-    put_shards(apply, group, true, &none, &passed, &seen);
+    struct record_shards_passed_part whole = {record->group, record->topic, 0, UINT64_MAX, true};
+    apply_shards_passed_part(apply, &whole);
 }

@@ -47,6 +47,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_GROUP_START] = apply_group_start,
     [RECORD_USER] = apply_user,
     [RECORD_SHARDS_PASSED] = apply_shards_passed,
+    [RECORD_SHARDS_PASSED_PART] = apply_shards_passed_part,
     [RECORD_SHARDS_NAMED] = apply_shards_named,
     [RECORD_SHARDS_DELETED] = apply_shards_deleted,
     [RECORD_SHARDS_CLEARED] = apply_shards_cleared,

@@ -2,13 +2,29 @@
 
 #include "server/core/facts/lineage.h"
 #include "server/core/facts/state.h"
+#include "server/core/limits.h"
+#include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
 
-/* A new topic, or its children among the 64 partitions from [first] on. */
+/* What a portion may cost to apply. Each partition between the children of a record costs 1, since
+ * the pages of those that were handed out before are copied. */
+enum {
+    PORTION_COST = LIMIT_PARTITIONS,
+    TOPIC_COST = PORTION_COST / HANDOUT_TOPICS,
+    PASSED_COST = PORTION_COST / LIMIT_PASSED_SHARDS,
+};
+
+/* A new topic with more shards is noted by the records of parts, which the log takes to be costly
+ * (records/effort.h). */
+enum { FEW_SHARDS = 100 };
+
 struct entry {
     uint64_t topic;
-    uint64_t bits;
+    uint64_t bits; /* children among the 64 partitions from [first] on */
     int32_t first;
+    /* Of a new topic, the partitions [first, end) are left. One that it gets later is not passed
+     * over, since its parent may have been active in an earlier part. */
+    int32_t end;
 };
 
 static size_t count_of(const struct handout *handout)
@@ -34,13 +50,14 @@ bool handout_is_empty(const struct handout *handout)
 
 /* ---- Adding ---- */
 
-void handout_add_topic(struct handout *handout, uint64_t topic)
+void handout_add_topic(struct handout *handout, uint64_t topic, int32_t partitions)
 {
     if (!handout->passes) {
         handout_close(handout);
         handout->passes = true;
     }
-    buf_append(&handout->entries, &(struct entry){.topic = topic}, sizeof(struct entry));
+    struct entry entry = {.topic = topic, .end = partitions};
+    buf_append(&handout->entries, &entry, sizeof entry);
 }
 
 void handout_add_child(struct handout *handout, uint64_t topic, int32_t child)
@@ -48,7 +65,7 @@ void handout_add_child(struct handout *handout, uint64_t topic, int32_t child)
     if (handout->passes) {
         return;
     }
-    struct entry entry = {topic, UINT64_C(1) << child % 64, child - child % 64};
+    struct entry entry = {topic, UINT64_C(1) << child % 64, child - child % 64, 0};
     struct entry *last = count_of(handout) == 0 ? NULL : entry_at(handout, count_of(handout) - 1);
     if (last != NULL && last->topic == topic && last->first == entry.first) {
         last->bits |= entry.bits;
@@ -65,7 +82,8 @@ struct taking {
     const struct group *group;
     struct arena *arena;
     struct handout_portion *portion;
-    int32_t cost;         /* in partitions that apply goes over */
+    bool has_parts; /* the feature level allows them */
+    int32_t cost;
     int32_t looked;       /* children */
     uint64_t *partitions; /* of all records */
     int32_t partitions_count;
@@ -73,7 +91,7 @@ struct taking {
 
 static bool goes_on(const struct taking *taking)
 {
-    return !handout_is_empty(taking->handout) && taking->cost < LIMIT_PARTITIONS &&
+    return !handout_is_empty(taking->handout) && taking->cost < PORTION_COST &&
            taking->looked < LIMIT_HANDED_SHARDS;
 }
 
@@ -83,14 +101,43 @@ static void add_record(struct handout_portion *portion, uint64_t topic, int32_t 
     portion->of[portion->count++].children = children;
 }
 
+/* The log judges a portion by its first record, so one with parts must begin with a part. */
+static void take_part(struct taking *taking, struct entry *entry)
+{
+    if (taking->portion->count > 0 && taking->portion->records.data[0] == RECORD_SHARDS_PASSED) {
+        taking->cost = PORTION_COST;
+        return;
+    }
+    int32_t most = (PORTION_COST - taking->cost + PASSED_COST - 1) / PASSED_COST;
+    int32_t count = entry->end - entry->first < most ? entry->end - entry->first : most;
+    struct record_shards_passed_part record = {
+        .group = taking->group->id,
+        .topic = entry->topic,
+        .first = (uint64_t)entry->first,
+        .count = (uint64_t)count,
+        .is_last = entry->first + count == entry->end,
+    };
+    record_append(&taking->portion->records, RECORD_SHARDS_PASSED_PART, &record);
+    add_record(taking->portion, entry->topic, 0);
+    entry->first += count;
+    taking->cost += count * PASSED_COST;
+    taking->handout->taken += record.is_last;
+}
+
 static void take_topic(struct taking *taking, const struct topic *topic)
 {
-    taking->handout->taken++;
-    if (group_shards_is_new_to(taking->group, topic->id)) {
+    struct entry *entry = entry_at(taking->handout, taking->handout->taken);
+    int32_t shards = topic->lineage == NULL ? 0 : topic->partitions_count;
+    if (!group_shards_is_new_to(taking->group, topic->id)) {
+        taking->handout->taken++;
+    } else if (taking->has_parts && shards > FEW_SHARDS) {
+        take_part(taking, entry);
+    } else {
         struct record_shards_passed record = {.group = taking->group->id, .topic = topic->id};
         record_append(&taking->portion->records, RECORD_SHARDS_PASSED, &record);
         add_record(taking->portion, topic->id, 0);
-        taking->cost += topic->lineage == NULL ? 0 : topic->partitions_count;
+        taking->cost += shards * PASSED_COST;
+        taking->handout->taken++;
     }
 }
 
@@ -142,10 +189,11 @@ void handout_take(struct handout *handout,
                   struct handout_portion *portion)
 {
     struct taking taking = {.handout = handout, .group = group, .arena = arena, .portion = portion};
+    taking.has_parts = state_totals(state)->feature_level >= FEATURE_LEVEL_SLICES;
     taking.partitions = arena_alloc_raw(arena, LIMIT_HANDED_SHARDS * sizeof *taking.partitions);
     portion->records = BUF_EMPTY;
     portion->count = 0;
-    for (; goes_on(&taking); taking.cost += HANDOUT_TOPIC_COST) {
+    for (; goes_on(&taking); taking.cost += TOPIC_COST) {
         const struct topic *topic =
             state_topic_by_id(state, entry_at(handout, handout->taken)->topic);
         if (topic == NULL) {

@@ -9,7 +9,6 @@
 
 #include "rpc/arena.h"
 #include "rpc/buf.h"
-#include "server/core/limits.h"
 
 struct group;
 struct state;
@@ -22,8 +21,7 @@ struct handout {
     bool passes;      /* the entries are new topics, and no children */
 };
 
-/* A topic costs a portion as much as so many of its partitions. */
-enum { HANDOUT_TOPICS = 200, HANDOUT_TOPIC_COST = LIMIT_PARTITIONS / HANDOUT_TOPICS };
+enum { HANDOUT_TOPICS = 100 }; /* of a portion, at most */
 
 struct handout_portion {
     struct buf records; /* one for each of [of]; the taker owns them */
@@ -39,7 +37,7 @@ bool handout_is_empty(const struct handout *handout);
 
 /* Both are called in ascending order. Shards that a group passes over count as consumed, so a new
  * topic makes all children void: another look must find them when that is a fact. */
-void handout_add_topic(struct handout *handout, uint64_t topic);
+void handout_add_topic(struct handout *handout, uint64_t topic, int32_t partitions);
 void handout_add_child(struct handout *handout, uint64_t topic, int32_t child);
 
 /* Takes the next portion, and leaves out what does not hold any more, which may be all of it. The

@@ -120,7 +120,7 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
             *out = (struct assignor_topic){.partition_count = outline.partitions_count};
         }
         if (supply->next == 0 && starts_latest && group_shards_is_new_to(group, id)) {
-            handout_add_topic(&supply->handout, id);
+            handout_add_topic(&supply->handout, id, outline.partitions_count);
         }
         look.cost += starts_latest ? LOOKUP : 1;
         if (!outline.exists || outline.is_plain ||

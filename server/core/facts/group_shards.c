@@ -4,138 +4,119 @@
 #include "server/core/facts/state_internal.h"
 #include "server/core/store/hash.h"
 
-static struct runs part(const struct group_shards *shards, int32_t from, int32_t count)
+const struct group_shards *group_shards_of(const struct group *group)
 {
-    return (struct runs){&shards->runs[from], count};
-}
-
-struct runs group_shards_handed_out(const struct group *group)
-{
+    static const struct group_shards none;
     const struct group_shards *shards = group_annex(group)->shards;
-    return shards == NULL ? (struct runs){NULL, 0} : part(shards, 0, shards->handed_out_count);
+    return shards == NULL ? &none : shards;
 }
 
-struct runs group_shards_passed(const struct group *group)
+int32_t group_shards_runs(const struct group_shards *shards)
 {
-    const struct group_shards *shards = group_annex(group)->shards;
-    return shards == NULL ? (struct runs){NULL, 0}
-                          : part(shards, shards->handed_out_count, shards->passed_count);
-}
-
-struct runs group_shards_seen(const struct group *group)
-{
-    const struct group_shards *shards = group_annex(group)->shards;
-    return shards == NULL
-               ? (struct runs){NULL, 0}
-               : part(shards, shards->handed_out_count + shards->passed_count, shards->seen_count);
-}
-
-static bool has(struct runs runs, uint64_t topic, int32_t partition)
-{
-    return runs.count > 0 && runs_find(runs.at, runs.count, topic, partition) != NULL;
+    return run_pages_count(shards->handed_out) + run_pages_count(shards->passed) +
+           run_pages_count(shards->seen);
 }
 
 bool group_shards_starts_latest(const struct group *group)
 {
-    const struct group_shards *shards = group_annex(group)->shards;
-    return shards != NULL && shards->starts_latest;
+    return group_shards_of(group)->starts_latest;
 }
 
 bool group_shards_was_handed_out(const struct group *group, uint64_t topic, int32_t partition)
 {
-    return has(group_shards_handed_out(group), topic, partition);
+    return run_pages_has(group_shards_of(group)->handed_out, topic, partition);
 }
 
 bool group_shards_passes(const struct group *group, uint64_t topic, int32_t partition)
 {
-    return has(group_shards_passed(group), topic, partition);
+    return run_pages_has(group_shards_of(group)->passed, topic, partition);
 }
 
 bool group_shards_is_new_to(const struct group *group, uint64_t topic)
 {
-    return group_shards_starts_latest(group) && !has(group_shards_seen(group), topic, 0);
+    const struct group_shards *shards = group_shards_of(group);
+    return shards->starts_latest && !run_pages_has(shards->seen, topic, 0);
 }
 
 /* ---- Editing ---- */
 
+static uint64_t hash_set(uint64_t hash, const struct run_pages *set, bool is_summed)
+{
+    if (is_summed) {
+        return hash_word(hash, set == NULL ? 0 : set->sum);
+    }
+    struct runs runs;
+    for (int32_t page = 0; (runs = run_pages_at(set, page)).count > 0; page++) {
+        for (int32_t i = 0; i < runs.count; i++) {
+            hash = hash_word(hash, runs.at[i].topic);
+            hash = hash_word(hash, (uint32_t)runs.at[i].first);
+            hash = hash_word(hash, (uint32_t)runs.at[i].count);
+        }
+    }
+    return hash;
+}
+
 static uint64_t hash_of(uint64_t group, const struct group_shards *shards)
 {
-    int32_t count = shards->handed_out_count + shards->passed_count + shards->seen_count;
     uint64_t hash = hash_begin(11);
     hash = hash_word(hash, group);
     hash = hash_word(hash, shards->starts_latest);
-    hash = hash_word(hash, (uint32_t)shards->handed_out_count);
-    hash = hash_word(hash, (uint32_t)shards->passed_count);
-    for (int32_t i = 0; i < count; i++) {
-        hash = hash_word(hash, shards->runs[i].topic);
-        hash = hash_word(hash, (uint32_t)shards->runs[i].first);
-        hash = hash_word(hash, (uint32_t)shards->runs[i].count);
-    }
+    hash = hash_word(hash, (uint32_t)run_pages_count(shards->handed_out));
+    hash = hash_word(hash, (uint32_t)run_pages_count(shards->passed));
+    hash = hash_set(hash, shards->handed_out, shards->is_summed);
+    hash = hash_set(hash, shards->passed, shards->is_summed);
+    hash = hash_set(hash, shards->seen, shards->is_summed);
     return hash_end(hash);
 }
 
-static struct run *append(struct run *to, struct runs runs)
-{
-    for (int32_t i = 0; i < runs.count; i++) {
-        *to++ = runs.at[i];
-    }
-    return to;
-}
-
-void group_shards_set(struct editions *editions,
-                      struct group *group,
-                      bool starts_latest,
-                      struct runs handed_out,
-                      struct runs passed,
-                      struct runs seen)
+void group_shards_set(struct editions *editions, struct group *group, struct group_shards next)
 {
     struct group_shards *old = group_annex(group)->shards;
-    size_t count = (size_t)handed_out.count + (size_t)passed.count + (size_t)seen.count;
     if (old != NULL) {
         group->annex->shards = NULL;
+        editions_drop(editions, old, old->made);
     }
-    if (starts_latest || count > 0) {
-        struct group_shards *shards = memory_new(sizeof *shards + count * sizeof *shards->runs);
-        shards->starts_latest = starts_latest;
-        shards->handed_out_count = handed_out.count;
-        shards->passed_count = passed.count;
-        shards->seen_count = seen.count;
-        append(append(append(shards->runs, handed_out), passed), seen);
-        shards->hash = hash_of(group->id, shards);
-        shards->made = editions->current;
-        group_edit_annex(group)->shards = shards;
+    if (next.starts_latest || group_shards_runs(&next) > 0) {
+        next.hash = hash_of(group->id, &next);
+        next.made = editions->current;
+        group_edit_annex(group)->shards = memory_copy(&next, sizeof next);
     }
-    group_shards_drop(editions, old);
 }
 
 void group_shards_drop(struct editions *editions, struct group_shards *shards)
 {
     if (shards != NULL) {
+        run_pages_drop(editions, shards->handed_out);
+        run_pages_drop(editions, shards->passed);
+        run_pages_drop(editions, shards->seen);
         editions_drop(editions, shards, shards->made);
     }
 }
 
-static bool is_in_order(struct runs runs)
-{
-    return runs_are_ordered(runs.at, runs.count);
-}
-
 bool group_shards_are_sound(const struct group *group)
 {
-    struct runs seen = group_shards_seen(group);
-    for (int32_t i = 0; i < seen.count; i++) {
-        if (seen.at[i].first != 0 || seen.at[i].count != 1) {
-            return false;
+    const struct group_shards *shards = group_shards_of(group);
+    uint64_t last = 0;
+    struct runs seen;
+    for (int32_t page = 0; (seen = run_pages_at(shards->seen, page)).count > 0; page++) {
+        for (int32_t i = 0; i < seen.count; i++) {
+            struct run run = seen.at[i];
+            if (run.topic == last || (run.first != 1 && run.first + run.count != 1)) {
+                return false;
+            }
+            last = run.topic;
         }
     }
-    return is_in_order(group_shards_handed_out(group)) && is_in_order(group_shards_passed(group)) &&
-           is_in_order(seen);
+    return true;
 }
 
 void group_shards_check(const struct group *group)
 {
     const struct group_shards *shards = group_annex(group)->shards;
     if (shards != NULL) {
+        run_pages_check(shards->handed_out);
+        run_pages_check(shards->passed);
+        run_pages_check(shards->seen);
         ensure(group_shards_are_sound(group));
         ensure(shards->hash == hash_of(group->id, shards));
     }

@@ -1,6 +1,6 @@
 /* What a group knows of shards beside its offsets, R21 (lineage): which children were handed out to
  * it, and, if it starts at the latest offsets, which sealed shards it passes over. Most groups have
- * nothing of this, and group_annex.shards is NULL. It is one allocation that never changes.
+ * nothing of this, and group_annex.shards is NULL. It never changes, but is replaced.
  *
  * It does not depend on the protocol that the group's members speak. */
 #ifndef SERVER_CORE_FACTS_GROUP_SHARDS_H
@@ -9,26 +9,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "server/core/facts/runs.h"
+#include "server/core/facts/run_pages.h"
 
 struct group;
 
 struct group_shards {
     bool starts_latest; /* the setting start=latest */
-    int32_t handed_out_count;
-    int32_t passed_count;
-    int32_t seen_count;
-    uint64_t hash;
+    /* The hash is made of the sums of the sets, so that a change need not read them. This holds
+     * from the first change at FEATURE_LEVEL_SLICES on. */
+    bool is_summed;
     uint32_t made; /* in which edition (copy on write) */
-    /* Three lists, each in order: 1. children that were handed out; 2. shards that had ended and
-     * had no offset when the group, with start=latest, first subscribed to their topic; 3.
-     * partition 0 of each such topic. */
-    struct run runs[];
+    uint64_t hash;
+    struct run_pages *handed_out; /* children */
+    /* Shards that had ended and had no offset when the group, with start=latest, first subscribed
+     * to their topic. */
+    struct run_pages *passed;
+    /* One run for each such topic: partition 0 if all its shards have been looked at, or else the
+     * partitions 1 to n if the first n have. */
+    struct run_pages *seen;
 };
 
-struct runs group_shards_handed_out(const struct group *group);
-struct runs group_shards_passed(const struct group *group);
-struct runs group_shards_seen(const struct group *group);
+/* All zero for a group that has none. */
+const struct group_shards *group_shards_of(const struct group *group);
+/* How many runs the three sets have. */
+int32_t group_shards_runs(const struct group_shards *shards);
 
 /* Whether the group has the setting start=latest. */
 bool group_shards_starts_latest(const struct group *group);

@@ -257,13 +257,8 @@ void kafka_cluster_set(struct state *state, const struct record_kafka_cluster *f
 
 /* ---- group_shards.c ---- */
 
-/* Replaces all that the group knows of shards. The runs may be those that it has now. */
-void group_shards_set(struct editions *editions,
-                      struct group *group,
-                      bool starts_latest,
-                      struct runs handed_out,
-                      struct runs passed,
-                      struct runs seen);
+/* Replaces what the group knows of shards. The caller has dropped the sets that [next] lacks. */
+void group_shards_set(struct editions *editions, struct group *group, struct group_shards next);
 void group_shards_drop(struct editions *editions, struct group_shards *shards); /* NULL is fine */
 bool group_shards_are_sound(const struct group *group);
 /* Aborts if they are not sound, or if their hash is wrong. */

@@ -63,8 +63,7 @@ int64_t weight_of_members(const struct group *group)
     weight += group->members_count * surplus(consumer != NULL);
     weight += (int64_t)group->pending_count * WEIGHT_MEMBER;
     if (shards != NULL) {
-        weight +=
-            weight_of_runs(shards->handed_out_count + shards->passed_count + shards->seen_count, 0);
+        weight += weight_of_runs(group_shards_runs(shards), 0);
     }
     if (consumer == NULL) {
         return weight;

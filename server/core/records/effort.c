@@ -33,7 +33,13 @@ static struct rate rate_of(int type)
         case RECORD_SHARDS_SEALED:
         case RECORD_ENDS_REPORTED:
             return (struct rate){PROPOSAL_US, 2};
+        /* A part may go over LIMIT_PASSED_SHARDS, and a whole topic over a few. */
+        case RECORD_SHARDS_PASSED_PART:
+            return (struct rate){1000, 1};
+        case RECORD_SHARDS_PASSED:
+            return (struct rate){20, 1};
         /* These name by a few bytes what has to be looked up and freed. */
+        case RECORD_SHARDS_HANDED_OUT:
         case RECORD_GROUP_DELETED:
         case RECORD_TOPIC_DELETED:
         case RECORD_TOPIC_GROWN:

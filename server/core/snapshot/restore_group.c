@@ -51,7 +51,14 @@ static bool restore_shards(struct state *state,
     if (handed_out.at == NULL || passed.at == NULL || seen.at == NULL) {
         return false;
     }
-    group_shards_set(&state->editions, group, row->starts_latest, handed_out, passed, seen);
+    struct group_shards shards = {
+        .starts_latest = row->starts_latest,
+        .is_summed = row->are_shards_summed,
+        .handed_out = run_pages_new(&state->editions, handed_out),
+        .passed = run_pages_new(&state->editions, passed),
+        .seen = run_pages_new(&state->editions, seen),
+    };
+    group_shards_set(&state->editions, group, shards);
     return group_shards_are_sound(group);
 }
 

@@ -195,9 +195,10 @@ static void put_members(struct encoding *e, const struct group *group)
 
 static void put_group(struct encoding *e, const struct group *group)
 {
-    struct runs handed_out = group_shards_handed_out(group);
-    struct runs passed = group_shards_passed(group);
-    struct runs seen = group_shards_seen(group);
+    const struct group_shards *shards = group_shards_of(group);
+    struct runs handed_out = run_pages_copy(shards->handed_out, 0, INT32_MAX, &e->arena);
+    struct runs passed = run_pages_copy(shards->passed, 0, INT32_MAX, &e->arena);
+    struct runs seen = run_pages_copy(shards->seen, 0, INT32_MAX, &e->arena);
     struct snapshot_group row = {
         .id = group->id,
         .name = group->name,
@@ -210,7 +211,8 @@ static void put_group(struct encoding *e, const struct group *group)
         .has_assignment = group->has_assignment,
         .is_changed = group->is_changed,
         .leader = group_annex(group)->leader,
-        .starts_latest = group_shards_starts_latest(group),
+        .starts_latest = shards->starts_latest,
+        .are_shards_summed = shards->is_summed,
         .handed_out = runs_write(&e->arena, handed_out.at, handed_out.count),
         .handed_out_count = handed_out.count,
         .passed = runs_write(&e->arena, passed.at, passed.count),

@@ -299,6 +299,10 @@ static void put_group_shards(struct history *h,
     if (kind == 0) {
         struct record_group_start record = {group->id, history_random(h, 3) != 0};
         record_append(out, RECORD_GROUP_START, &record);
+    } else if (kind == 1 && state_totals(state)->feature_level >= FEATURE_LEVEL_SLICES) {
+        struct record_shards_passed_part record = {group->id, picked, h->index % 2, h->index % 5,
+                                                   h->index % 3 == 0};
+        record_append(out, RECORD_SHARDS_PASSED_PART, &record);
     } else if (kind < 3) {
         struct record_shards_passed record = {group->id, picked};
         record_append(out, RECORD_SHARDS_PASSED, &record);
@@ -448,6 +452,9 @@ void history_next(struct history *history, const struct state *state, struct buf
     if (history->index == 30) { /* from here on, groups have timelines */
         record_append(records, RECORD_FEATURE_LEVEL,
                       &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
+    } else if (history->index == 200) { /* and what they know of shards is summed */
+        record_append(records, RECORD_FEATURE_LEVEL,
+                      &(struct record_feature_level){FEATURE_LEVEL_SLICES});
     }
     for (uint64_t n = history_random(history, 4); n > 0; n--) {
         put_one(history, state, records);

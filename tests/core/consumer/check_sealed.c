@@ -332,6 +332,87 @@ static void begin_between(int runs)
     seal(1, runs, 2, 0, 0);
 }
 
+static void start(bool at_latest)
+{
+    apply(RECORD_GROUP_START, &(struct record_group_start){group("g")->id, at_latest});
+}
+
+/* Every second shard is sealed, and the group is to pass over those. */
+static void begin_latest(int partitions)
+{
+    begin_with(partitions);
+    seal(0, (partitions + 1) / 2, 2, 5, 0);
+    start(true);
+    add_member(0);
+    lead();
+}
+
+static void check_passed(int partitions, int parts)
+{
+    begin_latest(partitions);
+    await_target();
+    ensure(committed[RECORD_SHARDS_PASSED_PART] == parts);
+    ensure(committed[RECORD_SHARDS_PASSED] == (parts == 0));
+    ensure(target().count == partitions / 2 && target().at->first == 1);
+    end();
+}
+
+/* After the first part, the setting is taken back and given again. */
+static void check_passed_anew(void)
+{
+    enum { PARTITIONS = 4 * LIMIT_PASSED_SHARDS };
+    begin_latest(PARTITIONS);
+    while (group_shards_of(group("g"))->passed == NULL) {
+        step();
+    }
+    ensure(group_shards_is_new_to(group("g"), topic()));
+    start(false);
+    start(true);
+    await_target();
+    ensure(targeted() == PARTITIONS / 2 && target().at->first == 1);
+    end();
+}
+
+static void check_new_topics(int topics, int portions)
+{
+    begin(topics);
+    add_group("g", false);
+    start(true);
+    lead();
+    beat(first_beat(topics));
+    await_target();
+    ensure(committed[RECORD_SHARDS_PASSED] == portions && target().count == topics);
+    end();
+}
+
+/* A hand-out shares all pages with the facts before it, but the one that it adds to. */
+static void check_pages_stay(void)
+{
+    enum { PARENTS_APART = 20000, PAGES = PARENTS_APART / 2 / RUN_PAGE_RUNS };
+    begin_with(PARENTS_APART);
+    for (int i = 0; i < PARENTS_APART; i++) {
+        seal(i, 1, 1, i % 2, 2);
+    }
+    add_member(0);
+    lead();
+    pass_ms(1100);
+    const struct run *before[2 * PAGES] = {0};
+    int copied = 0;
+    for (int i = 0; i < 2 * PAGES; i++) {
+        before[i] = run_pages_at(group_shards_of(group("g"))->handed_out, i).at;
+    }
+    struct state_frozen *frozen = state_freeze(core->state); /* no memory is used again */
+    seal(PARENTS_APART, 1, 1, 0, 2);
+    consumer_live_look(core, own()->live);
+    pass_ms(1100);
+    for (int i = 0; i < 2 * PAGES; i++) {
+        copied += before[i] != run_pages_at(group_shards_of(group("g"))->handed_out, i).at;
+    }
+    ensure(before[PAGES - 1] != NULL && copied == 1 && group_shards_of(group("g"))->is_summed);
+    state_release(core->state, frozen);
+    end();
+}
+
 static void check_pieces(int runs, int continued)
 {
     begin_between(runs);
@@ -460,6 +541,17 @@ int main(void)
     check_awaited(LIMIT_AWAITED_SHARDS + 1, true);
     check_hand_out(LIMIT_HANDED_SHARDS, 1);
     check_hand_out(LIMIT_HANDED_SHARDS + 1, 2);
+    check_passed(100, 0);
+    check_passed(101, 1);
+    check_passed(LIMIT_PASSED_SHARDS, 1);
+    check_passed(LIMIT_PASSED_SHARDS + 1, 2);
+    check_passed(LIMIT_PARTITIONS, LIMIT_PARTITIONS / LIMIT_PASSED_SHARDS);
+    level = FEATURE_LEVEL_SLICES - 1;
+    check_passed(LIMIT_PASSED_SHARDS + 1, 0);
+    check_passed_anew();
+    check_new_topics(HANDOUT_TOPICS, 1);
+    check_new_topics(HANDOUT_TOPICS + 1, 2);
+    check_pages_stay();
     check_pieces(LIMIT_SHARE_RUNS, 0);
     check_pieces(LIMIT_SHARE_RUNS + 1, 1);
     check_pieces(2 * LIMIT_SHARE_RUNS + 1, 2);
