@@ -332,9 +332,9 @@ static void begin_between(int runs)
     seal(1, runs, 2, 0, 0);
 }
 
-static void start(bool at_latest)
+static void start_latest(void)
 {
-    apply(RECORD_GROUP_START, &(struct record_group_start){group("g")->id, at_latest});
+    apply(RECORD_GROUP_START, &(struct record_group_start){group("g")->id, true});
 }
 
 /* Every second shard is sealed, and the group is to pass over those. */
@@ -342,7 +342,7 @@ static void begin_latest(int partitions)
 {
     begin_with(partitions);
     seal(0, (partitions + 1) / 2, 2, 5, 0);
-    start(true);
+    start_latest();
     add_member(0);
     lead();
 }
@@ -357,7 +357,7 @@ static void check_passed(int partitions, int parts)
     end();
 }
 
-/* After the first part, the setting is taken back and given again. */
+/* After the first part, the setting is taken back and given again, with no turn between. */
 static void check_passed_anew(void)
 {
     enum { PARTITIONS = 4 * LIMIT_PASSED_SHARDS };
@@ -366,8 +366,10 @@ static void check_passed_anew(void)
         step();
     }
     ensure(group_shards_is_new_to(group("g"), topic()));
-    start(false);
-    start(true);
+    struct buf both = BUF_EMPTY;
+    record_append(&both, RECORD_GROUP_START, &(struct record_group_start){group("g")->id, false});
+    record_append(&both, RECORD_GROUP_START, &(struct record_group_start){group("g")->id, true});
+    commit(both, 0);
     await_target();
     ensure(targeted() == PARTITIONS / 2 && target().at->first == 1);
     end();
@@ -377,7 +379,7 @@ static void check_new_topics(int topics, int portions)
 {
     begin(topics);
     add_group("g", false);
-    start(true);
+    start_latest();
     lead();
     beat(first_beat(topics));
     await_target();
