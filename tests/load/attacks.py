@@ -401,12 +401,10 @@ def change_leader(e):
 def freeze(e):
     """All nodes stand still, so that no other one takes over."""
     leader = e.cluster.wait_leader()
-    nodes = sorted(e.cluster.ids, key=lambda i: i != leader)
     goal = e.count("core_suspensions") + 1
-    for sig in signal.SIGSTOP, signal.SIGCONT:
-        for i in nodes:
-            e.cluster.kill(i, sig)
+    with stopped(e, sorted(e.cluster.ids, key=lambda i: i != leader)):
         time.sleep(0.5)
+    time.sleep(0.5)
     if e.count("core_suspensions", leader) < goal:
         raise RuntimeError("the leader has not noticed that it stood still")
 
@@ -418,6 +416,56 @@ def end_leader(e):
         e.cluster.processes[old].terminate()
         e.cluster.wait_leader(other_than=old)
         time.sleep(1)
+
+
+@contextlib.contextmanager
+def small_commits(e, connections):
+    """Yields a function that sends 64 on each connection. Waits for their replies in the end."""
+    def send():
+        for client, some in zip(clients, frames):
+            client.socket.sendall(some)
+
+    rows = [(e.topics[0], offsets(1))]
+    with contextlib.ExitStack() as stack:
+        port = e.cluster.ports[e.cluster.wait_leader()]
+        clients = [stack.enter_context(groups.Client("127.0.0.1", port, PATIENCE_S))
+                   for _ in range(connections)]
+        frames = [b"".join(client.frame(groups.OFFSET_COMMIT, 2, commit(group, rows))
+                           for group in random.sample(e.groups, 64)) for client in clients]
+        yield send
+        for client in clients:
+            while client.awaited:
+                skim(client)
+
+
+@contextlib.contextmanager
+def stopped(e, nodes):
+    for i in nodes:
+        e.cluster.kill(i, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for i in nodes:
+            e.cluster.kill(i, signal.SIGCONT)
+
+
+@attack("OffsetCommit", "the leader loses its followers under 128,000 commits", is_long=True,
+        terms=2)
+def _(e, measured):
+    leader = e.cluster.wait_leader()
+    with measured(), small_commits(e, 2000) as send, stopped(e, {*e.cluster.ids} - {leader}):
+        send()
+        e.until(lambda: e.count("role", leader) == "following", "the leader stays")
+
+
+@attack("OffsetCommit", "19,200 commits wait for a leader that stood still", is_long=True, terms=2)
+def _(e, measured):
+    leader = e.cluster.wait_leader()
+    with measured(), small_commits(e, 300) as send, stopped(e, {*e.cluster.ids} - {leader}):
+        with stopped(e, [leader]):
+            time.sleep(0.5)
+            send()
+        time.sleep(0.1)  # it reads them, and its barrier waits for the others
 
 
 # Large groups
@@ -814,6 +862,32 @@ def _(e, measured):
         with measured():
             await_share(e, group, names, bool)
         delete_topics(e, [names])
+
+
+@attack("ConsumerGroupHeartbeat", "a member lets go of every other of 40,000 shards unasked",
+        is_long=True)
+def _(e, measured):
+    name, group, count = e.new_name(), e.new_name(), 40_000
+    e.add_topics([name], count)
+    port = e.cluster.ports[e.cluster.wait_leader()]
+    with consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+        first = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=[name])
+        while len(first.assigned or []) < count:
+            first = client.beat(group, "m", first.epoch)
+        client.beat(group, "m", first.epoch, owned=first.assigned)
+        ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
+            {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
+            for at in range(0, count, 2000)])
+        time.sleep(3)  # the group gets its target
+        kept = sorted(first.assigned)[1::2]
+        with measured():
+            answer = client.beat(group, "m", first.epoch, owned=kept)
+            client.beat(group, "m", answer.epoch, owned=kept)
+            time.sleep(0.5)
+        client.beat(group, "m", consumers.LEAVE)
+    delete_topics(e, [[name]])
+    if answer.epoch <= first.epoch or len(answer.assigned or []) != len(kept):
+        raise RuntimeError(f"the member does not lose them in one step: error {answer.error}")
 
 
 def split_all(e, topic, count):

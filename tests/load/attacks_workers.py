@@ -5,6 +5,7 @@ import functools
 import http.client
 import json
 import socket
+import time
 import uuid
 
 from attacks import attack, change_leader, delete_topics, end_leader
@@ -154,11 +155,14 @@ def _(e, measured):
     delete_topics(e, [[topic]])
 
 
-def under_held_beats(happen, e, measured):
-    """Each worker has a group and a connection of its own. 20,000 open files allow few more."""
+@contextlib.contextmanager
+def held_beats(e, wait_s):
+    """Yields the connections of 8,000 beats, whose waits all end after [wait_s]. Each worker has a
+    group of its own. 20,000 open files allow few more."""
     def hold(one):
-        body = json.dumps({"version": one.version, "wait_ms": 30_000}).encode()
         link = stack.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE_S))
+        wait_ms = max(0, round((end - time.monotonic()) * 1000))
+        body = json.dumps({"version": one.version, "wait_ms": wait_ms}).encode()
         link.sendall(f"PUT {MEMBER.format(**one.who)} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                      f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
                      .encode() + body)
@@ -166,12 +170,38 @@ def under_held_beats(happen, e, measured):
 
     with crew(e, 8000, 1) as workers, contextlib.ExitStack() as stack:
         port = e.cluster.workers_ports[e.cluster.wait_leader()]
+        end = time.monotonic() + wait_s
         links = [hold(one) for one in workers]
         e.until(lambda: e.count("parked") >= len(links), "the beats are not held")
-        with measured():
-            happen(e)
-            if any(link.recv(12)[-3:] not in (b"307", b"503") for link in links):
-                raise RuntimeError("a worker is not sent to the next leader")
+        yield links
+
+
+@attack("workers", f"PUT {MEMBER}, 8,000 waits end together", is_long=True)
+def _(e, measured):
+    with held_beats(e, 10) as links, measured():
+        if any(link.recv(12)[-3:] != b"200" for link in links):
+            raise RuntimeError("a worker is refused")
+
+
+@attack("workers", f"PUT {MEMBER}, the sessions of 8,000 groups end together", is_long=True)
+def _(e, measured):
+    def join(_):
+        ask(e, "PUT", MEMBER.format(group=e.new_name(), member=uuid.uuid4()),
+            {"version": 0, "wait_ms": 0, "topics": e.topics[:1],
+             "session_ms": round((end - time.monotonic()) * 1000)})
+
+    before, end = e.count("members"), time.monotonic() + 60
+    at_once(join, range(8000))
+    time.sleep(max(0, end - 1 - time.monotonic()))
+    with measured():
+        e.until(lambda: e.count("members") <= before, "the sessions do not end")
+
+
+def under_held_beats(happen, e, measured):
+    with held_beats(e, 30) as links, measured():
+        happen(e)
+        if any(link.recv(12)[-3:] not in (b"307", b"503") for link in links):
+            raise RuntimeError("a worker is not sent to the next leader")
 
 
 for what, event in ("changes", change_leader), ("ends", end_leader):
