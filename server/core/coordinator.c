@@ -162,7 +162,7 @@ void coordinator_request(struct coordinator *c, struct call *call, int64_t now_m
     if (c->role == ROLE_FOLLOWING || c->is_stopping) {
         reply_error(c, call, reply_error_of_role(c, call));
     } else if (!is_first_join(call) || !rates_refuse_join(c, call)) {
-        call_decide(c, call);
+        call_arrive(c, call);
     }
     live_turn(c);
 }
@@ -258,10 +258,27 @@ void coordinator_computed(struct coordinator *c, struct job *job, int64_t now_ms
 
 static void expire_unsettled(struct coordinator *c)
 {
-    while (c->unsettled.first != NULL && c->unsettled.first->deadline_ms <= c->now_ms) {
+    for (int n = 0; n < LIMIT_SLICE_DUE && c->role == ROLE_SETTLING; n++) {
+        if (c->unsettled.first == NULL || c->unsettled.first->deadline_ms > c->now_ms) {
+            return;
+        }
         struct call *call = call_list_pop(&c->unsettled);
         c->counters.proposals_timed_out++;
         reply_error(c, call, reply_error_of_role(c, call));
+    }
+}
+
+/* Most deadlines have only been moved. One that has an effect, or gives its group a turn, costs a
+ * hundred times as much, and clients can let thousands of them fall on one moment. */
+static void run_deadlines(struct coordinator *c)
+{
+    for (int n = 0, costly = 0; n < LIMIT_DEADLINES && costly < LIMIT_SLICE_DUE; n++) {
+        const void *effect = c->effects.last;
+        const void *group = c->live.dirty_last;
+        if (!deadlines_run(&c->deadlines, c, c->now_ms, 1)) {
+            return;
+        }
+        costly += c->effects.last != effect || c->live.dirty_last != group;
     }
 }
 
@@ -280,8 +297,9 @@ void coordinator_tick(struct coordinator *c, int64_t now_ms, int64_t wall_ms)
     reply_spread_end(c, now_ms);
     proposals_expire(c);
     leadership_tick(c);
-    if (c->role == ROLE_LEADING) { /* R9 (frozen leader): otherwise time stands still for groups */
-        deadlines_run(&c->deadlines, c, now_ms, LIMIT_DEADLINES);
+    /* R9 (frozen leader): time stands still for groups, also while their heartbeats may wait. */
+    if (c->role == ROLE_LEADING && !call_queue_is_due(c)) {
+        run_deadlines(c);
         if (c->takeover_pending) {
             takeover_slice(c);
         }
@@ -388,7 +406,8 @@ void coordinator_check(const struct coordinator *c)
     deadlines_check(&c->deadlines);
     live_check(c);
     int64_t promised = c->promises.total.stored_weight;
-    ensure(promised == 0 || (promised > 0 && (c->parked > 0 || c->proposals.first != NULL)));
+    bool has_proposals = c->proposals.first != NULL || c->proposals.dropped != NULL;
+    ensure(promised == 0 || (promised > 0 && (c->parked > 0 || has_proposals)));
 }
 
 /* ---- Snapshots ---- */

@@ -103,7 +103,7 @@ void coordinator_elected(struct coordinator *c, uint64_t term, int64_t now_ms);
 /* This process stood still for longer than an election timeout: R9 (frozen leader). */
 void coordinator_suspended(struct coordinator *c, int64_t now_ms);
 /* This node does not lead any more. It answers the first LIMIT_SLICE_EVICTED waiting calls. Ticks
- * answer the others, and free its live groups. */
+ * answer the others, forget its proposals, and free its live groups. */
 void coordinator_deposed(struct coordinator *c, int64_t now_ms);
 /* The node is FOLLOWING, and no tick will come any more. It answers all calls that are left. */
 void coordinator_flush(struct coordinator *c);

@@ -27,7 +27,7 @@ static void log_took_over(struct coordinator *c)
 }
 
 /* The node begins to serve, or goes on after it stood still. Time goes on for the groups, and the
- * calls that waited are decided. */
+ * first calls that waited are decided. */
 static void serve(struct coordinator *c)
 {
     c->role = ROLE_LEADING;
@@ -45,16 +45,13 @@ static void serve(struct coordinator *c)
         reclaim_start(c);
     }
     nodes_propose(c);
-    for (size_t n = c->unsettled.count; n > 0; n--) {
-        struct call *call = call_list_pop(&c->unsettled);
-        call->deadline_ms = INT64_MAX;
-        call_decide(c, call);
-    }
+    call_admit(c, LIMIT_SLICE_UNSETTLED);
 }
 
 static void serve_if_ready(struct coordinator *c)
 {
-    if (c->role == ROLE_SETTLING && c->is_elected && !c->barrier_needed && !c->live.is_void) {
+    bool is_tidy = !c->live.is_void && c->proposals.dropped == NULL;
+    if (c->role == ROLE_SETTLING && c->is_elected && !c->barrier_needed && is_tidy) {
         serve(c);
     }
 }
@@ -120,6 +117,7 @@ static void tidy_up(struct coordinator *c)
 void leadership_tick(struct coordinator *c)
 {
     tidy_up(c);
+    call_admit(c, LIMIT_SLICE_UNSETTLED);
     serve_if_ready(c);
     if (wants_barrier(c) && c->barrier_at_ms <= c->now_ms) {
         propose_barrier(c);
@@ -128,7 +126,7 @@ void leadership_tick(struct coordinator *c)
 
 int64_t leadership_next_deadline(const struct coordinator *c)
 {
-    if (eviction_is_due(c)) {
+    if (eviction_is_due(c) || call_queue_is_due(c)) {
         return c->now_ms;
     }
     if (c->live.is_void) {
@@ -208,7 +206,6 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
     retirement_stop(c);
     reclaim_stop(c);
     call_list_move(&c->evicted, &c->unsettled);
-    audit_tell(c, INT32_MAX);
     reply_spread_end(c, INT64_MAX);
     proposals_drop(c);
     live_drop_all(c);
@@ -219,7 +216,9 @@ void coordinator_deposed(struct coordinator *c, int64_t now_ms)
 void coordinator_flush(struct coordinator *c)
 {
     ensure(c->role == ROLE_FOLLOWING);
-    while (eviction_is_due(c)) {
+    audit_tell(c, INT32_MAX);
+    while (c->spreading.count > 0 || eviction_is_due(c)) {
+        reply_spread_end(c, INT64_MAX);
         eviction_slice(c);
     }
 }

@@ -6,7 +6,8 @@
 
 struct coordinator;
 
-/* Proposes the barrier again, R9 (frozen leader), if the log had no room for it. */
+/* Goes on with what a change of the role has left to do. Proposes the barrier again, R9 (frozen
+ * leader), if the log had no room for it. */
 void leadership_tick(struct coordinator *c);
 int64_t leadership_next_deadline(const struct coordinator *c);
 

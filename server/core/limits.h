@@ -127,9 +127,11 @@ enum {
 
     /* How much one turn of the loop looks at, so that no turn takes long. */
     LIMIT_DEADLINES = 4000,
+    LIMIT_SLICE_DUE = 100,       /* of those, that have an effect; or calls whose time is up */
     LIMIT_SLICE_ANSWERS = 250,   /* calls that have waited for one decision (live/backlog.h), ... */
     LIMIT_SLICE_BYTES = 1 << 20, /* ... and the bytes of their answers */
     LIMIT_SLICE_EVICTED = 100,   /* calls that are sent to the next leader (live/eviction.h) */
+    LIMIT_SLICE_UNSETTLED = 16,  /* calls that have waited for the leader to serve (call/call.h) */
     LIMIT_SLICE_GROUPS = 2000,   /* groups, by a new leader and by the expiry of offsets */
     LIMIT_SLICE_MEMBERS = 4000,  /* members, by a new leader and for rests (live/rest.h) */
     LIMIT_SLICE_SEATS = 1000,    /* seats, when a node begins or ends to lead (live/seating.h) */

@@ -172,6 +172,8 @@ static void check_unsettled(void)
     ensure(answers == 1 && last_error == KAFKA_NOT_COORDINATOR);
     ensure(coordinator_counters(rig.core)->limit_unsettled_calls == 1);
     rig_commit(&rig);
+    rig_tick(&rig, rig.now_ms);
+    rig_commit(&rig);
     ensure(answers == LIMIT_UNSETTLED_CALLS + 1);
     end(&rig);
 }

@@ -618,7 +618,10 @@ void world_finish(struct world *w)
 {
     w->is_quiet = true;
     if (w->leader >= 0) {
+        int node = w->leader;
         world_depose(w);
+        coordinator_flush(w->nodes[node].coordinator);
+        drain(w, node);
     }
     for (size_t i = 0; i < w->calls_count; i++) {
         const struct world_call *call = w->calls[i];

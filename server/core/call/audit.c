@@ -184,7 +184,7 @@ void audit_tell(struct coordinator *c, int32_t lines)
             }
         }
         if (audit->waiting != NULL && audit->has_more) {
-            call_decide(c, audit->waiting);
+            (audit->term == c->term ? call_decide : reply_deposed)(c, audit->waiting);
         } else if (audit->waiting != NULL) {
             (audit->is_spread ? reply_spread : reply_items)(c, audit->waiting, audit->response);
         }
@@ -202,6 +202,7 @@ static void spread(struct coordinator *c, struct audit *audit, struct call *call
     }
     *last = audit;
     audit->waiting = call;
+    audit->term = c->term;
     if (c->untold == audit) {
         audit_tell(c, audit->count <= LIMIT_SLICE_LINES && !audit->has_more ? audit->count : 0);
     }
@@ -242,6 +243,7 @@ void audit_propose(struct coordinator *c, struct audit *audit, struct call *call
     proposal->data = audit;
     proposal->give_up = give_up;
     proposal->drop = drop;
+    proposal->lines = audit->count;
 }
 
 static void items_done(struct coordinator *c,

@@ -57,7 +57,8 @@ struct audit {
     bool is_void;                   /* the log refused the proposal */
     audit_refuse_item *refuse_item; /* these two are for audit_propose_items() */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
-    struct audit *next;             /* these three are for audit_tell() */
+    struct audit *next;             /* these four are for audit_tell() */
+    uint64_t term;                  /* the call does not go on in another one */
     struct call *waiting;           /* may be NULL */
     int32_t told;
 };

@@ -83,6 +83,32 @@ void call_decide(struct coordinator *c, struct call *call)
     }
 }
 
+void call_admit(struct coordinator *c, int32_t most)
+{
+    for (bool is_large = false; !is_large && most > 0 && call_queue_is_due(c); most--) {
+        struct call *call = call_list_pop(&c->unsettled);
+        is_large = call->is_large;
+        call->deadline_ms = INT64_MAX;
+        call_decide(c, call);
+    }
+}
+
+bool call_queue_is_due(const struct coordinator *c)
+{
+    return c->role == ROLE_LEADING && c->unsettled.count > 0;
+}
+
+/* Two calls leave the queue for each that comes, so it ends however busy the node is. */
+void call_arrive(struct coordinator *c, struct call *call)
+{
+    call_admit(c, 2);
+    if (call_queue_is_due(c)) {
+        wait_until_settled(c, call);
+    } else {
+        call_decide(c, call);
+    }
+}
+
 /* ---- Lists ---- */
 
 void call_list_init(struct call_list *list)

@@ -112,6 +112,14 @@ void call_unpin(struct coordinator *c, struct call *call);
  * refused. */
 call_handler call_decide;
 
+/* The calls that have waited while the node was SETTLING are a queue, which it decides in slices.
+ * Returns whether it is LEADING, and some are left. */
+bool call_queue_is_due(const struct coordinator *c);
+/* Decides up to [most] of them then, but none behind a large one. */
+void call_admit(struct coordinator *c, int32_t most);
+/* Decides a new call. It stands behind that queue, where its connection may have an earlier one. */
+call_handler call_arrive;
+
 /* A list of calls that wait. A call is in one list at most. */
 struct call_list {
     struct call *first;

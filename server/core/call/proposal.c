@@ -139,7 +139,7 @@ void proposals_refused(struct coordinator *c, uint64_t number, bool full)
 
 void proposals_expire(struct coordinator *c)
 {
-    while (c->proposals.due != NULL && c->proposals.due->deadline_ms <= c->now_ms) {
+    for (int n = 0; n < LIMIT_SLICE_DUE && proposals_next_deadline(c) <= c->now_ms; n++) {
         struct proposal *proposal = c->proposals.due;
         c->proposals.due = proposal->next;
         int16_t error = KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -158,8 +158,23 @@ int64_t proposals_next_deadline(const struct coordinator *c)
 
 void proposals_drop(struct coordinator *c)
 {
-    while (c->proposals.first != NULL) {
-        struct proposal *proposal = take(c, c->proposals.first);
+    struct proposals *proposals = &c->proposals;
+    if (proposals->first != NULL) {
+        proposals->last->next = proposals->dropped;
+        *proposals = (struct proposals){.dropped = proposals->first};
+    }
+}
+
+void proposals_forget(struct coordinator *c, size_t most)
+{
+    for (int32_t work = 0; work < LIMIT_SLICE_LINES && c->evicted.count < most;) {
+        struct proposal *proposal = c->proposals.dropped;
+        if (proposal == NULL) {
+            return;
+        }
+        c->proposals.dropped = proposal->next;
+        work += 1 + proposal->lines;
+        promise_end(&c->promises, &proposal->promised);
         if (proposal->call != NULL) {
             call_list_push(&c->evicted, proposal->call);
         }

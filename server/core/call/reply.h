@@ -29,7 +29,7 @@ void reply_items(struct coordinator *c, struct call *call, const void *response)
 /* Does the same after two heartbeats of the log. By then the followers have applied the call's
  * change as a rule, so its client finds the new right on whichever node it asks next. */
 void reply_spread(struct coordinator *c, struct call *call, const void *response);
-/* Sends those of these answers that are due at [until_ms]. */
+/* Sends a slice of those of these answers that are due at [until_ms]. */
 void reply_spread_end(struct coordinator *c, int64_t until_ms);
 /* Answers that the call has succeeded, for APIs whose response has nothing else to say. */
 void reply_ok(struct coordinator *c, struct call *call);

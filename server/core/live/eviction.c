@@ -46,7 +46,8 @@ static bool has_backlog(const struct coordinator *c)
 
 bool eviction_is_due(const struct coordinator *c)
 {
-    return c->evicted.count > 0 || c->live.evicting != NULL || has_backlog(c);
+    return c->evicted.count > 0 || c->proposals.dropped != NULL || c->live.evicting != NULL ||
+           has_backlog(c);
 }
 
 void eviction_slice(struct coordinator *c)
@@ -57,6 +58,7 @@ void eviction_slice(struct coordinator *c)
             return;
         }
     }
+    proposals_forget(c, LIMIT_SLICE_EVICTED);
     go_on_with_pass(c);
     for (int n = 0; n < LIMIT_SLICE_EVICTED && c->evicted.count > 0; n++) {
         reply_deposed(c, call_list_pop(&c->evicted));

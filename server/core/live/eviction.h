@@ -2,8 +2,9 @@
  * There may be 100,000 of them, or as many live groups, so each turn does a slice.
  *
  * A pass over the live groups moves their calls to c->evicted, and c->live.evicting is where it
- * goes on. Anybody else may put calls there, too. Ticks answer them in order, by reply_deposed().
- * A node that still leads spares the calls that a decision in flight is about. */
+ * goes on. The calls of dropped proposals go there, too, and anybody may add others. Ticks answer
+ * them in order, by reply_deposed(). A node that still leads spares the calls that a decision in
+ * flight is about. */
 #ifndef SERVER_CORE_EVICTION_H
 #define SERVER_CORE_EVICTION_H
 

@@ -192,8 +192,26 @@ static void check_order(void)
 
     rig_request(&rig, call_of(API_CreateAcls, acls_with(LIMIT_CHANGES)));
     rig_commit(&rig);
+    int before = lines;
     rig_depose(&rig);
+    ensure(lines == before);
+    coordinator_elected(rig.core, rig.core->term + 1, rig.now_ms);
+    while (replies == 2 && rig.waiting_count == 0) {
+        rig_tick(&rig, rig.now_ms + 1);
+    }
     ensure(replies == 3 && failures == LIMIT_CHANGES && rig.waiting_count == 0);
+    rig_close(&rig);
+}
+
+/* A proposal that is forgotten logs its changes, whose outcome is unknown. */
+static void check_forgotten(void)
+{
+    rig_request(&rig, begin(API_CreateTopics, topics_of(LIMIT_SLICE_LINES)));
+    rig_request(&rig, call_of(API_CreateTopics, topics_of(LIMIT_SLICE_LINES)));
+    rig_depose(&rig);
+    ensure(lines == LIMIT_SLICE_LINES && replies == 1);
+    rig_tick(&rig, rig.now_ms);
+    ensure(lines == 2 * LIMIT_SLICE_LINES && replies == 2);
     rig_close(&rig);
 }
 
@@ -204,6 +222,7 @@ int main(void)
     check_topics(LIMIT_SLICE_LINES + 1, 0);
     check_acls();
     check_order();
+    check_forgotten();
     for (int more = 0; more <= 1; more++) {
         int count = LIMIT_PORTION_CHANGES + more;
         width = 10;

@@ -218,8 +218,8 @@ int main(void)
     check_groups(0, LIVE_GROUPS + 1, LIVE_GROUPS, 1);
     ensure(reaches_next(LIMIT_SLICE_SEATS - TAKEOVER_GROUP_SEATS - 1));
     ensure(!reaches_next(LIMIT_SLICE_SEATS - TAKEOVER_GROUP_SEATS));
-    check_deadlines(LIMIT_DEADLINES, LIMIT_DEADLINES, 0);
-    check_deadlines(LIMIT_DEADLINES + 1, LIMIT_DEADLINES, 1);
+    check_deadlines(LIMIT_SLICE_DUE, LIMIT_SLICE_DUE, 0);
+    check_deadlines(LIMIT_SLICE_DUE + 1, LIMIT_SLICE_DUE, 1);
     printf("ok\n");
     return 0;
 }

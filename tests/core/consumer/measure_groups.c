@@ -196,7 +196,9 @@ static void pass(int64_t ms)
         double began_ms = cpu_ms();
         coordinator_tick(core, now_ms, now_ms);
         finish(INPUT_TICK, began_ms);
-        settle();
+        if (coordinator_next_deadline(core) > now_ms) {
+            settle();
+        }
     }
     now_ms = end_ms;
 }
@@ -384,6 +386,8 @@ int main(int argc, char **argv)
     pass(test_limits.consumer_session_timeout_ms);
     end("all silent", 0);
     ensure(members_count() == 0);
-    ensure(most_removed == (members < LIMIT_REMOVED_MEMBERS ? members : LIMIT_REMOVED_MEMBERS));
+    int left = members - LIMIT_SLICE_DUE; /* these expire while the first record is under way */
+    ensure(left < LIMIT_SLICE_DUE ||
+           most_removed == (left < LIMIT_REMOVED_MEMBERS ? left : LIMIT_REMOVED_MEMBERS));
     return 0;
 }

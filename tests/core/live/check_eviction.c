@@ -1,5 +1,6 @@
 /* A node that leads no more, or is about to end, answers each waiting call once, and no input
- * answers more than a slice. A leader that has stood still looks at no group. */
+ * answers more than a slice. A leader that has stood still looks at no group, and decides the calls
+ * that have waited in slices. */
 #include <stdio.h>
 
 #include "rpc/api.h"
@@ -7,6 +8,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
+#include "server/core/call/reply.h"
 #include "server/core/live/kind.h"
 #include "server/core/live/live.h"
 #include "server/core/records/feature_level.h"
@@ -28,7 +30,8 @@ static void on_reply(struct call *call, const void *response)
                         ? ((const struct join_group_response *)response)->error_code
                         : beat->error_code;
     version = call->api_key == API_JoinGroup ? 0 : beat->version;
-    ensure(error == KAFKA_NONE || error == KAFKA_NOT_COORDINATOR);
+    ensure(error == KAFKA_NONE || error == KAFKA_NOT_COORDINATOR ||
+           rig.now_ms >= call->arrived_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
     *(error == KAFKA_NONE ? &served : &evicted) += 1;
 }
 
@@ -209,6 +212,91 @@ static void check_backlog(void)
     rig_close(&rig);
 }
 
+/* No call waits for these proposals, and yet the next term does not begin before they are gone. */
+static void check_forgetting(void)
+{
+    begin();
+    for (int32_t i = 0; i <= 2 * LIMIT_SLICE_LINES; i++) {
+        proposal_make_of(rig.core, NULL, SPAN_EMPTY, NULL);
+    }
+    coordinator_elected(rig.core, rig.core->term + 1, rig.now_ms); /* this does two slices */
+    ensure(answers() == 0 && !coordinator_is_leading(rig.core));
+    ensure(tick() == 0 && coordinator_is_leading(rig.core));
+    rig_close(&rig);
+}
+
+static void check_expiry(void (*park)(void))
+{
+    begin();
+    park();
+    rig.now_ms += LIMIT_PROPOSAL_TIMEOUT_MS;
+    int32_t first = tick();
+    ensure(first > 0 && first <= LIMIT_SLICE_DUE);
+    rig_tick(&rig, rig.now_ms);
+    ensure(evicted == CALLS);
+    rig_close(&rig);
+}
+
+static void note_decided(struct coordinator *c, struct call *call)
+{
+    static uint64_t sequence;
+    ensure(call->sequence == sequence++); /* no call overtakes another */
+    reply_ok(c, call);
+}
+
+static void note_due(void *ctx, struct deadline *deadline)
+{
+    (void)ctx;
+    (void)deadline;
+    ensure(coordinator_parked_calls(rig.core) == 0);
+    looks++;
+}
+
+static void join_noted(void)
+{
+    static struct call_kind noting;
+    join(0);
+    noting = *last->kind;
+    noting.handle = note_decided;
+    last->kind = &noting;
+}
+
+static void check_admission(void)
+{
+    struct deadline session;
+    begin();
+    deadline_init(&session, note_due);
+    deadline_set(&rig.core->deadlines, &session, rig.now_ms);
+    coordinator_suspended(rig.core, rig.now_ms);
+    for (int32_t i = 0; i < CALLS; i++) {
+        join_noted();
+        last->is_large = i == 2 * LIMIT_SLICE_UNSETTLED + 2;
+    }
+    rig_commit(&rig);
+    ensure(served == LIMIT_SLICE_UNSETTLED && tick() == LIMIT_SLICE_UNSETTLED);
+    join_noted();
+    ensure(served == 2 * LIMIT_SLICE_UNSETTLED + 2 && tick() == 1);
+    looks = 0;
+    rig_tick(&rig, rig.now_ms);
+    ensure(served == CALLS + 1 && looks == 1);
+    rig_close(&rig);
+}
+
+/* Deadlines without an effect have the higher limit. */
+static void check_idle_deadlines(void)
+{
+    static struct deadline all[LIMIT_DEADLINES + 1];
+    begin();
+    rig_tick(&rig, rig.now_ms);
+    for (size_t i = 0; i <= LIMIT_DEADLINES; i++) {
+        deadline_init(&all[i], note_due);
+        deadline_set(&rig.core->deadlines, &all[i], rig.now_ms);
+    }
+    looks = 0;
+    ensure(tick() == 0 && looks == LIMIT_DEADLINES && tick() == 0 && looks == LIMIT_DEADLINES + 1);
+    rig_close(&rig);
+}
+
 static void count_turn(struct coordinator *c, struct live_group *live)
 {
     (void)c;
@@ -260,6 +348,11 @@ int main(void)
     check_cut_short(in_one_group, true);
     check_backlog();
     check_looks();
+    check_forgetting();
+    check_expiry(for_the_barrier);
+    check_expiry(in_proposals);
+    check_admission();
+    check_idle_deadlines();
     arena_close(&arena);
     puts("pass");
     return 0;
