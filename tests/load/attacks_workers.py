@@ -188,7 +188,7 @@ def _(e, measured):
     def join(_):
         ask(e, "PUT", MEMBER.format(group=e.new_name(), member=uuid.uuid4()),
             {"version": 0, "wait_ms": 0, "topics": e.topics[:1],
-             "session_ms": round((end - time.monotonic()) * 1000)})
+             "session_ms": max(2000, round((end - time.monotonic()) * 1000))})
 
     before, end = e.count("members"), time.monotonic() + 60
     at_once(join, range(8000))
