@@ -48,12 +48,19 @@ static void evict(struct coordinator *c, struct call *call)
     }
 }
 
+/* Most groups have none, and to go over 9,000 seats takes 2 ms. */
+static bool has_evictees(const struct coordinator *c, const struct live_group *live)
+{
+    int32_t candidates = c->live.is_void ? live->candidates_joined : live->candidates;
+    return live->members_joined + candidates + live->syncs > 0;
+}
+
 bool classic_live_evict(struct coordinator *c, struct live_group *live, size_t most)
 {
     if (live->gates > 0) {
         return true; /* parked joins and syncs may be part of the decision in flight */
     }
-    for (struct seat *seat = live->seats, *next; seat != NULL; seat = next) {
+    for (struct seat *seat = live->seats, *next; has_evictees(c, live); seat = next) {
         next = seat->next;
         if (c->evicted.count >= most) {
             return false;
