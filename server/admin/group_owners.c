@@ -17,8 +17,7 @@ static json_t *show_owner(const struct state *state,
     const struct held_run *run = consumer_held_run(group, place->topic, place->partition);
     const struct member *member = consumer_owner(group, place->topic, place->partition);
     struct held_runs revoking = consumer_revoking(member);
-    bool is_revoking =
-        held_runs_find(revoking.at, revoking.count, place->topic, place->partition) != NULL;
+    bool is_revoking = held_runs_find(revoking, place->topic, place->partition) != NULL;
     json_t *json = shape_object();
     const struct topic *topic = state_topic_by_id(state, place->topic);
     shape_set(json, "topic", shape_text(topic->name));

@@ -75,12 +75,10 @@ void group_topics_add_committed(struct group_topics *topics)
 
 static void add_held(struct group_topics *topics, struct held_runs held)
 {
-    for (int32_t i = 0; i < held.count; i++) {
-        if (i == 0 || held.at[i].topic != held.at[i - 1].topic) {
-            add(topics, held.at[i].topic);
-        }
+    for (; held.count > 0; held_runs_next_topic(&held)) {
+        add(topics, held.at->topic);
+        topics->exchange->pace->steps++;
     }
-    topics->exchange->pace->steps += held.count;
 }
 
 /* A client has written these bytes. To decode them could take thirty times their size. */

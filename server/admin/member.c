@@ -8,7 +8,11 @@
 #include "server/http/page.h"
 #include "server/http/shape.h"
 
+enum list { OWNED, REVOKING, TARGET, LISTS };
+enum { RUNS_AT_ONCE = 8192 };
+
 struct member_copy {
+    uint64_t group, id;
     struct span member_id, instance_id, client_id, host;
     int32_t session_timeout_ms, rebalance_timeout_ms, epoch;
     bool is_leader, is_classic;
@@ -21,18 +25,54 @@ struct member_copy {
     struct span rack, regex, address;
     int32_t capacity;  /* 0: it is no worker */
     struct span names; /* of topics, each behind two bytes with its length */
-    struct runs owned, revoking, target;
+    bool is_long;      /* it has too many runs to copy them at once */
+    struct run_set lists[LISTS];
 };
 
 /* ---- The copy ---- */
 
-static struct runs copy_held(struct arena *arena, struct held_runs held)
+/* Adds the next runs of a list behind those that [set] has. Returns whether there are more. */
+static bool copy_runs(struct arena *arena,
+                      const struct group *group,
+                      const struct member *member,
+                      enum list list,
+                      struct run_set *set)
 {
-    struct run *runs = arena_alloc_raw(arena, (size_t)held.count * sizeof *runs);
-    for (int32_t i = 0; i < held.count; i++) {
-        runs[i] = (struct run){held.at[i].topic, held.at[i].first, held.at[i].count};
+    struct run last = set->count == 0 ? (struct run){0} : set->runs[set->count - 1];
+    int32_t from = last.first + last.count;
+    struct runs target = consumer_target_of(group, member);
+    struct held_runs held = consumer_lists(member).of[list == REVOKING];
+    int32_t at = runs_before(target, last.topic, from);
+    held_runs_skip(&held, last.topic, from);
+    int32_t left = list == TARGET ? target.count - at : held.count;
+    *set = set->cap == 0 ? run_set_new(arena, left) : *set;
+    for (int32_t i = 0; i < left && i < RUNS_AT_ONCE; i++) {
+        struct run run = list == TARGET ? target.at[at + i] : held_run_plain(held.at);
+        int32_t known = run.topic == last.topic && run.first < from ? from - run.first : 0;
+        run_set_push(set, arena, (struct run){run.topic, run.first + known, run.count - known});
+        if (list != TARGET) {
+            held_runs_next(&held);
+        }
     }
-    return (struct runs){.at = runs, .count = held.count};
+    return left > RUNS_AT_ONCE;
+}
+
+/* A list of a long member is copied with pauses. If the member changes meanwhile, the list goes on
+ * with what it has then. */
+static struct run_set runs_of(struct exchange *exchange,
+                              const struct member_copy *copy,
+                              enum list list)
+{
+    struct run_set set = copy->lists[list];
+    for (bool has_more = copy->is_long; has_more;) {
+        pace_step(exchange->pace, RUNS_AT_ONCE * sizeof(struct run));
+        const struct group_slot *slot = state_group_by_id(exchange_state(exchange), copy->group);
+        const struct member *member =
+            slot == NULL ? NULL : group_member_by_id(slot->facts, copy->id);
+        has_more = member != NULL && member->consumer != NULL &&
+                   copy_runs(&exchange->arena, slot->facts, member, list, &set);
+    }
+    return set;
 }
 
 /* An array of spans could take three times the memory, and new memory is what takes the time. */
@@ -72,11 +112,11 @@ static void copy_consumer(struct arena *arena,
     copy->regex = arena_copy(arena, consumer->regex);
     copy->address = arena_copy(arena, consumer->worker.address);
     copy->names = copy_names(arena, consumer);
-    copy->owned = copy_held(arena, consumer_owned(member));
-    copy->revoking = copy_held(arena, consumer_revoking(member));
-    copy->target = consumer_target_of(group, member);
-    struct span target = span_of(copy->target.at, (size_t)copy->target.count * sizeof(struct run));
-    copy->target.at = (const void *)arena_copy(arena, target).data;
+    copy->is_long =
+        consumer_count_runs(member) + consumer_target_of(group, member).count > RUNS_AT_ONCE;
+    for (enum list list = OWNED; list < LISTS && !copy->is_long; list++) {
+        copy_runs(arena, group, member, list, &copy->lists[list]);
+    }
 }
 
 const struct member_copy *member_copy(struct arena *arena,
@@ -85,6 +125,8 @@ const struct member_copy *member_copy(struct arena *arena,
 {
     struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
     *copy = (struct member_copy){
+        .group = group->id,
+        .id = member->id,
         .member_id = member_id_copy(member, arena),
         .instance_id = arena_copy(arena, member_instance_id(member)),
         .client_id = arena_copy(arena, member_client_id(member)),
@@ -125,12 +167,12 @@ static void end_topic(struct exchange *exchange)
     page_end_object(exchange);
 }
 
-static int32_t show_runs(struct exchange *exchange, const char *name, struct runs runs)
+static int32_t show_runs(struct exchange *exchange, const char *name, struct run_set set)
 {
     int32_t numbers = 0;
     page_begin_list(exchange, name);
-    for (int32_t i = 0; i < runs.count; pace_steps(exchange->pace, 1)) {
-        uint64_t id = runs.at[i].topic;
+    for (int32_t i = 0; i < set.count; pace_steps(exchange->pace, 1)) {
+        uint64_t id = set.runs[i].topic;
         const struct topic *topic = state_topic_by_id(exchange_state(exchange), id);
         /* A member may still have partitions of a topic that was deleted. */
         if (topic == NULL || !clearance_shows(exchange, ACL_TOPIC, topic->name)) {
@@ -138,9 +180,9 @@ static int32_t show_runs(struct exchange *exchange, const char *name, struct run
             continue;
         }
         begin_topic(exchange, topic->name);
-        for (; i < runs.count && runs.at[i].topic == id; i++) {
-            for (int32_t k = 0; k < runs.at[i].count; k++, numbers++) {
-                page_add(exchange, json_integer(runs.at[i].first + k));
+        for (; i < set.count && set.runs[i].topic == id; i++) {
+            for (int32_t k = 0; k < set.runs[i].count; k++, numbers++) {
+                page_add(exchange, json_integer(set.runs[i].first + k));
             }
         }
         end_topic(exchange);
@@ -168,9 +210,9 @@ static int32_t show_consumer(struct exchange *exchange, const struct member_copy
         add_name(exchange, span_of(reader_take(&r, len), len));
     }
     page_end_list(exchange);
-    numbers += show_runs(exchange, "assignment", member->owned);
-    numbers += show_runs(exchange, "revoking", member->revoking);
-    return numbers + show_runs(exchange, "target", member->target);
+    numbers += show_runs(exchange, "assignment", runs_of(exchange, member, OWNED));
+    numbers += show_runs(exchange, "revoking", runs_of(exchange, member, REVOKING));
+    return numbers + show_runs(exchange, "target", runs_of(exchange, member, TARGET));
 }
 
 static int32_t show_subscription(struct exchange *exchange, struct span bytes)

@@ -1,4 +1,5 @@
-/* A member on the page of its group. It is copied at once, and shown with pauses. */
+/* A member on the page of its group. It is copied at once, but for very many runs of partitions,
+ * and shown with pauses. */
 #ifndef SERVER_ADMIN_MEMBER_H
 #define SERVER_ADMIN_MEMBER_H
 

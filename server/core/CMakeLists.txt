@@ -129,6 +129,8 @@ add_library(core STATIC
     facts/group_subscribes.c
     facts/group_version.c
     facts/heads.c
+    facts/held_pages.c
+    facts/held_runs.c
     facts/holding.c
     facts/kafka_cluster.c
     facts/lineage.c
@@ -153,6 +155,7 @@ add_library(core STATIC
     facts/state.c
     facts/state_check.c
     facts/state_offsets.c
+    facts/target_marks.c
     facts/timeline.c
     facts/topic.c
     facts/usage.c

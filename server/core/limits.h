@@ -110,6 +110,8 @@ enum {
     LIMIT_SHARE_RUNS = 10000,       /* of one member in such a chunk */
     LIMIT_STEP_RUNS = 5000,         /* that one step gains or revokes (consumer/reconcile.h) */
     LIMIT_LOST_RUNS = 20000,        /* that it frees at once, if the client has let go of them */
+    LIMIT_PAGE_RUNS = 128,          /* in a page of what a member holds (facts/held_runs.h) */
+    LIMIT_STEP_PAGES = 256,         /* such pages in which one step gains, and in which it loses */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
     LIMIT_OWN_NAMES = 16,           /* topics of a member; its copies share a longer list */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */

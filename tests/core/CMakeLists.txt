@@ -29,8 +29,8 @@ target_link_options(core_allocations INTERFACE
 
 core_test(store test_deadline.c test_ids.c test_packed.c test_paged.c test_repeated.c test_table.c)
 core_test(records test_effort.c test_record.c)
-core_test(facts test_acls.c test_flooding.c test_member.c test_offsets.c test_owners.c
-    test_run_pages.c test_run_set.c test_runs.c test_state_hash.c)
+core_test(facts test_acls.c test_flooding.c test_holding.c test_member.c test_offsets.c
+    test_owners.c test_run_pages.c test_run_set.c test_runs.c test_state_hash.c)
 core_test(apply
     test_commits.c
     test_consumer_current.c

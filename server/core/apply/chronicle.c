@@ -64,8 +64,8 @@ void chronicle_generation(struct state *state,
 
 static struct run_set held(struct arena *arena, struct held_lists lists)
 {
-    struct run_set one = run_set_of_held(arena, lists.of[0].at, lists.of[0].count);
-    struct run_set other = run_set_of_held(arena, lists.of[1].at, lists.of[1].count);
+    struct run_set one = run_set_of_held(arena, lists.of[0]);
+    struct run_set other = run_set_of_held(arena, lists.of[1]);
     return other.count == 0 ? one : one.count == 0 ? other : run_set_or(arena, &one, &other);
 }
 
@@ -81,9 +81,9 @@ static struct run take_first(struct held_lists *lists)
         } else if (list->at->topic != taken.topic || list->at->first != taken.first + taken.count) {
             break;
         }
-        taken.count += list->at->count;
-        list->at++;
-        list->count--;
+        const struct held_page *page = held_runs_solid_page(list);
+        taken.count += page != NULL ? page->partitions : list->at->count;
+        held_runs_step(list, page != NULL ? page->count : 1);
     }
     return taken;
 }
@@ -129,9 +129,9 @@ static void note_step(struct draft *draft,
 static bool equal(struct held_runs a, const struct held_run *b, int32_t count)
 {
     bool is_equal = a.count == count;
-    for (int32_t i = 0; is_equal && i < count; i++) {
-        is_equal = a.at[i].topic == b[i].topic && a.at[i].first == b[i].first &&
-                   a.at[i].count == b[i].count;
+    for (int32_t i = 0; is_equal && i < count; i++, held_runs_next(&a)) {
+        is_equal =
+            a.at->topic == b[i].topic && a.at->first == b[i].first && a.at->count == b[i].count;
     }
     return is_equal;
 }

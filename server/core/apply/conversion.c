@@ -33,7 +33,7 @@ static struct held_runs find_free(const struct group *next, struct runs named, s
                                     run->count, consumer->assignment_epoch,
                                     false,      consumer->last_position};
     }
-    return (struct held_runs){held, kept.count};
+    return (struct held_runs){.at = held, .count = kept.count};
 }
 
 static struct runs targets_of(const struct held_run *held, int32_t count, struct arena *arena)
@@ -96,7 +96,7 @@ static void keep_revoked(struct state *state,
     if (left.count == 0) {
         return;
     }
-    struct held_runs owned = consumer_owned(member);
+    struct held_runs owned = held_runs_flat(consumer_owned(member), arena);
     struct consumer_step step = {
         .epoch = member->consumer->epoch,
         .state = CONSUMER_UNREVOKED,

@@ -15,7 +15,7 @@ static struct held_runs merge(struct arena *arena, struct held_runs a, struct he
                      ? a.at[i++]
                      : b.at[k++];
     }
-    return (struct held_runs){all, a.count + b.count};
+    return (struct held_runs){.at = all, .count = a.count + b.count};
 }
 
 /* Takes the partitions of [set] out of [from], and returns them. */
@@ -47,8 +47,8 @@ static struct held_runs cut(struct arena *arena,
             lists[is_in][counts[is_in]++] = part;
         }
     }
-    *from = (struct held_runs){lists[0], counts[0]};
-    return (struct held_runs){lists[1], counts[1]};
+    *from = (struct held_runs){.at = lists[0], .count = counts[0]};
+    return (struct held_runs){.at = lists[1], .count = counts[1]};
 }
 
 /* The workers of one proposal share a position, so that positions keep in step with the log. */
@@ -95,8 +95,8 @@ void worker_step_take(struct apply *apply,
     struct held_lists part = is_partial ? touched(arena, member, step)
                              : is_away  ? (struct held_lists){0}
                                         : lists;
-    struct held_runs owned = part.of[0];
-    struct held_runs revoking = part.of[1];
+    struct held_runs owned = held_runs_flat(part.of[0], arena);
+    struct held_runs revoking = held_runs_flat(part.of[1], arena);
     int32_t still_revoking = is_partial ? lists.of[1].count - revoking.count : 0;
     cut(arena, &owned, &step->released, false);
     cut(arena, &revoking, &step->released, false);
@@ -109,7 +109,7 @@ void worker_step_take(struct apply *apply,
         const struct run *run = &step->gained.runs[i];
         gained[i] = (struct held_run){run->topic, run->first, run->count, epoch, false, version};
     }
-    owned = merge(arena, owned, (struct held_runs){gained, step->gained.count});
+    owned = merge(arena, owned, (struct held_runs){.at = gained, .count = step->gained.count});
 
     struct consumer_step next = {
         .epoch = epoch,

@@ -12,6 +12,7 @@
 #include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/shard_names.h"
+#include "server/core/facts/target_marks.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 #include "server/core/store/ids.h"
@@ -121,7 +122,8 @@ static inline void walk_on(struct walk *walk, int32_t partitions)
 {
     walk->passed += partitions;
     if (walk->passed == walk->rest.at->count) {
-        *walk = (struct walk){{walk->rest.at + 1, walk->rest.count - 1}, 0};
+        held_runs_next(&walk->rest);
+        walk->passed = 0;
     }
 }
 
@@ -135,7 +137,8 @@ static inline int32_t least(int32_t a, int32_t b)
 static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t at, int32_t end)
 {
     const struct held_run *owned = walk->rest.at;
-    int32_t most = walk->passed > 0 ? 0 : least(walk->rest.count, target.count - at);
+    int32_t in_page = walk->rest.count - walk->rest.beyond;
+    int32_t most = walk->passed > 0 ? 0 : least(in_page, target.count - at);
     int32_t same = 0;
     while (same < most && target.at[at + same].topic == target.at[at - 1].topic &&
            memcmp(&target.at[at + same], &owned[same], sizeof *target.at) == 0 &&
@@ -145,65 +148,102 @@ static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t a
         same++;
     }
     if (same > 0) {
-        walk->rest = (struct held_runs){owned + same, walk->rest.count - same};
+        held_runs_step(&walk->rest, same);
     }
-    return at + same;
+    at += same;
+    if (walk->rest.beyond > 0 && walk->passed == 0 && at < target.count &&
+        target.at[at].topic == target.at[at - 1].topic) {
+        at = target_marks_pass(target, at, end, &walk->rest);
+    }
+    return at;
 }
 
-/* A large member mostly has its target, so this is the only pass over all of its runs, and copies
- * none that it keeps. */
-static struct consumer_difference compare(struct view *view,
-                                          int32_t surplus_max,
-                                          int32_t lacking_max,
-                                          struct arena *arena)
+/* One side of a difference. */
+struct side {
+    struct run_set set;
+    const struct held_page *page; /* in which the last run lies */
+    int32_t pages;
+    int32_t splits;
+    bool has_more;
+};
+
+/* Whether the side has room for a run at the place of the walk. */
+static inline bool side_takes(struct side *side, const struct walk *walk)
+{
+    side->pages += side->page != walk->rest.page;
+    side->page = walk->rest.page;
+    side->has_more = side->has_more || side->set.count == side->set.cap ||
+                     side->pages > LIMIT_STEP_PAGES || side->splits > LIMIT_STEP_RUNS;
+    return !side->has_more;
+}
+
+/* Passes so many partitions. They do not become one with the last run, so that the set shows how
+ * many of the member's runs a step changes. */
+static inline void add_surplus(struct side *side, struct walk *walk, int32_t count)
+{
+    struct run run = walk_peek(walk);
+    side->splits += count < walk->rest.at->count;
+    if (side_takes(side, walk)) {
+        side->set.runs[side->set.count++] = (struct run){run.topic, run.first, count};
+        walk_on(walk, count);
+    }
+}
+
+/* A large member mostly has its target, so this passes most of its pages unread, and copies no run
+ * that it keeps. */
+static struct reconcile_difference compare(struct view *view,
+                                           int32_t surplus_max,
+                                           int32_t lacking_max,
+                                           struct arena *arena)
 {
     struct runs target = consumer_target_of(view->group, view->member);
     struct walk walk = {consumer_owned(view->member), 0};
-    struct run_set surplus = run_set_new(arena, least(walk.rest.count, surplus_max + 1));
-    struct run_set lacking = run_set_new(arena, least(target.count, lacking_max + 1));
+    int32_t pieces = walk.rest.count + target.count; /* neither set can have more */
+    struct side surplus = {.set = run_set_new(arena, least(pieces, surplus_max))};
+    struct side lacking = {.set = run_set_new(arena, least(pieces, lacking_max))};
     for (int32_t i = 0, end = 0;
-         i < target.count && (walk.rest.count > 0 || lacking.count <= lacking_max);
+         i < target.count && !surplus.has_more && (walk.rest.count > 0 || !lacking.has_more);
          i = pass_same(&walk, target, i + 1, end)) {
         runs_expect(&target.at[i]);
         runs_expect(walk.rest.at);
-        for (struct run wanted = wanted_at(view, target, i, &end); wanted.count > 0;) {
+        for (struct run wanted = wanted_at(view, target, i, &end);
+             wanted.count > 0 && !surplus.has_more;) {
             struct run owned = walk_peek(&walk);
             int32_t gap = owned.topic == wanted.topic  ? owned.first - wanted.first
                           : owned.topic < wanted.topic ? -INT32_MAX
                                                        : INT32_MAX;
-            if (surplus.count > surplus_max) {
-                return (struct consumer_difference){surplus, lacking};
-            }
             if (gap < 0) {
-                owned.count = least(owned.count, -gap);
-                run_set_push(&surplus, arena, owned);
-                walk_on(&walk, owned.count);
+                add_surplus(&surplus, &walk, least(owned.count, -gap));
                 continue;
             }
+            const struct held_page *solid = held_runs_solid_page(&walk.rest);
             int32_t count = least(wanted.count, gap == 0 ? owned.count : gap);
-            if (gap == 0) {
+            if (solid != NULL && gap == 0 && walk.passed == 0 &&
+                solid->partitions <= wanted.count) {
+                count = solid->partitions;
+                held_runs_step(&walk.rest, solid->count);
+            } else if (gap == 0) {
                 walk_on(&walk, count);
-            } else if (lacking.count <= lacking_max) {
-                run_set_push(&lacking, arena, (struct run){wanted.topic, wanted.first, count});
+            } else if (side_takes(&lacking, &walk)) {
+                run_set_push(&lacking.set, arena, (struct run){wanted.topic, wanted.first, count});
             }
             wanted.first += count;
             wanted.count -= count;
         }
     }
-    while (walk.rest.count > 0 && surplus.count <= surplus_max) {
-        struct run owned = walk_peek(&walk);
-        run_set_push(&surplus, arena, owned);
-        walk_on(&walk, owned.count);
+    while (walk.rest.count > 0 && !surplus.has_more) {
+        add_surplus(&surplus, &walk, walk_peek(&walk).count);
     }
-    return (struct consumer_difference){surplus, lacking};
+    return (struct reconcile_difference){surplus.set, lacking.set, surplus.has_more,
+                                         lacking.has_more};
 }
 
-struct consumer_difference consumer_advance_compare(const struct coordinator *c,
-                                                    const struct group *group,
-                                                    const struct member *member,
-                                                    int32_t surplus_max,
-                                                    int32_t lacking_max,
-                                                    struct arena *arena)
+struct reconcile_difference consumer_advance_compare(const struct coordinator *c,
+                                                     const struct group *group,
+                                                     const struct member *member,
+                                                     int32_t surplus_max,
+                                                     int32_t lacking_max,
+                                                     struct arena *arena)
 {
     struct view view = view_of(c, group, member);
     return compare(&view, surplus_max, lacking_max, arena);
@@ -228,25 +268,12 @@ static struct run_set forgotten_of(struct view *view,
     return set;
 }
 
-static struct run_set set_of(struct held_runs runs, struct arena *arena)
-{
-    return run_set_of_held(arena, runs.at, runs.count);
-}
-
 /* Whether all that the member revokes was held by its last incarnation. The new one said when it
  * joined that it has nothing, and has answered from its first epoch now. */
-static bool is_let_go(const struct member *member, int32_t epoch)
+static bool is_let_go(const struct member *member, struct held_runs revoking, int32_t epoch)
 {
-    struct held_runs revoking = consumer_revoking(member);
-    if (member->consumer->previous_epoch != 0 || epoch != member->consumer->epoch) {
-        return false;
-    }
-    for (int32_t i = 0; i < revoking.count; i++) {
-        if (revoking.at[i].epoch >= epoch) {
-            return false;
-        }
-    }
-    return true;
+    return member->consumer->previous_epoch == 0 && epoch == member->consumer->epoch &&
+           held_runs_epoch(revoking) < epoch;
 }
 
 /* Whether the client knows that the revoked partitions are not its own: it has named the epoch with
@@ -258,7 +285,8 @@ static bool has_heard(struct seat *seat,
     if (seat->share->doubted_epoch != member->consumer->epoch) {
         return false;
     }
-    if (input->is_reported && !run_set_is_apart(&input->revoking, &input->reported)) {
+    struct runs reported = {input->reported.runs, input->reported.count};
+    if (input->is_reported && !held_runs_are_apart(input->revoking, reported)) {
         seat->share->doubted_epoch = 0; /* it has them after all, and gives them up later */
         return false;
     }
@@ -275,27 +303,32 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
     struct view view = view_of(c, group, member);
     view.named = report->named;
     view.lost_topic = lost_topic_of_group(c->state, state_group_by_id(c->state, group->id)->live);
-    struct consumer_difference difference = compare(&view, LIMIT_LOST_RUNS, LIMIT_STEP_RUNS, arena);
+    struct held_runs revoking = consumer_revoking(member);
     struct reconcile_input input = {
         .epoch = member->consumer->epoch,
         .state = member->consumer->state,
-        .revoking = set_of(consumer_revoking(member), arena),
+        .revoking = revoking,
         .target_epoch = group->consumer->assignment_epoch,
-        .surplus = difference.surplus,
-        .lacking = difference.lacking,
+        .difference = compare(&view, LIMIT_LOST_RUNS, LIMIT_STEP_RUNS, arena),
         .is_reported = report->is_given,
         .reported = report->partitions,
-        .is_let_go = is_let_go(member, report->epoch),
+        .is_let_go = is_let_go(member, revoking, report->epoch),
+        .certain = revoking,
         .is_free = is_free,
         .ctx = &view,
     };
+    const struct run_set *surplus = &input.difference.surplus;
     if (input.revoking.count > 0) { /* otherwise its target says all */
-        input.forgotten = forgotten_of(&view, &input.surplus, arena);
+        input.forgotten = forgotten_of(&view, surplus, arena);
     }
-    if (seat != NULL && input.surplus.count + input.revoking.count > 0) {
+    if (seat != NULL && surplus->count + input.revoking.count > 0) {
         input.unacknowledged =
-            consumer_report_unacknowledged(c->state, seat, member, &input.surplus, arena);
+            consumer_report_unacknowledged(c->state, seat, member, surplus, arena);
         input.is_let_go = input.is_let_go || has_heard(seat, member, &input);
+    }
+    if (seat != NULL && input.revoking.count > 0 && input.epoch > 0 && !input.is_let_go) {
+        input.certain =
+            consumer_report_certain(c->state, seat, input.revoking, LIMIT_LOST_RUNS + 1, arena);
     }
     return reconcile(&input, arena);
 }
@@ -363,7 +396,7 @@ void consumer_advance(struct coordinator *c,
         return;
     }
     bool goes_on = outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch ||
-                   outcome.is_next_portion;
+                   outcome.is_next_portion || outcome.is_interim;
     if (goes_on && member->consumer->state == CONSUMER_UNREVOKED) {
         /* The client is in time, however long the record of that takes. */
         consumer_seat_expect(c, seat,
@@ -373,7 +406,7 @@ void consumer_advance(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    if (step_record_add(c, live, call, seat, member, &outcome, false)) {
+    if (step_record_add(c, live, call, seat, member, &outcome, false) && !outcome.is_interim) {
         seat->share->doubted_epoch = outcome.has_doubts ? outcome.epoch : 0;
         call->done |=
             STEP_ADVANCED | (outcome.gained.count + outcome.lost.count > 0 ? STEP_ASSIGNED : 0);

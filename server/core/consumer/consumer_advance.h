@@ -13,19 +13,14 @@ void consumer_advance(struct coordinator *c,
                       const struct member *member,
                       struct call *call);
 
-/* The target counts as far as it exists and the member subscribes to it. */
-struct consumer_difference {
-    struct run_set surplus; /* owned, and not in the target */
-    struct run_set lacking; /* the other way round */
-};
-/* Each set ends when it has one run more than its maximum. If the surplus does so, the other set
- * ends there, too. */
-struct consumer_difference consumer_advance_compare(const struct coordinator *c,
-                                                    const struct group *group,
-                                                    const struct member *member,
-                                                    int32_t surplus_max,
-                                                    int32_t lacking_max,
-                                                    struct arena *arena);
+/* Each set has at most so many runs, which lie in at most LIMIT_STEP_PAGES of the member's pages.
+ * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. */
+struct reconcile_difference consumer_advance_compare(const struct coordinator *c,
+                                                     const struct group *group,
+                                                     const struct member *member,
+                                                     int32_t surplus_max,
+                                                     int32_t lacking_max,
+                                                     struct arena *arena);
 /* The member's next step. [seat] NULL: a member that speaks the classic protocol, whose client
  * takes what it is given before it calls again. */
 struct reconcile_outcome consumer_advance_look(struct coordinator *c,

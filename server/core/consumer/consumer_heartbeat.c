@@ -130,8 +130,10 @@ static void go_away(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    struct reconcile_outcome outcome = {.state = CONSUMER_STABLE, .epoch = member->consumer->epoch};
-    if (step_record_add(c, live, call, seat, member, &outcome, true)) {
+    struct reconcile_outcome outcome =
+        reconcile_stop(member->consumer->epoch, consumer_revoking(member), call->arena);
+    bool is_away = !outcome.is_interim;
+    if (step_record_add(c, live, call, seat, member, &outcome, is_away) && is_away) {
         consumer_seat_log_left(c, seat, true);
         call->done |= STEP_LEFT;
     }

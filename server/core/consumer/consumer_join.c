@@ -140,8 +140,7 @@ void consumer_join_as_new(struct coordinator *c,
 /* Whether the member has been given nothing yet. Then its first join was not answered in time. */
 static bool is_new_still(const struct member *member)
 {
-    return member->consumer->epoch == 0 && consumer_owned(member).count == 0 &&
-           consumer_revoking(member).count == 0;
+    return member->consumer->epoch == 0 && consumer_count_runs(member) == 0;
 }
 
 /* The member begins anew. Its epoch has to be above the old one, so that commits of the old

@@ -52,8 +52,7 @@ static int32_t same_topic(struct held_runs owned, int32_t at, int32_t *partition
 static int32_t count_topics(struct held_runs owned)
 {
     int32_t topics = 0;
-    int32_t partitions;
-    for (int32_t at = 0; at < owned.count; at += same_topic(owned, at, &partitions)) {
+    for (; owned.count > 0; held_runs_next_topic(&owned)) {
         topics++;
     }
     return topics;
@@ -81,7 +80,7 @@ static void fill_owner_epochs(struct coordinator *c,
 {
     struct consumer_group_heartbeat_response *response = telling->response;
     struct held_runs owned = telling->share.owned;
-    int32_t most = (int32_t)held_runs_partitions(owned.at, owned.count);
+    int32_t most = telling->share.partitions;
     size_t place = 0;
     response->owner_epochs =
         reply_elements(call, consumer_group_heartbeat_response_owner_epoch_schema(), most);
@@ -144,18 +143,21 @@ void consumer_reply_share(struct coordinator *c,
                           call_maker *make)
 {
     struct held_runs owned = consumer_owned(member);
-    share->owned = owned;
+    share->partitions = (int32_t)held_runs_partitions(owned);
     if (owned.count > LIMIT_CHEAP_STEPS) {
-        *share = (struct consumer_reply_share){{NULL, owned.count},
+        *share = (struct consumer_reply_share){{.count = owned.count},
+                                               share->partitions,
                                                state_group(c->state, group)->facts->id,
                                                member->id,
                                                member->consumer->holding->hash};
         reply_make(c, call, make);
-    } else if (held_runs_partitions(owned.at, owned.count) > LIMIT_CHEAP_STEPS) {
-        struct span runs = span_of(owned.at, (size_t)owned.count * sizeof *owned.at);
-        share->owned.at = (const void *)arena_copy(call->arena, runs).data;
+    } else if (share->partitions > LIMIT_CHEAP_STEPS) {
+        struct held_run *copy = arena_alloc_raw(call->arena, (size_t)owned.count * sizeof *copy);
+        share->owned = (struct held_runs){.at = copy, .count = owned.count};
+        held_runs_copy(&owned, owned.count, copy);
         reply_make(c, call, make);
     } else {
+        share->owned = held_runs_flat(owned, call->arena);
         reply_send(c, call, make(c, call));
     }
 }
@@ -178,10 +180,10 @@ bool consumer_reply_fetch(struct coordinator *c,
         if (holding == NULL || holding->hash != share->hash) {
             return false;
         }
-        size_t size =
-            (size_t)(count - at < COPIED_AT_ONCE ? count - at : COPIED_AT_ONCE) * sizeof *copy;
-        memcpy(copy + at, holding->runs + at, size);
-        pace_step(call->pace, size);
+        int32_t some = count - at < COPIED_AT_ONCE ? count - at : COPIED_AT_ONCE;
+        struct held_runs rest = held_runs_from(consumer_owned(member), at);
+        held_runs_copy(&rest, some, copy + at);
+        pace_step(call->pace, (size_t)some * sizeof *copy);
     }
     share->owned.at = copy;
     return true;
@@ -197,7 +199,7 @@ static bool is_known(struct coordinator *c, struct call *call, const struct memb
         (request->topic_partitions_count == 0 && held.count > 0)) {
         return false;
     }
-    struct run_set owned = run_set_of_held(call->arena, held.at, held.count);
+    struct run_set owned = run_set_of_held(call->arena, held);
     struct run_set reported = consumer_report_of(c, call);
     return run_set_is_within(&owned, &reported) && run_set_is_within(&reported, &owned);
 }

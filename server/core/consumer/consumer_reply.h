@@ -12,7 +12,8 @@ void consumer_reply(struct coordinator *c,
 
 /* What a member owns, for an answer that lists it. */
 struct consumer_reply_share {
-    struct held_runs owned; /* its runs are NULL while they have not been copied */
+    struct held_runs owned; /* an array; NULL while the runs have not been copied */
+    int32_t partitions;
     uint64_t group;
     uint64_t member;
     uint64_t hash; /* of its holding */

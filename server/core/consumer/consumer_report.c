@@ -92,21 +92,43 @@ static bool is_unacknowledged(const struct state *state,
            state_outline(state, run->topic, place).exists;
 }
 
-static struct run_set unacknowledged_of(const struct state *state,
-                                        const struct seat *seat,
-                                        struct held_runs held,
-                                        struct arena *arena)
+/* Drops the runs with which [held] begins, as long as they are unacknowledged, or are not. */
+static void pass_while(const struct state *state,
+                       const struct seat *seat,
+                       struct held_runs *held,
+                       bool is_open,
+                       size_t *place)
 {
-    struct run_set set = {0};
-    size_t place = 0;
-    for (int32_t i = 0; i < held.count; i++) {
-        const struct held_run *run = &held.at[i];
-        if (is_unacknowledged(state, seat, run, &place)) {
-            set = set.cap == 0 ? run_set_new(arena, held.count - i) : set;
-            run_set_push(&set, arena, (struct run){run->topic, run->first, run->count});
+    uint64_t acknowledged = seat->share->acknowledged;
+    while (held->count > 0) {
+        const struct held_page *page = held_runs_page(held);
+        if (page != NULL && (is_open ? page->oldest > acknowledged && page->topic != 0 &&
+                                           state_outline(state, page->topic, place).exists
+                                     : page->newest <= acknowledged)) {
+            held_runs_step(held, page->count);
+        } else if (is_unacknowledged(state, seat, held->at, place) == is_open) {
+            held_runs_next(held);
+        } else {
+            return;
         }
     }
-    return set;
+}
+
+struct held_runs consumer_report_certain(const struct state *state,
+                                         const struct seat *seat,
+                                         struct held_runs held,
+                                         int32_t most,
+                                         struct arena *arena)
+{
+    most = held.count < most ? held.count : most;
+    struct held_run *runs = arena_alloc_raw(arena, (size_t)most * sizeof *runs);
+    int32_t count = 0;
+    size_t place = 0;
+    while (count < most && (pass_while(state, seat, &held, true, &place), held.count > 0)) {
+        runs[count++] = *held.at;
+        held_runs_next(&held);
+    }
+    return (struct held_runs){.at = runs, .count = count};
 }
 
 struct run_set consumer_report_unacknowledged(const struct state *state,
@@ -121,23 +143,18 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
     for (int32_t i = 0; i < surplus->count; i++) {
         for (const struct held_run *run; (run = held_runs_take(&rest, surplus->runs[i])) != NULL;) {
             if (is_unacknowledged(state, seat, run, &place)) {
-                run_set_push(&owned, arena, (struct run){run->topic, run->first, run->count});
+                run_set_push(&owned, arena, held_run_plain(run));
             }
         }
     }
-    struct run_set revoking = unacknowledged_of(state, seat, consumer_revoking(member), arena);
-    return revoking.count == 0 ? owned : run_set_or(arena, &owned, &revoking);
+    return owned;
 }
 
 static bool is_open(const struct state *state, const struct seat *seat, struct held_runs held)
 {
     size_t place = 0;
-    for (int32_t i = 0; i < held.count; i++) {
-        if (is_unacknowledged(state, seat, &held.at[i], &place)) {
-            return true;
-        }
-    }
-    return false;
+    pass_while(state, seat, &held, false, &place);
+    return held.count > 0;
 }
 
 int32_t consumer_report_count_open(const struct seat *seat, const struct member *member)
@@ -147,8 +164,8 @@ int32_t consumer_report_count_open(const struct seat *seat, const struct member 
         return owned.count / RUNS_PER_STEP; /* to count would double the work */
     }
     int32_t count = 0;
-    for (int32_t i = 0; i < owned.count; i++) {
-        count += owned.at[i].position > seat->share->acknowledged;
+    for (; owned.count > 0; held_runs_next(&owned)) {
+        count += owned.at->position > seat->share->acknowledged;
     }
     return count;
 }
@@ -161,15 +178,14 @@ void consumer_report_hear(struct coordinator *c,
                           struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    struct held_runs owned = consumer_owned(member);
-    struct held_runs revoking = consumer_revoking(member);
     uint64_t *acknowledged = &seat->share->acknowledged;
     const struct study *study = call->study;
     if (study != NULL && study->reporter == member->id) {
         *acknowledged = study->newest > *acknowledged ? study->newest : *acknowledged;
     } else if (request->topic_partitions_count > 0 &&
-               (owned.count + revoking.count > LIMIT_CHEAP_STEPS ||
-                is_open(c->state, seat, owned) || is_open(c->state, seat, revoking))) {
+               (consumer_count_runs(member) > LIMIT_CHEAP_STEPS ||
+                is_open(c->state, seat, consumer_owned(member)) ||
+                is_open(c->state, seat, consumer_revoking(member)))) {
         struct run_set reported = consumer_report_of(c, call);
         *acknowledged = consumer_report_newest(member, (struct runs){reported.runs, reported.count},
                                                *acknowledged);
@@ -182,13 +198,16 @@ bool consumer_report_is_told_again(struct coordinator *c,
 {
     struct held_runs owned = consumer_owned(member);
     uint64_t newest = 0;
-    for (int32_t i = 0; i < owned.count; i++) {
-        const struct held_run *run = &owned.at[i];
-        runs_expect(run);
-        if (run->position > seat->share->acknowledged && run->position > newest &&
-            state_topic_by_id(c->state, run->topic) != NULL) {
-            newest = run->position;
+    while (owned.count > 0) {
+        const struct held_page *page = held_runs_page(&owned);
+        bool is_whole =
+            page != NULL && (page->topic != 0 || page->newest <= seat->share->acknowledged);
+        uint64_t position = is_whole ? page->newest : owned.at->position;
+        if (position > seat->share->acknowledged && position > newest &&
+            state_topic_by_id(c->state, is_whole ? page->topic : owned.at->topic) != NULL) {
+            newest = position;
         }
+        held_runs_step(&owned, is_whole ? page->count : 1);
     }
     if (newest == 0) {
         return false;

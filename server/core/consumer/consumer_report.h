@@ -42,8 +42,14 @@ void consumer_report_hear(struct coordinator *c,
                           struct seat *seat,
                           const struct member *member,
                           struct call *call);
-/* The runs that the client has not acknowledged, of those that the member revokes, or that have a
- * partition of its [surplus]. */
+/* Copies the first [most] runs of [held] that the client cannot be about to take over: it has
+ * acknowledged them, or their topic is gone. */
+struct held_runs consumer_report_certain(const struct state *state,
+                                         const struct seat *seat,
+                                         struct held_runs held,
+                                         int32_t most,
+                                         struct arena *arena);
+/* The other runs, of those that have a partition of the member's [surplus]. */
 struct run_set consumer_report_unacknowledged(const struct state *state,
                                               const struct seat *seat,
                                               const struct member *member,

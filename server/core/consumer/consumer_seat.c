@@ -175,7 +175,7 @@ void consumer_seat_remove(struct coordinator *c, struct live_group *live)
     for (; seat != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
         const struct member *member = seat_member(seat);
         if (member != NULL) {
-            n += (consumer_owned(member).count + consumer_revoking(member).count) / MEMBER_RUNS;
+            n += consumer_count_runs(member) / MEMBER_RUNS;
         }
         seat = seat->next_removal;
     }

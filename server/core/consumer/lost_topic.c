@@ -2,14 +2,11 @@
 
 uint64_t lost_topic_of_worker(const struct state *state, const struct member *member)
 {
-    const struct consumer_holding *holding = member->consumer->holding;
+    struct held_lists lists = consumer_lists(member);
     uint64_t lost = LOST_TOPIC_NONE;
-    for (int32_t i = 0; holding != NULL && i < holding->owned_count + holding->revoking_count;
-         i++) {
-        uint64_t topic = holding->runs[i].topic;
-        bool is_next = i == 0 || holding->runs[i - 1].topic != topic;
-        if (is_next && topic < lost && state_topic_by_id(state, topic) == NULL) {
-            lost = topic;
+    for (struct held_runs *rest = lists.of; rest < lists.of + 2; rest++) {
+        for (; rest->count > 0 && rest->at->topic < lost; held_runs_next_topic(rest)) {
+            lost = state_topic_by_id(state, rest->at->topic) == NULL ? rest->at->topic : lost;
         }
     }
     return lost;

@@ -7,6 +7,13 @@ static bool has_given_up(const struct reconcile_input *input, const struct run_s
     return runs->count == 0 || (input->is_reported && run_set_is_apart(runs, &input->reported));
 }
 
+static bool has_revoked(const struct reconcile_input *input)
+{
+    struct runs reported = {input->reported.runs, input->reported.count};
+    return input->is_let_go || input->revoking.count == 0 ||
+           (input->is_reported && held_runs_are_apart(input->revoking, reported));
+}
+
 static struct run_set portion_of(const struct run_set *set)
 {
     int32_t count = set->count < LIMIT_STEP_RUNS ? set->count : LIMIT_STEP_RUNS;
@@ -15,8 +22,8 @@ static struct run_set portion_of(const struct run_set *set)
 
 static struct run_set take_free(const struct reconcile_input *input, struct arena *arena)
 {
-    int32_t most = LIMIT_STEP_RUNS - input->surplus.count;
-    struct run_set wanted = portion_of(&input->lacking);
+    int32_t most = LIMIT_STEP_RUNS - input->difference.surplus.count;
+    struct run_set wanted = portion_of(&input->difference.lacking);
     struct run_set taken = run_set_new(arena, wanted.count);
     for (int32_t i = 0; i < wanted.count; i++) {
         const struct run *run = &wanted.runs[i];
@@ -38,10 +45,48 @@ static int64_t size_of(const struct run_set *set)
     return runs_partitions(set->runs, set->count);
 }
 
+/* ---- What the member has revoked so far ---- */
+
+static struct reconcile_outcome free_portion(int32_t epoch,
+                                             struct held_runs ending,
+                                             struct arena *arena)
+{
+    return (struct reconcile_outcome){
+        .is_changed = true,
+        .state = CONSUMER_UNREVOKED,
+        .epoch = epoch,
+        .ended = run_set_of_first(arena, ending, LIMIT_STEP_RUNS),
+        .is_interim = true,
+    };
+}
+
+/* The member does not revoke [ending] any more, nor what it gains. */
+static void end_revoking(const struct reconcile_input *input,
+                         struct held_runs ending,
+                         struct reconcile_outcome *outcome,
+                         struct arena *arena)
+{
+    if (input->revoking.count == 0) {
+        return;
+    }
+    outcome->ended = run_set_of_held(arena, ending);
+    if (ending.count < input->revoking.count) {
+        struct held_lists revoking = {.of[1] = input->revoking};
+        struct run_set met =
+            run_set_of_held(arena, run_set_meet(arena, &outcome->gained, revoking).of[1]);
+        struct run_set taken_back = run_set_and(arena, &met, &outcome->gained);
+        outcome->ended = run_set_or(arena, &outcome->ended, &taken_back);
+    }
+    if (size_of(&outcome->ended) < held_runs_partitions(input->revoking)) {
+        outcome->state = CONSUMER_UNREVOKED;
+    }
+}
+
+/* ---- The steps ---- */
+
 /* The client still has what the member revokes. Topics that it does not subscribe to any more are
  * revoked, too. */
-static struct reconcile_outcome wait_for_client(const struct reconcile_input *input,
-                                                struct arena *arena)
+static struct reconcile_outcome wait_for_client(const struct reconcile_input *input)
 {
     struct run_set lost = portion_of(&input->forgotten);
     return (struct reconcile_outcome){
@@ -49,26 +94,26 @@ static struct reconcile_outcome wait_for_client(const struct reconcile_input *in
         .state = CONSUMER_UNREVOKED,
         .epoch = input->epoch,
         .lost = lost,
-        .revoking = run_set_or(arena, &input->revoking, &lost),
+        .asked = lost,
     };
 }
 
 /* The client has some of the surplus, or may be about to take over much of it. It has nothing of
  * what the member has revoked so far. It may be about to take over some of that, too, which stays
- * revoked until keep_doubtful() decides. */
-static struct reconcile_outcome revoke(const struct reconcile_input *input, struct arena *arena)
+ * revoked until the member goes to its next epoch. */
+static struct reconcile_outcome revoke(const struct reconcile_input *input,
+                                       struct held_runs ending,
+                                       struct arena *arena)
 {
-    struct run_set nothing = {0};
-    struct run_set lost = portion_of(&input->surplus);
-    struct run_set doubtful =
-        run_set_and(arena, input->is_let_go ? &nothing : &input->revoking, &input->unacknowledged);
+    struct run_set lost = portion_of(&input->difference.surplus);
     return (struct reconcile_outcome){
         .is_changed = true,
         .state = CONSUMER_UNREVOKED,
         .epoch = input->epoch,
         .lost = lost,
-        .revoking = run_set_or(arena, &doubtful, &lost),
-        .is_next_portion = input->revoking.count >= LIMIT_STEP_RUNS,
+        .asked = lost,
+        .ended = run_set_of_held(arena, ending),
+        .is_next_portion = input->revoking.count >= LIMIT_STEP_PAGES,
     };
 }
 
@@ -76,62 +121,68 @@ static struct reconcile_outcome revoke(const struct reconcile_input *input, stru
 static struct reconcile_outcome advance(const struct reconcile_input *input, struct arena *arena)
 {
     struct run_set gained = take_free(input, arena);
+    bool lacks_some =
+        input->difference.lacks_more || size_of(&gained) < size_of(&input->difference.lacking);
     return (struct reconcile_outcome){
-        .state =
-            size_of(&gained) < size_of(&input->lacking) ? CONSUMER_UNRELEASED : CONSUMER_STABLE,
+        .state = lacks_some ? CONSUMER_UNRELEASED : CONSUMER_STABLE,
         .epoch = input->target_epoch,
         .gained = gained,
-        .lost = input->surplus,
+        .lost = input->difference.surplus,
     };
 }
 
 static struct reconcile_outcome begin(const struct reconcile_input *input, struct arena *arena)
 {
     struct reconcile_outcome outcome = advance(input, arena);
-    outcome.revoking = run_set_minus(arena, &input->revoking, &outcome.gained);
-    outcome.state = outcome.revoking.count > 0 ? CONSUMER_UNREVOKED : outcome.state;
+    end_revoking(input, (struct held_runs){0}, &outcome, arena);
     outcome.is_changed = true;
     return outcome;
 }
 
-/* The client may be about to take over what the member gives up. This needs a next epoch, by which
- * the client shows that it has heard. */
-static void keep_doubtful(const struct reconcile_input *input,
-                          struct reconcile_outcome *outcome,
-                          struct arena *arena)
-{
-    struct run_set nothing = {0};
-    if (outcome->epoch == input->epoch || input->unacknowledged.count == 0) {
-        return;
-    }
-    struct run_set given_up =
-        run_set_or(arena, &input->surplus, input->is_let_go ? &nothing : &input->revoking);
-    struct run_set doubtful = run_set_and(arena, &given_up, &input->unacknowledged);
-    outcome->revoking = run_set_minus(arena, &doubtful, &outcome->gained);
-    if (outcome->revoking.count > 0) {
-        outcome->state = CONSUMER_UNREVOKED;
-        outcome->has_doubts = true;
-    }
-}
-
 struct reconcile_outcome reconcile(const struct reconcile_input *input, struct arena *arena)
 {
+    const struct run_set *surplus = &input->difference.surplus;
     if (input->epoch == 0) {
         return begin(input, arena);
     }
-    if (!input->is_let_go && !has_given_up(input, &input->revoking)) {
-        return wait_for_client(input, arena);
+    if (!has_revoked(input)) {
+        return wait_for_client(input);
     }
-    bool has_many_doubts =
-        input->surplus.count > LIMIT_STEP_RUNS && input->unacknowledged.count > 0;
-    bool is_cut = input->surplus.count > LIMIT_LOST_RUNS;
-    if (is_cut || has_many_doubts || !has_given_up(input, &input->surplus)) {
-        return revoke(input, arena);
+    struct held_runs ending = input->is_let_go ? input->revoking : input->certain;
+    bool has_doubts = input->unacknowledged.count > 0 || ending.count < input->revoking.count;
+    bool asks = input->difference.has_more || (has_doubts && surplus->count > LIMIT_STEP_RUNS) ||
+                !has_given_up(input, surplus);
+    /* Only by a next epoch can the client show that it has heard of what is in doubt. */
+    bool keeps_doubtful = input->target_epoch != input->epoch;
+    ending = asks || keeps_doubtful ? ending : input->revoking;
+    if (ending.count > LIMIT_LOST_RUNS) {
+        return free_portion(input->epoch, ending, arena);
+    }
+    if (asks) {
+        return revoke(input, ending, arena);
     }
     struct reconcile_outcome outcome = advance(input, arena);
-    keep_doubtful(input, &outcome, arena);
+    if (keeps_doubtful && input->unacknowledged.count > 0) {
+        outcome.asked = run_set_and(arena, surplus, &input->unacknowledged);
+        outcome.state = outcome.asked.count > 0 ? CONSUMER_UNREVOKED : outcome.state;
+    }
+    end_revoking(input, ending, &outcome, arena);
+    outcome.has_doubts = outcome.state == CONSUMER_UNREVOKED;
     outcome.is_changed = outcome.epoch != input->epoch || outcome.state != input->state ||
                          outcome.gained.count > 0 || outcome.lost.count > 0 ||
                          input->revoking.count > 0;
     return outcome;
+}
+
+struct reconcile_outcome reconcile_stop(int32_t epoch,
+                                        struct held_runs revoking,
+                                        struct arena *arena)
+{
+    if (revoking.count > LIMIT_LOST_RUNS) {
+        return free_portion(epoch, revoking, arena);
+    }
+    return (struct reconcile_outcome){.is_changed = true,
+                                      .state = CONSUMER_STABLE,
+                                      .epoch = epoch,
+                                      .ended = run_set_of_held(arena, revoking)};
 }

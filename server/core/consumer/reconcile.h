@@ -11,7 +11,9 @@
  * The function sees only how the member differs from its target. One step gains or revokes at most
  * LIMIT_STEP_RUNS runs, since each may lie anywhere in the table of owners. The others follow with
  * its next heartbeats. The runs that a step loses count against those that it may gain. A surplus
- * of more than LIMIT_LOST_RUNS is revoked in such portions even if the client has let go of it.
+ * that is too large for one step is revoked in such portions even if the client has let go of it.
+ * If more than LIMIT_LOST_RUNS revoked runs become free, the outcome frees a portion of them and
+ * does nothing else. The same call then takes the next step.
  *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.
@@ -37,19 +39,28 @@
  * it, if the answer is the same for all before it. */
 typedef bool reconcile_is_free_fn(void *ctx, uint64_t topic, int32_t partition, int32_t *end);
 
+/* The target counts only for topics that exist and that the member subscribes to. */
+struct reconcile_difference {
+    struct run_set surplus; /* owned, and not in the target; runs that touch may stay apart */
+    struct run_set lacking; /* the other way round */
+    bool has_more;          /* surplus than one step can lose: both sets end early */
+    bool lacks_more;
+};
+
 struct reconcile_input {
     int32_t epoch; /* the member's */
     enum consumer_state state;
-    struct run_set revoking;
+    struct held_runs revoking;
     int32_t target_epoch;
-    /* The target counts only for topics that exist and that the member subscribes to. */
-    struct run_set surplus;   /* owned, and not in the target; at most LIMIT_LOST_RUNS + 1 runs */
-    struct run_set lacking;   /* the other way round; it may end after LIMIT_STEP_RUNS + 1 runs */
+    struct reconcile_difference difference;
     struct run_set forgotten; /* the surplus of other topics */
     bool is_reported;         /* the request says what the client has; else it may have all */
     struct run_set reported;
-    struct run_set unacknowledged; /* surplus or revoking, and never reported by the client */
-    bool is_let_go;                /* the client has nothing of what the member revokes */
+    bool is_let_go; /* the client has nothing of what the member revokes */
+    /* The client may be about to take over what it has never reported. That is so for these runs of
+     * the surplus, and for all revoking ones but the certain ones. */
+    struct run_set unacknowledged;
+    struct held_runs certain; /* it may end after LIMIT_LOST_RUNS + 1 runs */
     reconcile_is_free_fn *is_free;
     void *ctx; /* for is_free */
 };
@@ -58,14 +69,20 @@ struct reconcile_outcome {
     bool is_changed; /* the member changes */
     enum consumer_state state;
     int32_t epoch;
-    struct run_set gained;   /* what it owns in addition, ... */
-    struct run_set lost;     /* ... and what it does not own any more */
-    struct run_set revoking; /* all of it */
-    bool is_next_portion;    /* the client has given up as much as one step asks for */
-    bool has_doubts;         /* the client may be about to take over what the member revokes */
+    struct run_set gained; /* what it owns in addition, ... */
+    struct run_set lost;   /* ... and what it does not own any more */
+    struct run_set asked;  /* what of that it revokes, ... */
+    struct run_set ended;  /* ... and what it does not revoke any more */
+    bool is_interim;       /* it only frees a portion, and the call goes on */
+    bool is_next_portion;  /* the client has given up as much as one step may ask for */
+    bool has_doubts;       /* the client may be about to take over what the member revokes */
 };
 
 /* The sets of the outcome are in the arena. */
 struct reconcile_outcome reconcile(const struct reconcile_input *input, struct arena *arena);
+/* The client has stopped, so the member keeps what it owns and frees what it revokes. */
+struct reconcile_outcome reconcile_stop(int32_t epoch,
+                                        struct held_runs revoking,
+                                        struct arena *arena);
 
 #endif

@@ -8,20 +8,15 @@
  * batch is closed when it has about as many as one step may gain. */
 enum { CALL_RUNS = 20 };
 
-static struct run_set set_of(struct held_runs runs, struct arena *arena)
-{
-    return run_set_of_held(arena, runs.at, runs.count);
-}
-
 /* What is left of [had] without [less], and [more]. */
 static struct run_set changed(struct held_runs had,
                               const struct run_set *less,
                               const struct run_set *more,
                               struct arena *arena)
 {
-    struct run_set set = set_of(had, arena);
+    struct run_set set = run_set_of_held(arena, had);
     set = less->count == 0 ? set : run_set_minus(arena, &set, less);
-    return more->count == 0 ? set : set.count == 0 ? *more : run_set_or(arena, &set, more);
+    return more->count == 0 ? set : run_set_or(arena, &set, more);
 }
 
 bool step_record_add(struct coordinator *c,
@@ -35,19 +30,17 @@ bool step_record_add(struct coordinator *c,
     const struct consumer_member *consumer = member->consumer;
     struct arena *arena = call->arena;
     struct held_lists had = consumer_lists(member);
-    struct run_set was_revoking = set_of(had.of[1], arena);
-    struct run_set ended = run_set_minus(arena, &was_revoking, &outcome->revoking);
-    struct run_set begun = run_set_minus(arena, &outcome->revoking, &was_revoking);
     int32_t count = held_lists_count(had);
-    bool is_partial = count > LIMIT_CHEAP_STEPS && ended.count + outcome->lost.count <= count / 2 &&
+    bool is_partial = count > LIMIT_CHEAP_STEPS &&
+                      outcome->ended.count + outcome->lost.count <= count / 2 &&
                       state_totals(c->state)->feature_level >= FEATURE_LEVEL_SLICES;
     struct run_set replaced = {0};
     if (is_partial) {
-        replaced = run_set_or(arena, &outcome->lost, &ended);
+        replaced = run_set_or(arena, &outcome->lost, &outcome->ended);
         had = run_set_meet(arena, &replaced, had);
     }
     struct run_set owned = changed(had.of[0], &outcome->lost, &outcome->gained, arena);
-    struct run_set revoking = changed(had.of[1], &ended, &begun, arena);
+    struct run_set revoking = changed(had.of[1], &outcome->ended, &outcome->asked, arena);
     struct record_consumer_step record = {
         .group = live->slot->facts->id,
         .member = member->id,
@@ -70,5 +63,8 @@ bool step_record_add(struct coordinator *c,
         return false;
     }
     live->consumer->batch.calls += (count + outcome->gained.count) / CALL_RUNS;
+    if (outcome->is_interim) {
+        call->attempts = 0; /* its time still runs out */
+    }
     return true;
 }

@@ -11,7 +11,7 @@ void amendments_close(struct amendments *all)
 }
 
 /* Members take turns in the table, so a branch could not be predicted here. */
-struct amendment *amendments_find(const struct amendments *all, uint64_t member)
+static struct amendment *find(const struct amendments *all, uint64_t member)
 {
     struct amendment *low = all->at;
     for (int32_t left = all->count; left > 1; left -= left / 2) {
@@ -22,7 +22,7 @@ struct amendment *amendments_find(const struct amendments *all, uint64_t member)
 
 static void put(struct amendments *all, struct amendment amendment)
 {
-    struct amendment *place = amendments_find(all, amendment.member);
+    struct amendment *place = find(all, amendment.member);
     if (place == NULL) {
         all->at = memory_grow(all->at, all->count, sizeof *all->at);
         place = &all->at[all->count++];
@@ -48,6 +48,15 @@ void amendments_put(struct amendments *all,
     put(all, (struct amendment){.member = heir, .heir = heir, .holds = holds, .passes = passes});
 }
 
+void amendments_follow(struct amendments *all, uint64_t member, struct held_lists holds)
+{
+    struct amendment *amendment = find(all, member);
+    if (amendment != NULL) {
+        amendment->holds = holds;
+        amendment->sought = (struct run){0};
+    }
+}
+
 void amendments_end_pass(struct amendments *all)
 {
     int32_t kept = 0;
@@ -64,49 +73,34 @@ void amendments_end_pass(struct amendments *all)
 
 uint64_t amendments_heir(const struct amendments *all, uint64_t member)
 {
-    const struct amendment *amendment = amendments_find(all, member);
+    const struct amendment *amendment = find(all, member);
     return amendment == NULL ? member : amendment->heir;
 }
 
-static inline bool is_before(struct held_runs runs, int32_t at, struct run run)
+/* Whether the member holds this very run. Searches mostly ascend, so each goes on from the last. */
+static bool has(struct amendment *amendment, struct run run)
 {
-    const struct held_run *held = &runs.at[at];
-    return held->topic < run.topic || (held->topic == run.topic && held->first < run.first);
-}
-
-/* Whether the list has this very run. Searches mostly ascend, so they begin at [*found]. */
-static inline bool has(struct held_runs runs, int32_t *found, struct run run)
-{
-    int32_t low = *found < runs.count ? *found : runs.count;
-    int32_t high = low;
-    if (low > 0 && !is_before(runs, low - 1, run)) {
-        low = 0;
+    if (amendment->sought.topic == 0 ||
+        !runs_ends_before(amendment->sought, run.topic, run.first)) {
+        amendment->rest = amendment->holds;
     }
-    for (int32_t stride = 1; high < runs.count && is_before(runs, high, run); stride *= 2) {
-        low = high + 1;
-        high = stride < runs.count - high ? high + stride : runs.count;
-    }
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (is_before(runs, middle, run)) {
-            low = middle + 1;
-        } else {
-            high = middle;
+    amendment->sought = (struct run){run.topic, run.first, 0};
+    for (struct held_runs *rest = amendment->rest.of; rest < amendment->rest.of + 2; rest++) {
+        held_runs_skip(rest, run.topic, run.first);
+        if (rest->count > 0 && rest->at->topic == run.topic && rest->at->first == run.first &&
+            rest->at->count == run.count) {
+            return true;
         }
     }
-    *found = low;
-    return low < runs.count && runs.at[low].topic == run.topic && runs.at[low].first == run.first &&
-           runs.at[low].count == run.count;
+    return false;
 }
 
 uint64_t amendments_holder(const struct amendments *all, uint64_t member, struct run run)
 {
-    struct amendment *amendment = amendments_find(all, member);
+    struct amendment *amendment = find(all, member);
     if (amendment != NULL && amendment->heir != member) {
         member = amendment->heir;
-        amendment = amendments_find(all, member);
+        amendment = find(all, member);
     }
-    bool holds = amendment == NULL || has(amendment->holds.of[0], &amendment->found[0], run) ||
-                 has(amendment->holds.of[1], &amendment->found[1], run);
-    return holds ? member : 0;
+    return amendment == NULL || has(amendment, run) ? member : 0;
 }

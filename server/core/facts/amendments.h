@@ -4,15 +4,16 @@
 #ifndef SERVER_CORE_FACTS_AMENDMENTS_H
 #define SERVER_CORE_FACTS_AMENDMENTS_H
 
-#include "server/core/facts/runs.h"
+#include "server/core/facts/held_runs.h"
 
 struct amendment {
     uint64_t member;
     uint64_t heir; /* the id that the member has now; its amendment says the rest */
     /* Only these of its runs in the table count. They are the member's own, and not a copy. */
     struct held_lists holds;
-    int32_t found[2]; /* where the last search in each list has ended */
-    int32_t passes;   /* it is needed until so many passes of the sweep have ended */
+    struct run sought;      /* where the last search has ended; topic 0: there was none */
+    struct held_lists rest; /* of [holds], from there on */
+    int32_t passes;         /* it is needed until so many passes of the sweep have ended */
 };
 
 struct amendments {
@@ -28,8 +29,8 @@ void amendments_put(struct amendments *all,
                     uint64_t heir,
                     struct held_lists holds,
                     int32_t passes);
-/* NULL: the table is right about the member. */
-struct amendment *amendments_find(const struct amendments *all, uint64_t member);
+/* The member holds [holds] now, and the table has all else that has changed. */
+void amendments_follow(struct amendments *all, uint64_t member, struct held_lists holds);
 /* Drops those that no further pass needs. */
 void amendments_end_pass(struct amendments *all);
 

@@ -33,6 +33,7 @@ struct span consumer_assignment_write(const struct state *state,
                                       struct pace *pace)
 {
     struct consumer_protocol_assignment assignment;
+    owned = held_runs_flat(owned, arena);
     codec_set_defaults(consumer_protocol_assignment_schema(), &assignment);
     assignment.assigned_partitions =
         arena_alloc_raw(arena, (size_t)owned.count * sizeof *assignment.assigned_partitions);

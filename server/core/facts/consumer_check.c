@@ -2,6 +2,8 @@
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_edit.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/holding.h"
+#include "server/core/facts/target_marks.h"
 #include "server/core/facts/weight.h"
 
 struct found {
@@ -36,9 +38,9 @@ static void check_held(const struct group *group,
                        struct held_runs runs)
 {
     const struct consumer_group *consumer = group->consumer;
-    ensure(held_runs_are_ordered(runs.at, runs.count));
-    for (int32_t i = 0; i < runs.count; i++) {
-        const struct held_run *run = &runs.at[i];
+    ensure(held_runs_are_ordered(runs));
+    for (; runs.count > 0; held_runs_next(&runs)) {
+        const struct held_run *run = runs.at;
         ensure(run->epoch > 0 && run->epoch <= consumer->assignment_epoch);
         ensure(run->position > 0 && run->position <= consumer->last_position);
         for (int32_t p = run->first; p < run->first + run->count; p++) {
@@ -56,17 +58,17 @@ static void check_step(const struct group *group, const struct member *member)
     ensure(consumer->state < CONSUMER_STATES);
     check_held(group, member, consumer_owned(member));
     check_held(group, member, consumer_revoking(member));
-    const struct consumer_holding *holding = consumer->holding;
-    ensure(holding == NULL || holding->owned_count + holding->revoking_count > 0);
-    ensure(holding == NULL || holding->hash == consumer_holding_hash(holding));
+    holding_check(consumer->holding);
 }
 
-static void check_target(const struct group *group, const struct consumer_target *target)
+static void check_target(const struct consumer_target *target)
 {
     ensure(target == NULL || runs_are_ordered(target->runs, target->count));
     ensure(target == NULL || target->hash == consumer_target_hash(target));
     ensure(target == NULL || target->epoch > 0);
-    (void)group;
+    if (target != NULL) {
+        target_marks_check((struct runs){target->runs, target->count});
+    }
 }
 
 static void check_member(const struct group *group,
@@ -77,8 +79,8 @@ static void check_member(const struct group *group,
     ensure(consumer != NULL);
     check_subscription(group, member);
     check_step(group, member);
-    check_target(group, consumer->target);
-    check_target(group, consumer->staged);
+    check_target(consumer->target);
+    check_target(consumer->staged);
     bool is_staged = consumer_is_staged(group, member);
     const struct consumer_target *target =
         is_staged || consumer->staged == NULL ? consumer->target : consumer->staged;
@@ -132,10 +134,7 @@ void consumer_check(const struct group *group)
         const struct member *member = group->members[i];
         check_member(group, member, &found);
         ensure(!combinations_is_new(&consumer->combinations, member->consumer));
-        struct held_runs owned = consumer_owned(member);
-        struct held_runs revoking = consumer_revoking(member);
-        held += held_runs_partitions(owned.at, owned.count);
-        held += held_runs_partitions(revoking.at, revoking.count);
+        held += held_lists_partitions(consumer_lists(member));
     }
     ensure(held == consumer_owners_count(consumer->owners));
     ensure(found.step_parts == consumer->step_parts);

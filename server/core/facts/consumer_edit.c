@@ -7,6 +7,7 @@
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/holding.h"
 #include "server/core/facts/owners_change.h"
+#include "server/core/facts/target_marks.h"
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
 #include "server/core/store/ids.h"
@@ -64,7 +65,8 @@ static int64_t partitions_of(const struct member *member)
     return member->consumer->holding == NULL ? 0 : member->consumer->holding->partitions;
 }
 
-/* In the table of owners, [heir] gets all that the member holds, as [has]. NULL: nobody gets it. */
+/* In the table of owners, [heir] gets all that the member holds, as [has]. NULL: nobody gets it.
+ * [has] may have used up the member's own holding. */
 static void bequeath(struct group *group,
                      const struct member *member,
                      uint64_t heir,
@@ -73,7 +75,7 @@ static void bequeath(struct group *group,
     struct owners_change change = {
         .member = member->id,
         .heir = heir,
-        .had = partitions_of(member),
+        .had = has != NULL ? has->partitions : partitions_of(member),
         .has = has,
     };
     if (has == NULL) {
@@ -98,19 +100,20 @@ static struct held_runs rest_of(struct held_runs runs,
     }
     struct held_run *rest = arena_alloc_raw(arena, (size_t)runs.count * sizeof *rest);
     int32_t count = 0;
-    for (const struct held_run *run = runs.at; run < runs.at + runs.count; run++) {
+    for (; runs.count > 0; held_runs_next(&runs)) {
+        const struct held_run *run = runs.at;
         if (!is_same_run(run, held_runs_pass(&others.of[0], run->topic, run->first)) &&
             !is_same_run(run, held_runs_pass(&others.of[1], run->topic, run->first))) {
             rest[count++] = *run;
         }
     }
-    return (struct held_runs){rest, count};
+    return (struct held_runs){.at = rest, .count = count};
 }
 
 static struct held_lists lists_of(const struct consumer_step *step)
 {
-    return (struct held_lists){
-        {{step->owned, step->owned_count}, {step->revoking, step->revoking_count}}};
+    return (struct held_lists){{{.at = step->owned, .count = step->owned_count},
+                                {.at = step->revoking, .count = step->revoking_count}}};
 }
 
 struct held_lists consumer_step_replaced(const struct consumer_step *step,
@@ -212,7 +215,7 @@ void consumer_replace_member(struct editions *editions,
     combinations_leave(&group->consumer->combinations, old->consumer);
     group_replace_member(editions, group, old, member);
     account(group, member, 1);
-    if (is_reborn) {
+    if (is_reborn && !is_same) {
         holding_drop(editions, held);
     }
 }
@@ -277,10 +280,8 @@ void consumer_step_member(struct editions *editions,
     worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
     worker->version = step->version;
     worker->back_ms = step->back_ms;
-    const struct consumer_target *target = in_force(group, edited);
     change.has = step->part == NULL ? holding_new(editions, lists_of(step), step->is_summed)
-                                    : holding_patch(editions, old, *step->part, lists_of(step),
-                                                    target == NULL ? 0 : target->partitions);
+                                    : holding_patch(editions, old, *step->part, lists_of(step));
     edited->consumer->holding = change.has;
     owners_change_note(group, step->gone, step->come);
     owners_change_make(group, &change);
@@ -296,7 +297,7 @@ enum { LONG_RUNS = 40000, AMPLE_RUNS = 500000 };
 
 static size_t target_size(int32_t runs)
 {
-    return sizeof(struct consumer_target) + (size_t)runs * sizeof(struct run);
+    return sizeof(struct consumer_target) + target_marks_size(runs);
 }
 
 /* [target] has room for [more]. */
@@ -304,9 +305,7 @@ static void add_runs(const struct editions *editions,
                      struct consumer_target *target,
                      struct runs more)
 {
-    if (more.count > 0) {
-        memcpy(target->runs + target->count, more.at, (size_t)more.count * sizeof *more.at);
-    }
+    target_marks_append(target->runs, target->count, more);
     target->count += more.count;
     target->made = editions->current;
     int64_t partitions = target->partitions + runs_partitions(more.at, more.count);

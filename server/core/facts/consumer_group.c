@@ -3,31 +3,29 @@
 #include "rpc/errors.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/group.h"
+#include "server/core/facts/holding.h"
 #include "server/core/facts/topic.h"
 #include "server/core/store/ids.h"
 
-struct held_lists consumer_holding_lists(const struct consumer_holding *holding)
-{
-    if (holding == NULL) {
-        return (struct held_lists){0};
-    }
-    return (struct held_lists){{{holding->runs, holding->owned_count},
-                                {holding->runs + holding->owned_count, holding->revoking_count}}};
-}
-
 struct held_lists consumer_lists(const struct member *member)
 {
-    return consumer_holding_lists(member->consumer->holding);
+    return holding_lists(member->consumer->holding);
+}
+
+int32_t consumer_count_runs(const struct member *member)
+{
+    const struct consumer_holding *holding = member->consumer->holding;
+    return holding == NULL ? 0 : holding->owned_count + holding->revoking_count;
 }
 
 struct held_runs consumer_owned(const struct member *member)
 {
-    return consumer_lists(member).of[0];
+    return holding_owned(member->consumer->holding);
 }
 
 struct held_runs consumer_revoking(const struct member *member)
 {
-    return consumer_lists(member).of[1];
+    return holding_revoking(member->consumer->holding);
 }
 
 struct run_set consumer_held(const struct member *member,
@@ -35,8 +33,8 @@ struct run_set consumer_held(const struct member *member,
                              struct arena *arena)
 {
     struct held_lists met = run_set_meet(arena, set, consumer_lists(member));
-    struct run_set a = run_set_of_held(arena, met.of[0].at, met.of[0].count);
-    struct run_set b = run_set_of_held(arena, met.of[1].at, met.of[1].count);
+    struct run_set a = run_set_of_held(arena, met.of[0]);
+    struct run_set b = run_set_of_held(arena, met.of[1]);
     return run_set_or(arena, &a, &b);
 }
 
@@ -148,8 +146,8 @@ const struct held_run *consumer_held_run(const struct group *group,
     }
     struct held_runs owned = consumer_owned(member);
     struct held_runs revoking = consumer_revoking(member);
-    const struct held_run *run = held_runs_find(owned.at, owned.count, topic, partition);
-    return run != NULL ? run : held_runs_find(revoking.at, revoking.count, topic, partition);
+    const struct held_run *run = held_runs_find(owned, topic, partition);
+    return run != NULL ? run : held_runs_find(revoking, topic, partition);
 }
 
 enum consumer_phase consumer_phase(const struct group *group)

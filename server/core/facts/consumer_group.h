@@ -41,8 +41,8 @@ enum consumer_state {
     CONSUMER_STATES      /* how many */
 };
 
-/* What a member owns, and what it must give up (revoking). This is one allocation, which only a
- * step of the member changes. */
+/* What a member owns, and what it must give up (revoking). It never changes: a step of the member
+ * makes the next one (holding.h). */
 struct consumer_holding {
     int32_t owned_count;
     int32_t revoking_count;
@@ -52,7 +52,7 @@ struct consumer_holding {
     /* The last step has changed only a part of it. Then the hash is a sum over the runs, so that
      * such steps need not hash all of them. */
     bool is_summed : 1;
-    struct held_run runs[]; /* the owned ones, in order, then the revoking ones, in order */
+    _Alignas(uint64_t) uint8_t tail[]; /* the runs, or where their pages are */
 };
 
 /* What a target gives one member. This is one allocation, which only grows while it is staged. */
@@ -63,7 +63,7 @@ struct consumer_target {
     uint32_t made;
     uint32_t partitions : 31; /* of all runs */
     bool is_summed : 1;       /* it has grown, so its hash is a sum, as that of a holding may be */
-    struct run runs[];        /* in order */
+    struct run runs[];        /* in order; their marks follow (target_marks.h) */
 };
 
 /* What only a worker has (docs/WORKERS.md); all is 0 for other members. Its name is its instance
@@ -158,7 +158,7 @@ struct consumer_group {
 struct held_runs consumer_owned(const struct member *member);
 struct held_runs consumer_revoking(const struct member *member);
 struct held_lists consumer_lists(const struct member *member);
-struct held_lists consumer_holding_lists(const struct consumer_holding *holding); /* or NULL */
+int32_t consumer_count_runs(const struct member *member); /* in both lists */
 
 /* The runs of both lists that have a partition in [set], in the arena. */
 struct run_set consumer_held(const struct member *member,

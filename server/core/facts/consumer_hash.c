@@ -1,6 +1,7 @@
 /* The hashes of a server-assigned group, in parts: a change of one member costs nothing of the
  * others. */
 #include "server/core/facts/consumer_edit.h"
+#include "server/core/facts/holding.h"
 #include "server/core/store/hash.h"
 
 /* The kinds of rows, for hash_begin(). */
@@ -19,8 +20,8 @@ uint64_t consumer_lists_sum(struct held_lists lists)
     uint64_t sum = 0;
     for (uint64_t list = 0; list < 2; list++) {
         uint64_t begun = hash_word(hash_begin(HASH_HOLDING), list);
-        for (int32_t i = 0; i < lists.of[list].count; i++) {
-            sum += hash_end(hash_held(begun, &lists.of[list].at[i]));
+        for (struct held_runs rest = lists.of[list]; rest.count > 0; held_runs_next(&rest)) {
+            sum += hash_end(hash_held(begun, rest.at));
         }
     }
     return sum;
@@ -28,15 +29,17 @@ uint64_t consumer_lists_sum(struct held_lists lists)
 
 uint64_t consumer_holding_hash(const struct consumer_holding *holding)
 {
+    struct held_lists lists = holding_lists(holding);
     if (holding->is_summed) {
-        return consumer_lists_sum(consumer_holding_lists(holding));
+        return consumer_lists_sum(lists);
     }
     uint64_t hash = hash_begin(HASH_HOLDING);
-    int32_t count = holding->owned_count + holding->revoking_count;
     hash =
         hash_word(hash, (uint64_t)holding->owned_count << 32 | (uint32_t)holding->revoking_count);
-    for (int32_t i = 0; i < count; i++) {
-        hash = hash_held(hash, &holding->runs[i]);
+    for (int list = 0; list < 2; list++) {
+        for (struct held_runs rest = lists.of[list]; rest.count > 0; held_runs_next(&rest)) {
+            hash = hash_held(hash, rest.at);
+        }
     }
     return hash_end(hash);
 }

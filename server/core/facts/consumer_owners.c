@@ -440,10 +440,8 @@ void consumer_owners_follow(struct consumer_owners *owners,
                             uint64_t member,
                             struct held_lists holds)
 {
-    struct amendment *amendment =
-        owners->sweep == NULL ? NULL : amendments_find(&owners->sweep->amendments, member);
-    if (amendment != NULL) {
-        amendment->holds = holds;
+    if (owners->sweep != NULL) {
+        amendments_follow(&owners->sweep->amendments, member, holds);
     }
 }
 

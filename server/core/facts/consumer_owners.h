@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "server/core/facts/runs.h"
+#include "server/core/facts/held_runs.h"
 
 struct consumer_owners;
 

@@ -1,142 +1,205 @@
 #include "server/core/facts/holding.h"
 
+#include <stdlib.h>
+
 #include "rpc/ensure.h"
 #include "server/core/facts/consumer_edit.h"
+#include "server/core/facts/held_pages.h"
 
-static size_t size_of(int32_t runs)
+/* The tail of a holding with more runs than a page takes. That of a shorter one is its runs. */
+struct pages {
+    uint64_t revoked_hash; /* if the holding is_summed: its hash once all is revoked */
+    int32_t owned_count;
+    struct held_page at[]; /* of the owned runs, then of the revoking ones */
+};
+
+static int32_t count_of(const struct consumer_holding *holding)
 {
-    return sizeof(struct consumer_holding) + (size_t)runs * sizeof(struct held_run);
+    return holding->owned_count + holding->revoking_count;
 }
 
-/* realloc() could copy a long list into fresh pages, so that gets room for all that it will need.
- * Pages cost nothing until they are used. */
-static size_t room_for(int32_t runs, int32_t most)
+/* NULL: it has none. */
+static const struct pages *pages_of(const struct consumer_holding *holding)
 {
-    enum { LONG_RUNS = 8192 };
-    return size_of(runs > LONG_RUNS && runs < most ? most : runs);
+    return count_of(holding) > LIMIT_PAGE_RUNS ? (const void *)holding->tail : NULL;
 }
 
-/* Puts [in] among the runs that the holding has. It has room for them. */
-static void merge_in(struct consumer_holding *holding, struct held_lists in)
+struct held_runs holding_owned(const struct consumer_holding *holding)
 {
-    struct held_run *runs = holding->runs;
-    int32_t unread = holding->owned_count + holding->revoking_count;
-    int32_t unwritten = unread + held_lists_count(in);
-    for (int list = 1; list >= 0; list--) {
-        int32_t first = list == 1 ? holding->owned_count : 0;
-        for (int32_t left = in.of[list].count;
-             left > 0 || (first < unread && unread < unwritten);) {
-            bool is_new =
-                left > 0 && (unread == first ||
-                             held_run_is_before(&runs[unread - 1], &in.of[list].at[left - 1]));
-            runs[--unwritten] = is_new ? in.of[list].at[--left] : runs[--unread];
-        }
+    if (holding == NULL || holding->owned_count == 0) {
+        return (struct held_runs){0};
     }
-    holding->owned_count += in.of[0].count;
-    holding->revoking_count += in.of[1].count;
+    const struct pages *pages = pages_of(holding);
+    const struct held_run *runs = (const void *)holding->tail;
+    return pages != NULL ? held_runs_of_page(pages->at)
+                         : (struct held_runs){.at = runs, .count = holding->owned_count};
 }
 
-/* Moves so many runs to [*to], which moves on. */
-static void keep(struct held_run **to, const struct held_run *from, int32_t count)
+struct held_runs holding_revoking(const struct consumer_holding *holding)
 {
-    if (*to != from && count > 0) {
-        memmove(*to, from, (size_t)count * sizeof *from);
+    if (holding == NULL || holding->revoking_count == 0) {
+        return (struct held_runs){0};
     }
-    *to += count;
+    const struct pages *pages = pages_of(holding);
+    const struct held_run *runs = (const void *)holding->tail;
+    return pages != NULL ? held_runs_of_page(pages->at + pages->owned_count)
+                         : (struct held_runs){.at = runs + holding->owned_count,
+                                              .count = holding->revoking_count};
 }
 
-static void take_out(struct consumer_holding *holding, struct held_lists out)
+struct held_lists holding_lists(const struct consumer_holding *holding)
 {
-    struct held_lists lists = consumer_holding_lists(holding);
-    struct held_run *to = holding->runs;
-    for (int list = 0; list < 2; list++) {
-        struct held_runs rest = lists.of[list];
-        for (int32_t i = 0; i < out.of[list].count; i++) {
-            const struct held_run *from = rest.at, *run = &out.of[list].at[i];
-            keep(&to, from, held_runs_skip(&rest, run->topic, run->first));
-            ensure(rest.count > 0 && !held_run_is_before(run, rest.at));
-            rest = (struct held_runs){rest.at + 1, rest.count - 1};
-        }
-        keep(&to, rest.at, rest.count);
+    return (struct held_lists){{holding_owned(holding), holding_revoking(holding)}};
+}
+
+/* What these runs add to the hash once all of them are revoked. */
+static uint64_t revoked_sum(struct held_lists lists)
+{
+    return consumer_lists_sum((struct held_lists){.of[1] = lists.of[0]}) +
+           consumer_lists_sum((struct held_lists){.of[1] = lists.of[1]});
+}
+
+static void compute_hashes(struct consumer_holding *holding)
+{
+    holding->hash = consumer_holding_hash(holding);
+    if (holding->is_summed && pages_of(holding) != NULL) {
+        ((struct pages *)(void *)holding->tail)->revoked_hash = revoked_sum(holding_lists(holding));
     }
-    holding->owned_count -= out.of[0].count;
-    holding->revoking_count -= out.of[1].count;
-    holding->partitions = (holding->partitions - (uint32_t)held_lists_partitions(out)) & INT32_MAX;
-    holding->hash -= consumer_lists_sum(out);
 }
 
-/* [holding] has room for [in]. */
-static const struct consumer_holding *finish(const struct editions *editions,
-                                             struct consumer_holding *holding,
-                                             struct held_lists in)
+static struct consumer_holding *with_runs(const struct editions *editions, struct held_lists lists)
 {
-    merge_in(holding, in);
-    holding->made = editions->current;
-    holding->partitions = (holding->partitions + (uint32_t)held_lists_partitions(in)) & INT32_MAX;
-    holding->hash = holding->is_summed ? holding->hash + consumer_lists_sum(in)
-                                       : consumer_holding_hash(holding);
+    size_t size = (size_t)held_lists_count(lists) * sizeof(struct held_run);
+    struct consumer_holding *holding = memory_resize(NULL, sizeof *holding + size);
+    struct held_run *runs = (void *)holding->tail;
+    *holding = (struct consumer_holding){.owned_count = lists.of[0].count,
+                                         .revoking_count = lists.of[1].count,
+                                         .made = editions->current};
+    held_runs_copy(&lists.of[0], holding->owned_count, runs);
+    held_runs_copy(&lists.of[1], holding->revoking_count, runs + holding->owned_count);
     return holding;
 }
 
-const struct consumer_holding *holding_new(const struct editions *editions,
+/* Each list is made as by held_pages_merge(). The result must have a run, and has no sums yet. */
+static struct consumer_holding *merge(struct editions *editions,
+                                      struct held_lists a,
+                                      struct held_lists out,
+                                      struct held_lists b)
+{
+    int32_t owned = a.of[0].count - out.of[0].count + b.of[0].count;
+    int32_t revoking = a.of[1].count - out.of[1].count + b.of[1].count;
+    size_t most = (size_t)(held_pages_most(owned) + held_pages_most(revoking));
+    struct consumer_holding *holding = memory_resize(
+        NULL, sizeof *holding + sizeof(struct pages) + most * sizeof(struct held_page));
+    struct pages *pages = (void *)holding->tail;
+    *holding = (struct consumer_holding){
+        .owned_count = owned, .revoking_count = revoking, .made = editions->current};
+    pages->owned_count = held_pages_merge(editions, a.of[0], out.of[0], b.of[0], pages->at);
+    struct held_page *second = pages->at + pages->owned_count;
+    held_pages_merge(editions, a.of[1], out.of[1], b.of[1], second);
+    if (pages_of(holding) != NULL) {
+        return holding;
+    }
+    struct held_runs none = {0};
+    struct held_lists lists = {{owned == 0 ? none : held_runs_of_page(pages->at),
+                                revoking == 0 ? none : held_runs_of_page(second)}};
+    struct consumer_holding *small = with_runs(editions, lists);
+    held_pages_drop(editions, lists.of[0]);
+    held_pages_drop(editions, lists.of[1]);
+    free(holding);
+    return small;
+}
+
+const struct consumer_holding *holding_new(struct editions *editions,
                                            struct held_lists lists,
                                            bool is_summed)
 {
+    struct held_lists none = {0};
     if (held_lists_count(lists) == 0) {
         return NULL;
     }
-    struct consumer_holding *holding = memory_resize(NULL, size_of(held_lists_count(lists)));
-    *holding = (struct consumer_holding){.is_summed = is_summed};
-    return finish(editions, holding, lists);
+    ensure(lists.of[0].page == NULL && lists.of[1].page == NULL);
+    struct consumer_holding *holding = held_lists_count(lists) > LIMIT_PAGE_RUNS
+                                           ? merge(editions, lists, none, none)
+                                           : with_runs(editions, lists);
+    holding->partitions = (uint32_t)held_lists_partitions(lists) & INT32_MAX;
+    holding->is_summed = is_summed;
+    compute_hashes(holding);
+    return holding;
 }
 
-const struct consumer_holding *holding_revoked(const struct editions *editions,
+const struct consumer_holding *holding_revoked(struct editions *editions,
                                                const struct consumer_holding *old)
 {
     if (old == NULL) {
         return NULL;
     }
-    struct held_lists lists = consumer_holding_lists(old);
-    struct consumer_holding *holding = memory_resize(NULL, size_of(held_lists_count(lists)));
-    int64_t revoking = held_runs_partitions(lists.of[1].at, lists.of[1].count);
-    *holding = (struct consumer_holding){.partitions = (uint32_t)revoking & INT32_MAX};
-    merge_in(holding, (struct held_lists){.of[1] = lists.of[1]});
-    return finish(editions, holding, (struct held_lists){.of[1] = lists.of[0]});
+    struct held_lists lists = holding_lists(old);
+    struct consumer_holding *holding =
+        merge(editions, (struct held_lists){.of[1] = lists.of[0]}, (struct held_lists){0},
+              (struct held_lists){.of[1] = lists.of[1]});
+    holding->partitions = old->partitions;
+    holding->is_summed = old->is_summed;
+    if (old->is_summed && pages_of(old) != NULL) {
+        holding->hash = pages_of(old)->revoked_hash;
+        ((struct pages *)(void *)holding->tail)->revoked_hash = holding->hash;
+    } else {
+        compute_hashes(holding);
+    }
+    editions_drop(editions, (void *)(uintptr_t)old, old->made);
+    return holding;
 }
 
 const struct consumer_holding *holding_patch(struct editions *editions,
                                              const struct consumer_holding *old,
                                              struct held_lists out,
-                                             struct held_lists in,
-                                             int32_t most)
+                                             struct held_lists in)
 {
-    int32_t count = held_lists_count(consumer_holding_lists(old));
-    int32_t kept = count - held_lists_count(out);
-    if (kept == 0) {
+    if (count_of(old) == held_lists_count(out)) {
         holding_drop(editions, old);
         return holding_new(editions, in, true);
     }
-    if (kept == count && held_lists_count(in) == 0) {
+    if (held_lists_count(out) + held_lists_count(in) == 0) {
         return old;
     }
-    struct consumer_holding *holding = (struct consumer_holding *)(uintptr_t)old;
-    if (editions_holds(editions, old->made)) {
-        holding = memory_resize(NULL, room_for(count + held_lists_count(in), most));
-        memcpy(holding, old, size_of(count));
-        holding_drop(editions, old);
+    struct consumer_holding *holding = merge(editions, holding_lists(old), out, in);
+    int64_t partitions = old->partitions - held_lists_partitions(out) + held_lists_partitions(in);
+    holding->partitions = (uint32_t)partitions & INT32_MAX;
+    holding->is_summed = true;
+    if (old->is_summed && pages_of(old) != NULL && pages_of(holding) != NULL) {
+        holding->hash = old->hash - consumer_lists_sum(out) + consumer_lists_sum(in);
+        ((struct pages *)(void *)holding->tail)->revoked_hash =
+            pages_of(old)->revoked_hash - revoked_sum(out) + revoked_sum(in);
+    } else {
+        compute_hashes(holding);
     }
-    if (!holding->is_summed) {
-        holding->is_summed = true;
-        holding->hash = consumer_holding_hash(holding);
-    }
-    take_out(holding, out);
-    holding = memory_resize(holding, room_for(kept + held_lists_count(in), most));
-    return finish(editions, holding, in);
+    editions_drop(editions, (void *)(uintptr_t)old, old->made);
+    return holding;
 }
 
 void holding_drop(struct editions *editions, const struct consumer_holding *holding)
 {
-    if (holding != NULL) {
-        editions_drop(editions, (void *)(uintptr_t)holding, holding->made);
+    if (holding == NULL) {
+        return;
     }
+    if (pages_of(holding) != NULL) {
+        held_pages_drop(editions, holding_owned(holding));
+        held_pages_drop(editions, holding_revoking(holding));
+    }
+    editions_drop(editions, (void *)(uintptr_t)holding, holding->made);
+}
+
+void holding_check(const struct consumer_holding *holding)
+{
+    if (holding == NULL) {
+        return;
+    }
+    struct held_lists lists = holding_lists(holding);
+    ensure(count_of(holding) > 0 && count_of(holding) == held_lists_count(lists));
+    held_pages_check(lists.of[0]);
+    held_pages_check(lists.of[1]);
+    ensure(holding->partitions == held_lists_partitions(lists));
+    ensure(holding->hash == consumer_holding_hash(holding));
+    ensure(!holding->is_summed || pages_of(holding) == NULL ||
+           pages_of(holding)->revoked_hash == revoked_sum(lists));
 }

@@ -7,20 +7,26 @@
 
 /* Each of these takes and returns NULL for a holding without runs. */
 
-const struct consumer_holding *holding_new(const struct editions *editions,
+struct held_runs holding_owned(const struct consumer_holding *holding);
+struct held_runs holding_revoking(const struct consumer_holding *holding);
+struct held_lists holding_lists(const struct consumer_holding *holding);
+
+/* The lists must be arrays. */
+const struct consumer_holding *holding_new(struct editions *editions,
                                            struct held_lists lists,
                                            bool is_summed);
+/* These two use up [old]. They copy only the pages in which something changes. */
+
 /* Makes one in which the member must give up all that it holds. */
-const struct consumer_holding *holding_revoked(const struct editions *editions,
+const struct consumer_holding *holding_revoked(struct editions *editions,
                                                const struct consumer_holding *old);
-/* Takes the runs [out] from the lists of [old], and puts [in] there. Neither may point into [old],
- * which is gone afterwards. Its memory is used again, since fresh pages take much time. It is
- * likely to get [most] runs at most. */
+/* Takes the runs [out] from the lists, and puts [in] there. Neither may point into [old]. */
 const struct consumer_holding *holding_patch(struct editions *editions,
                                              const struct consumer_holding *old,
                                              struct held_lists out,
-                                             struct held_lists in,
-                                             int32_t most);
+                                             struct held_lists in);
 void holding_drop(struct editions *editions, const struct consumer_holding *holding);
+/* Aborts if its sums are wrong. */
+void holding_check(const struct consumer_holding *holding);
 
 #endif

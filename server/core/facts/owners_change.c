@@ -1,6 +1,7 @@
 #include "server/core/facts/owners_change.h"
 
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/holding.h"
 #include "server/core/facts/state_internal.h"
 #include "server/core/limits.h"
 #include "server/core/records/feature_level.h"
@@ -12,9 +13,9 @@ static void move(struct consumer_owners *owners,
                  uint64_t from,
                  uint64_t to)
 {
-    for (const struct held_runs *runs = lists.of; runs < lists.of + 2; runs++) {
-        for (int32_t i = 0; i < runs->count; i++) {
-            consumer_owners_move(owners, &runs->at[i], from, to);
+    for (struct held_runs *runs = lists.of; runs < lists.of + 2; runs++) {
+        for (; runs->count > 0; held_runs_next(runs)) {
+            consumer_owners_move(owners, runs->at, from, to);
         }
     }
 }
@@ -22,7 +23,7 @@ static void move(struct consumer_owners *owners,
 void owners_change_make(struct group *group, const struct owners_change *change)
 {
     struct consumer_owners *owners = group->consumer->owners;
-    struct held_lists holds = consumer_holding_lists(change->has);
+    struct held_lists holds = holding_lists(change->has);
     struct held_lists come = change->come;
     bool is_renamed = change->heir != change->member && change->has != NULL;
     struct held_lists moved = is_renamed ? holds : change->gone;
@@ -73,12 +74,7 @@ static const struct held_run *seek(struct held_lists *lists, uint64_t topic, int
 {
     const struct held_run *next = NULL;
     for (struct held_runs *list = lists->of; list < lists->of + 2; list++) {
-        while (list->count > 0 &&
-               (list->at->topic < topic ||
-                (list->at->topic == topic && list->at->first + list->at->count <= partition))) {
-            list->at++;
-            list->count--;
-        }
+        held_runs_pass(list, topic, partition);
         if (list->count > 0 && list->at->topic == topic &&
             (next == NULL || list->at->first < next->first)) {
             next = list->at;
@@ -91,8 +87,8 @@ static const struct held_run *seek(struct held_lists *lists, uint64_t topic, int
 static void note_missing(struct group *group, struct held_runs runs, struct held_lists others)
 {
     size_t noted = 0;
-    for (int32_t i = 0; i < runs.count && noted < CONSUMER_OWNERS_NOTED; i++) {
-        const struct held_run *run = &runs.at[i];
+    for (; runs.count > 0 && noted < CONSUMER_OWNERS_NOTED; held_runs_next(&runs)) {
+        const struct held_run *run = runs.at;
         for (int32_t at = run->first, end = at + run->count; at < end;) {
             const struct held_run *other = seek(&others, run->topic, at);
             bool is_there = other != NULL && other->first <= at;

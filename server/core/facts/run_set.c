@@ -67,13 +67,19 @@ static inline void push_rest(struct run_set *set, struct arena *arena, struct ru
     push(set, arena, run);
 }
 
-struct run_set run_set_of_held(struct arena *arena, const struct held_run *owned, int32_t count)
+struct run_set run_set_of_first(struct arena *arena, struct held_runs held, int32_t most)
 {
-    struct run_set set = run_set_new(arena, count);
-    for (int32_t i = 0; i < count; i++) {
-        push(&set, arena, (struct run){owned[i].topic, owned[i].first, owned[i].count});
+    most = held.count < most ? held.count : most;
+    struct run_set set = run_set_new(arena, most);
+    for (; most > 0; most--, held_runs_next(&held)) {
+        push(&set, arena, held_run_plain(held.at));
     }
     return set;
+}
+
+struct run_set run_set_of_held(struct arena *arena, struct held_runs held)
+{
+    return run_set_of_first(arena, held, held.count);
 }
 
 static bool is_before(const void *a, const void *b, struct pace *pace)

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "rpc/arena.h"
-#include "server/core/facts/runs.h"
+#include "server/core/facts/held_runs.h"
 
 struct run_set {
     struct run *runs;
@@ -21,7 +21,9 @@ struct run_set run_set_new(struct arena *arena, int32_t cap);
 /* Adds a run that lies behind all others. */
 void run_set_push(struct run_set *set, struct arena *arena, struct run run);
 
-struct run_set run_set_of_held(struct arena *arena, const struct held_run *owned, int32_t count);
+struct run_set run_set_of_held(struct arena *arena, struct held_runs held);
+/* The same for the first [most] runs. */
+struct run_set run_set_of_first(struct arena *arena, struct held_runs held, int32_t most);
 /* The runs may come in any order, and may overlap. */
 struct run_set run_set_of_any(struct arena *arena, struct run *runs, int32_t count);
 struct run_set run_set_of_any_paced(struct arena *arena,

@@ -37,14 +37,17 @@ static struct run_set held_by(struct reading *reading, int32_t at, int32_t count
 {
     struct run_set set = run_set_new(reading->call->arena, count);
     const struct group *group = NULL;
-    for (int32_t i = 0, owned = 0; i < count && (group = go_on(reading, group, i)) != NULL; i++) {
-        struct held_lists lists = consumer_lists(group->members[at]);
-        const struct held_run *a = &lists.of[0].at[owned], *b = &lists.of[1].at[i - owned];
-        bool is_owned = i - owned == lists.of[1].count ||
-                        (owned < lists.of[0].count && held_run_is_before(a, b));
-        const struct held_run *run = is_owned ? a : b;
-        run_set_push(&set, reading->call->arena, (struct run){run->topic, run->first, run->count});
-        owned += is_owned;
+    struct held_runs owned = {0}, revoking = {0};
+    for (int32_t i = 0, passed = 0; i < count && (group = go_on(reading, group, i)) != NULL; i++) {
+        if (i % COPIED_AT_ONCE == 0) {
+            owned = held_runs_from(consumer_owned(group->members[at]), passed);
+            revoking = held_runs_from(consumer_revoking(group->members[at]), i - passed);
+        }
+        bool is_owned =
+            revoking.count == 0 || (owned.count > 0 && held_run_is_before(owned.at, revoking.at));
+        run_set_push(&set, reading->call->arena, held_run_plain(is_owned ? owned.at : revoking.at));
+        held_runs_next(is_owned ? &owned : &revoking);
+        passed += is_owned;
     }
     return set;
 }
@@ -110,7 +113,7 @@ static void fill_member(struct reading *reading,
     const struct member *member = group->members[at];
     struct arena *arena = reading->call->arena;
     const struct consumer_member *consumer = member->consumer;
-    int32_t held_count = held_lists_count(consumer_lists(member));
+    int32_t held_count = consumer_count_runs(member);
     int32_t target_count = consumer_target_of(group, member).count;
     out->member_id = reading_copy(reading, MEMBER_ID(member));
     out->instance_id = reading_copy(reading, member_instance_id(member));

@@ -216,11 +216,10 @@ int64_t throttle_steps_of_member(const struct group *group, const struct member 
         return 0;
     }
     struct runs target = consumer_target_of(group, member);
-    struct held_runs owned = consumer_owned(member);
     int64_t partitions = consumer_partitions_of(group, member);
     size_t bytes = member_bytes(member) - sizeof member->consumer->worker;
     return (int64_t)bytes / SUBSCRIPTION_BYTES + partitions / PARTITIONS + target.count +
-           owned.count + consumer_revoking(member).count;
+           consumer_count_runs(member);
 }
 
 int64_t throttle_steps_of_generation(const struct group *group, const struct member *member)

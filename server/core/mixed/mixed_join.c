@@ -80,7 +80,7 @@ static void advance(struct coordinator *c,
         return;
     }
     if (step_record_add(c, live, call, seat, member, &outcome, false)) {
-        call->done |= STEP_JOINED | STEP_ADVANCED;
+        call->done |= outcome.is_interim ? STEP_JOINED : STEP_JOINED | STEP_ADVANCED;
     }
 }
 

@@ -91,7 +91,7 @@ static struct held_run *read_held(struct state *state,
                                     .is_sought = rows[i].is_sought,
                                     .position = rows[i].position};
     }
-    if (!held_runs_are_ordered(runs, count)) {
+    if (!held_runs_are_ordered((struct held_runs){.at = runs, .count = count})) {
         return NULL;
     }
     for (int32_t i = 0; i < count; i++) {
@@ -105,10 +105,11 @@ static struct held_run *read_held(struct state *state,
 
 static bool overlap(const struct consumer_step *step)
 {
+    struct held_runs owned = {.at = step->owned, .count = step->owned_count};
     for (int32_t i = 0; i < step->revoking_count; i++) {
         const struct held_run *run = &step->revoking[i];
         for (int32_t p = run->first; p < run->first + run->count; p++) {
-            if (held_runs_find(step->owned, step->owned_count, run->topic, p) != NULL) {
+            if (held_runs_pass(&owned, run->topic, p) != NULL) {
                 return true;
             }
         }

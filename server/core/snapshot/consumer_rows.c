@@ -30,14 +30,14 @@ struct snapshot_pattern consumer_pattern_row(const struct consumer_pattern *patt
 static struct snapshot_held_run *held_rows(struct held_runs runs, struct arena *arena)
 {
     struct snapshot_held_run *rows = arena_alloc(arena, (size_t)runs.count * sizeof *rows);
-    for (int32_t i = 0; i < runs.count; i++) {
-        rows[i] = (struct snapshot_held_run){
-            .topic = runs.at[i].topic,
-            .first = (uint64_t)runs.at[i].first,
-            .count = (uint64_t)runs.at[i].count,
-            .epoch = (uint64_t)runs.at[i].epoch,
-            .position = runs.at[i].position,
-            .is_sought = runs.at[i].is_sought,
+    for (int32_t i = 0; runs.count > 0; held_runs_next(&runs)) {
+        rows[i++] = (struct snapshot_held_run){
+            .topic = runs.at->topic,
+            .first = (uint64_t)runs.at->first,
+            .count = (uint64_t)runs.at->count,
+            .epoch = (uint64_t)runs.at->epoch,
+            .position = runs.at->position,
+            .is_sought = runs.at->is_sought,
         };
     }
     return rows;

@@ -33,11 +33,15 @@ static void narrow(struct held_runs owned, struct beat_news *news, uint64_t *las
     size_t ranges = (size_t)((*last - first) >> shift) + 1;
     int32_t counts[RANGES];
     memset(counts, 0, ranges * sizeof *counts);
-    for (int32_t i = 0; i < owned.count; i++) {
-        runs_expect(&owned.at[i]);
-        if (owned.at[i].position >= first && owned.at[i].position <= *last) {
-            counts[(owned.at[i].position - first) >> shift] += owned.at[i].count;
+    while (owned.count > 0) {
+        const struct held_page *page = held_runs_page(&owned);
+        bool is_whole = page != NULL && (page->oldest == page->newest || page->newest < first ||
+                                         page->oldest > *last);
+        uint64_t position = is_whole ? page->newest : owned.at->position;
+        if (position >= first && position <= *last) {
+            counts[(position - first) >> shift] += is_whole ? page->partitions : owned.at->count;
         }
+        held_runs_step(&owned, is_whole ? page->count : 1);
     }
     for (size_t i = 0; i < ranges; i++) {
         uint64_t end = i + 1 == ranges ? *last : first + ((i + 1) << shift) - 1;
@@ -124,6 +128,22 @@ static bool tell_run(struct beat *beat, struct held_run run, tell_fn *tell)
     return true;
 }
 
+/* How many of the first runs the answer leaves out. This looks at one page only. */
+static int32_t count_untold(const struct worker_beat_response *response, struct held_runs owned)
+{
+    uint64_t since = (uint64_t)response->since, version = (uint64_t)response->version;
+    const struct held_page *page = held_runs_page(&owned);
+    if (page != NULL && (page->newest <= since || page->oldest > version)) {
+        return page->count;
+    }
+    int32_t count = 0;
+    while (count < owned.count - owned.beyond &&
+           (owned.at[count].position <= since || owned.at[count].position > version)) {
+        count++;
+    }
+    return count;
+}
+
 static const void *make_lists(struct coordinator *c, struct call *call)
 {
     struct beat *beat = container_of(call->hold, struct beat, hold);
@@ -135,17 +155,18 @@ static const void *make_lists(struct coordinator *c, struct call *call)
         arena_alloc_raw(call->arena, (size_t)beat->shards_count * sizeof *response->shards);
     response->release =
         arena_alloc_raw(call->arena, (size_t)beat->release_count * sizeof *response->release);
-    for (int32_t i = 0; is_good && response->shards_count < beat->shards_count; i++) {
-        struct held_run run = consumer_owned(beat->member).at[i];
-        if (run.position > (uint64_t)response->since &&
-            run.position <= (uint64_t)response->version) {
-            is_good = tell_run(beat, run, tell_owned);
-        } else if (i % RUNS_PER_STEP == 0 && pace_steps(call->pace, 1)) {
+    for (int32_t i = 0; is_good && response->shards_count < beat->shards_count;) {
+        struct held_runs rest = held_runs_from(consumer_owned(beat->member), i);
+        int32_t old = count_untold(response, rest);
+        if (old == 0) {
+            is_good = tell_run(beat, *rest.at, tell_owned);
+        } else if (pace_steps(call->pace, 1 + old / RUNS_PER_STEP)) {
             is_good = is_current(beat);
         }
+        i += old == 0 ? 1 : old;
     }
     for (int32_t i = 0; is_good && response->release_count < beat->release_count; i++) {
-        struct held_run run = consumer_revoking(beat->member).at[i];
+        struct held_run run = *held_runs_from(consumer_revoking(beat->member), i).at;
         int32_t room = beat->release_count - response->release_count;
         run.count = run.count < room ? run.count : room;
         is_good = tell_run(beat, run, tell_release);
@@ -186,7 +207,7 @@ void beat_answer(struct beat *beat, struct beat_news news)
         beat->shards_count = news.shards;
     }
     struct held_runs asked = consumer_revoking(beat->member);
-    int64_t revoking = held_runs_partitions(asked.at, asked.count);
+    int64_t revoking = held_runs_partitions(asked);
     beat->release_count = revoking < LIMIT_BEAT_SHARDS ? (int32_t)revoking : LIMIT_BEAT_SHARDS;
     beat->holding = holding_of(beat->member);
     if (response->refused_count > 0) {

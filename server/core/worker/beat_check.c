@@ -103,10 +103,8 @@ struct refusal beat_check_join(const struct beat *beat)
 
 static bool runs_are_denied(const struct beat *beat, struct held_runs runs)
 {
-    for (int32_t i = 0; i < runs.count; i++) {
-        const struct topic *topic = i > 0 && runs.at[i].topic == runs.at[i - 1].topic
-                                        ? NULL
-                                        : state_topic_by_id(beat->c->state, runs.at[i].topic);
+    for (; runs.count > 0; held_runs_next_topic(&runs)) {
+        const struct topic *topic = state_topic_by_id(beat->c->state, runs.at->topic);
         if (topic != NULL &&
             permit_refuses(beat->c, beat->call, ACL_READ, ACL_TOPIC, topic->name)) {
             return true;

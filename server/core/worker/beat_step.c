@@ -34,7 +34,7 @@ static struct run_set dropped_of(const struct beat *beat,
 {
     struct held_lists owned = {.of[0] = consumer_owned(beat->member)};
     struct held_runs met = run_set_meet(beat->scratch, released, owned).of[0];
-    struct run_set set = run_set_of_held(beat->scratch, met.at, met.count);
+    struct run_set set = run_set_of_held(beat->scratch, met);
     set = run_set_and(beat->scratch, &set, released);
     return run_set_minus(beat->scratch, &set, surplus);
 }
@@ -44,7 +44,7 @@ static int64_t owned_of(const struct member *member)
     const struct consumer_holding *holding = member->consumer->holding;
     struct held_runs revoking = consumer_revoking(member);
     int64_t held = holding == NULL ? 0 : (int64_t)holding->partitions;
-    return held - held_runs_partitions(revoking.at, revoking.count);
+    return held - held_runs_partitions(revoking);
 }
 
 static struct run_set take_free(const struct beat *beat,
@@ -99,14 +99,14 @@ void beat_step(struct beat *beat, struct record_worker_beat *record)
         return;
     }
     struct held_runs revoking = consumer_revoking(member);
-    struct consumer_difference difference = consumer_advance_compare(
+    struct reconcile_difference difference = consumer_advance_compare(
         beat->c, beat->group, member, 2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
     struct run_set revoked = run_set_minus(arena, &difference.surplus, &released);
     struct run_set dropped = dropped_of(beat, &released, &difference.surplus);
     int64_t kept = owned_of(member) - size_of(&difference.surplus) - size_of(&dropped);
     int64_t lacking = size_of(&difference.lacking) + size_of(&dropped);
-    struct run_set gained = take_free(beat, &difference.lacking,
-                                      LIMIT_BEAT_SHARDS - (beat->request->delta ? 0 : kept));
+    struct run_set gained =
+        take_free(beat, &difference.lacking, LIMIT_BEAT_SHARDS - (beat->request->delta ? 0 : kept));
     warn_if_cut(beat, kept + lacking);
     if (revoking.count - size_of(&released) >= LIMIT_BEAT_SHARDS) {
         revoked.count = 0; /* one answer could not ask for more */
@@ -114,7 +114,7 @@ void beat_step(struct beat *beat, struct record_worker_beat *record)
         revoked.count = LIMIT_BEAT_SHARDS;
     }
 
-    record->lacks_some = size_of(&gained) < lacking;
+    record->lacks_some = size_of(&gained) < lacking || difference.lacks_more || difference.has_more;
     bool settles = !record->lacks_some && revoking.count == 0;
     record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
                       member->consumer->state == CONSUMER_STABLE;

@@ -38,7 +38,7 @@ const struct held_run *shard_id_held(struct shard_id id,
     struct held_lists lists = consumer_lists(member);
     const struct held_run *run = NULL;
     for (int i = 1; i >= 0 && run == NULL && id.topic != NULL; i--) {
-        run = held_runs_find(lists.of[i].at, lists.of[i].count, id.topic->id, id.partition);
+        run = held_runs_find(lists.of[i], id.topic->id, id.partition);
     }
     return run != NULL && run->position == (uint64_t)owner_epoch ? run : NULL;
 }

@@ -175,9 +175,10 @@ static void put_current(struct history *h,
         .revoking = revoking,
     };
     struct held_runs held = consumer_owned(member);
-    for (int32_t i = 0; i < held.count && record.revoking_count < RUNS && below(h, 2) == 0; i++) {
-        revoking[record.revoking_count++] = (struct record_run){
-            held.at[i].topic, (uint64_t)held.at[i].first, (uint64_t)held.at[i].count};
+    for (; held.count > 0 && record.revoking_count < RUNS && below(h, 2) == 0;
+         held_runs_next(&held)) {
+        revoking[record.revoking_count++] =
+            (struct record_run){held.at->topic, (uint64_t)held.at->first, (uint64_t)held.at->count};
         record.owned_count = below(h, 4) == 0 ? record.owned_count : 0;
     }
     record_append(out, RECORD_CONSUMER_CURRENT, &record);

@@ -407,7 +407,7 @@ static void expect_holders(const char *expected)
     struct held_runs owned = consumer_owned(trial_member(&t, g, "a"));
     for (int32_t p = 0; p < 10; p++) {
         uint64_t owner = consumers_owner(&t, g, topic, p);
-        bool is_owned = held_runs_find(owned.at, owned.count, topic, p) != NULL;
+        bool is_owned = held_runs_find(owned, topic, p) != NULL;
         found[p] = (char)(is_owned ? 'o' : owner == a ? 'r' : owner == b ? 'b' : '.');
     }
     cr_assert_str_eq(found, expected);

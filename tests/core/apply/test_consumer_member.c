@@ -240,8 +240,7 @@ Test(consumer_member, reborn_under_its_id_it_revokes_what_it_held)
     const struct member *member = trial_member(&t, g, "a");
     cr_assert_eq(member->consumer->epoch, 0);
     cr_assert_eq(consumer_owned(member).count, 0);
-    cr_assert_eq(
-        held_runs_partitions(consumer_revoking(member).at, consumer_revoking(member).count), 4);
+    cr_assert_eq(held_runs_partitions(consumer_revoking(member)), 4);
     cr_assert_eq(consumers_owner(&t, g, topic, 0), id, "nobody else gets it");
     cr_assert_eq(consumer_held_run(trial_facts(&t, g), topic, 1)->position, position);
     cr_assert_eq(consumer_target_of(trial_facts(&t, g), member).count, 1, "its target is kept");

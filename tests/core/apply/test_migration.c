@@ -281,7 +281,7 @@ Test(migration, of_two_that_have_a_partition_the_first_has_it)
     cr_assert_eq(consumers_owner(&t, g, red, 2), id_of("b"));
     struct held_runs owned = consumer_owned(trial_member(&t, g, "b"));
     cr_assert_eq(owned.count, 1, "2 and 3, each once");
-    cr_assert_eq(held_runs_partitions(owned.at, owned.count), 2);
+    cr_assert_eq(held_runs_partitions(owned), 2);
 }
 
 Test(migration, without_an_assignment_nobody_owns_anything)

@@ -1,6 +1,8 @@
 /* Members of a server-assigned group with very many runs of partitions. Their steps go in portions,
  * and what they lose at once is swept later. */
+#include "server/core/consumer/consumer_advance.h"
 #include "server/core/facts/consumer_owners.h"
+#include "server/core/facts/state_internal.h"
 #include "tests/core/consumer/giants.h"
 
 /* The record that gives a member every second partition of topic 0, from [first] on. */
@@ -223,6 +225,124 @@ static void check_overtaken_answer(void)
     end();
 }
 
+/* How many pages of member 0 are younger than the snapshot. */
+static int count_copied(void)
+{
+    struct held_lists lists = consumer_lists(group_find_member(group("g"), names[0]));
+    int copied = 0;
+    for (struct held_runs *rest = lists.of; rest < lists.of + 2; rest++) {
+        for (; rest->count > 0; held_runs_step(rest, rest->page->count)) {
+            copied += rest->page->made == core->state->editions.current;
+        }
+    }
+    return copied;
+}
+
+/* The target has one partition more or less in each of so many pages. One step during a snapshot
+ * changes [changed] of them, and copies no others. */
+static void check_pages(bool gains, int pages, int changed)
+{
+    enum { RUNS = 300 * LIMIT_PAGE_RUNS };
+    add_scattered(RUNS);
+    lead();
+    beat(beat_of(0, 0, RUNS));
+    struct record_run *runs = scattered(0, 0, RUNS).owned;
+    int count = 0;
+    for (int i = 0; i < RUNS; i++) {
+        bool differs = i % LIMIT_PAGE_RUNS == 1 && i / LIMIT_PAGE_RUNS < pages;
+        runs[count] = runs[i];
+        runs[count].count += differs;
+        count += gains || !differs;
+    }
+    aim(0, runs, count);
+    void *frozen = coordinator_freeze(core);
+    beat(beat_of(0, 0, -1));
+    const struct member *member = group_find_member(group("g"), names[0]);
+    ensure(consumer_owned(member).count == (gains ? RUNS + changed : RUNS - changed));
+    ensure((member->consumer->state == CONSUMER_STABLE) == (gains && changed == pages));
+    ensure(count_copied() == changed + (gains ? changed / LIMIT_PAGE_RUNS : 0));
+    coordinator_release(core, frozen);
+    end();
+}
+
+/* A step does not read the pages that the target has as they are, so it does not see that a run in
+ * one of them is falsified. It finds the run that the target lacks, wherever that is. */
+static void check_unread(int missing)
+{
+    enum { RUNS = 20 * LIMIT_PAGE_RUNS };
+    add_scattered(RUNS);
+    struct record_run *runs = scattered(0, 0, RUNS).owned;
+    memmove(runs + missing, runs + missing + 1, (size_t)(RUNS - missing - 1) * sizeof *runs);
+    aim(0, runs, RUNS - 1);
+    const struct member *member = group_find_member(group("g"), names[0]);
+    int far = (missing < RUNS / 2 ? 15 : 5) * LIMIT_PAGE_RUNS + 9;
+    struct held_run *falsified = (void *)(uintptr_t)held_runs_from(consumer_owned(member), far).at;
+    falsified->count++;
+    struct reconcile_difference found =
+        consumer_advance_compare(core, group("g"), member, 9, 9, &arena);
+    falsified->count--;
+    ensure(found.lacking.count == 0 && found.surplus.count == 1);
+    ensure(found.surplus.runs->first == 2 * missing);
+    end();
+}
+
+/* The member joins again during a snapshot, and takes back one portion. Its next call frees the
+ * rest with so many records. */
+static void check_rejoin(int rest, bool goes_away, int records)
+{
+    add_scattered(LIMIT_STEP_RUNS + rest);
+    void *frozen = coordinator_freeze(core);
+    struct record_consumer_member reborn = member_of("g", 0);
+    reborn.member = scattered(0, 0, 0).member;
+    reborn.is_reborn = true;
+    reborn.topics = &names[0];
+    reborn.rebalance_timeout_ms = 1000;
+    apply(RECORD_CONSUMER_MEMBER, &reborn);
+    ensure(count_copied() <= 1);
+    coordinator_release(core, frozen);
+    aim(0, scattered(0, 0, 2 * LIMIT_STEP_RUNS).owned, 2 * LIMIT_STEP_RUNS);
+    struct record_consumer_current first = scattered(0, 0, LIMIT_STEP_RUNS);
+    apply(RECORD_CONSUMER_STEP,
+          &(struct record_consumer_step){
+              .group = first.group,
+              .member = first.member,
+              .epoch = first.epoch,
+              .state = CONSUMER_UNREVOKED,
+              .holding = group_find_member(group("g"), names[0])->consumer->holding->hash,
+              .replaced = first.owned,
+              .replaced_count = first.owned_count,
+              .owned = first.owned,
+              .owned_count = first.owned_count});
+    lead();
+    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
+    request->instance_id = names[0];
+    request->member_epoch = goes_away ? -2 : request->member_epoch;
+    ensure(beat(request)->error_code == KAFKA_NONE);
+    ensure(committed[RECORD_CONSUMER_STEP] + committed[RECORD_CONSUMER_CURRENT] == records);
+    const struct member *member = group_find_member(group("g"), names[0]);
+    ensure(consumer_revoking(member).count == 0 && member->consumer->is_away == goes_away);
+    ensure((consumer_owned(member).count > LIMIT_STEP_RUNS) != goes_away);
+    end();
+}
+
+/* The member has so many runs of two partitions. Its client has given up the second of each. */
+static void check_splits(int runs, int freed)
+{
+    add_scattered(0);
+    struct record_consumer_current current = scattered(0, 0, runs);
+    struct record_run *target = scattered(0, 0, runs).owned;
+    for (int i = 0; i < runs; i++) {
+        target[i].first = current.owned[i].first = 4 * (uint64_t)i;
+        current.owned[i].count = 2;
+    }
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    aim(0, target, runs);
+    lead();
+    beat(beat_of(0, 0, 2 * runs));
+    ensure(consumer_owners_count(group("g")->consumer->owners) == 2 * runs - freed);
+    end();
+}
+
 int main(void)
 {
     begin_all();
@@ -251,6 +371,20 @@ int main(void)
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
     ensure(memory_to_revoke(50000) == memory_to_revoke(25000));
     check_overtaken_answer();
+    for (int gains = 0; gains < 2; gains++) {
+        check_pages(gains, LIMIT_STEP_PAGES, LIMIT_STEP_PAGES);
+        check_pages(gains, LIMIT_STEP_PAGES + 1, LIMIT_STEP_PAGES);
+    }
+    for (int page = 1; page < 20; page += 6) {
+        check_unread(page * LIMIT_PAGE_RUNS - 1);
+        check_unread(page * LIMIT_PAGE_RUNS);
+    }
+    check_rejoin(LIMIT_LOST_RUNS, false, 1);
+    check_rejoin(LIMIT_LOST_RUNS + 1, false, 2);
+    check_rejoin(LIMIT_LOST_RUNS, true, 1);
+    check_rejoin(LIMIT_LOST_RUNS + 5 * LIMIT_STEP_RUNS, true, 6);
+    check_splits(LIMIT_STEP_RUNS, LIMIT_STEP_RUNS);
+    check_splits(LIMIT_STEP_RUNS + 1, 0);
     arena_close(&arena);
     puts("pass");
     return 0;

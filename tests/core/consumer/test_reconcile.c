@@ -54,7 +54,18 @@ static bool is_set(const struct run_set *set, const char *text)
     return run_set_is_within(set, &expected) && run_set_is_within(&expected, set);
 }
 
-static struct run_set owned_then; /* after the last step */
+static struct held_runs held_of(const char *text)
+{
+    struct run_set set = set_of(text);
+    struct held_run *runs = arena_alloc(&arena, (size_t)set.count * sizeof *runs);
+    for (int32_t i = 0; i < set.count; i++) {
+        runs[i] = (struct held_run){
+            .topic = set.runs[i].topic, .first = set.runs[i].first, .count = set.runs[i].count};
+    }
+    return (struct held_runs){.at = runs, .count = set.count};
+}
+
+static struct run_set owned_then, revoking_then; /* after the last step */
 
 static struct reconcile_outcome step(struct reconcile_input input,
                                      const char *owned_text,
@@ -62,11 +73,14 @@ static struct reconcile_outcome step(struct reconcile_input input,
 {
     struct run_set owned = set_of(owned_text);
     struct run_set target = set_of(target_text);
-    input.surplus = run_set_minus(&arena, &owned, &target);
-    input.lacking = run_set_minus(&arena, &target, &owned);
+    input.difference.surplus = run_set_minus(&arena, &owned, &target);
+    input.difference.lacking = run_set_minus(&arena, &target, &owned);
     struct reconcile_outcome outcome = reconcile(&input, &arena);
     struct run_set kept = run_set_minus(&arena, &owned, &outcome.lost);
     owned_then = run_set_or(&arena, &kept, &outcome.gained);
+    kept = run_set_of_held(&arena, input.revoking);
+    kept = run_set_minus(&arena, &kept, &outcome.ended);
+    revoking_then = run_set_or(&arena, &kept, &outcome.asked);
     return outcome;
 }
 
@@ -82,7 +96,8 @@ static struct reconcile_outcome from(enum consumer_state state,
     struct reconcile_input input = {
         .epoch = OLD,
         .state = state,
-        .revoking = set_of(revoking),
+        .revoking = held_of(revoking),
+        .certain = held_of(revoking),
         .target_epoch = target_epoch,
         .is_reported = reported != NULL,
         .reported = set_of(reported),
@@ -101,7 +116,7 @@ static void expect(struct reconcile_outcome outcome,
     cr_assert_eq(outcome.state, state);
     cr_assert_eq(outcome.epoch, epoch);
     cr_assert(is_set(&owned_then, owned));
-    cr_assert(is_set(&outcome.revoking, revoking));
+    cr_assert(is_set(&revoking_then, revoking));
 }
 
 /* ---- From STABLE ---- */
@@ -224,7 +239,7 @@ Test(reconcile, unrevoked_gives_up_that_as_well)
     struct reconcile_input input = {
         .epoch = OLD,
         .state = CONSUMER_UNREVOKED,
-        .revoking = set_of("1"),
+        .revoking = held_of("1"),
         .forgotten = set_of("ab"),
         .target_epoch = OLD,
         .is_free = is_free,
@@ -237,8 +252,8 @@ Test(reconcile, a_further_revocation_frees_nothing_that_the_client_may_take_over
     struct reconcile_input input = {
         .epoch = OLD,
         .state = CONSUMER_UNREVOKED,
-        .revoking = set_of("12"),
-        .unacknowledged = set_of("1"),
+        .revoking = held_of("12"),
+        .certain = held_of("2"),
         .is_reported = true,
         .reported = set_of("34"),
         .target_epoch = NEW,
@@ -254,7 +269,7 @@ static struct reconcile_outcome born(const char *revoking, const char *target)
     struct reconcile_input input = {
         .epoch = 0,
         .state = CONSUMER_STABLE,
-        .revoking = set_of(revoking),
+        .revoking = held_of(revoking),
         .target_epoch = NEW,
         .is_reported = true,
         .is_free = is_free,
@@ -282,7 +297,7 @@ Test(reconcile, the_rest_is_let_go_when_it_has_answered)
     struct reconcile_input input = {
         .epoch = NEW,
         .state = CONSUMER_UNREVOKED,
-        .revoking = set_of("23"),
+        .revoking = held_of("23"),
         .target_epoch = NEW,
         .is_free = is_free,
     };

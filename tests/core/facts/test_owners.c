@@ -28,7 +28,7 @@ static struct held_run run_at(int at)
 
 static struct held_lists list(int member)
 {
-    struct held_lists holds = {{{lists[member][0], 0}, {lists[member][1], 0}}};
+    struct held_lists holds = {{{.at = lists[member][0]}, {.at = lists[member][1]}}};
     for (int at = 0; at < ALL; at++) {
         if (runs[at].count > 0 && runs[at].member == member) {
             int which = pick(2);

@@ -11,7 +11,7 @@ static bool ordered(const struct run *runs, int32_t count)
         held[i] = (struct held_run){runs[i].topic, runs[i].first, runs[i].count, 1, false, 1};
     }
     bool is_ordered = runs_are_ordered(runs, count);
-    cr_assert_eq(held_runs_are_ordered(held, count), is_ordered);
+    cr_assert_eq(held_runs_are_ordered((struct held_runs){.at = held, .count = count}), is_ordered);
     return is_ordered;
 }
 
@@ -36,6 +36,7 @@ Test(runs, are_found)
     struct run runs[] = {{1, 3, 2}, {1, 7, 1}, {4, 0, 5}};
     struct held_run held[] = {
         {1, 3, 2, 1, false, 1}, {1, 7, 1, 1, false, 1}, {4, 0, 5, 1, false, 1}};
+    struct held_runs list = {.at = held, .count = 3};
     for (uint64_t topic = 0; topic < 6; topic++) {
         for (int32_t p = -1; p < 10; p++) {
             int expected = -1;
@@ -46,12 +47,12 @@ Test(runs, are_found)
                 }
             }
             cr_assert_eq(runs_find(runs, 3, topic, p), expected < 0 ? NULL : &runs[expected]);
-            cr_assert_eq(held_runs_find(held, 3, topic, p), expected < 0 ? NULL : &held[expected]);
+            cr_assert_eq(held_runs_find(list, topic, p), expected < 0 ? NULL : &held[expected]);
         }
     }
     cr_assert_null(runs_find(NULL, 0, 1, 0));
     cr_assert_eq(runs_partitions(runs, 3), 8);
-    cr_assert_eq(held_runs_partitions(held, 3), 8);
+    cr_assert_eq(held_runs_partitions(list), 8);
 }
 
 Test(runs, owners_know_who_has_what)

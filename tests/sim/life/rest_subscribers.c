@@ -50,8 +50,7 @@ static const char *missing_member(const struct subscriber *subscriber, const str
     if (subscriber->epoch != member->consumer->epoch || subscriber->epoch != facts->generation) {
         return "a subscriber has an old epoch";
     }
-    if (held_runs_partitions(consumer_owned(member).at, consumer_owned(member).count) !=
-            subscriber->owned.count ||
+    if (held_runs_partitions(consumer_owned(member)) != subscriber->owned.count ||
         consumer_revoking(member).count > 0) {
         return "a subscriber has not what the facts say";
     }

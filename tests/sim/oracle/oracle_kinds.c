@@ -111,7 +111,7 @@ void kinds_synced(struct life *life,
     }
     struct held_runs owned = consumer_owned(member);
     int32_t told = count_partitions(life, response->assignment);
-    if (told > held_runs_partitions(owned.at, owned.count)) {
+    if (told > held_runs_partitions(owned)) {
         life_fail(life, "SyncGroup gives %.*s %d partitions, and it owns fewer",
                   (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data, told);
     }

@@ -84,8 +84,8 @@ static const struct held_run *held_by(const struct member *member,
 {
     struct held_runs lists[] = {consumer_owned(member), consumer_revoking(member)};
     for (int l = 0; l < 2; l++) {
-        for (int32_t i = 0; i < lists[l].count; i++) {
-            const struct held_run *run = &lists[l].at[i];
+        for (; lists[l].count > 0; held_runs_next(&lists[l])) {
+            const struct held_run *run = lists[l].at;
             if (run->topic == topic && partition >= run->first &&
                 partition - run->first < run->count) {
                 return run;
@@ -434,15 +434,14 @@ static void scan(struct life *life, const struct group *group)
         const struct member *member = group->members[i];
         struct held_runs lists[] = {consumer_owned(member), consumer_revoking(member)};
         for (int l = 0; l < 2; l++) {
-            for (int32_t k = 0; k < lists[l].count; k++) {
-                scan_run(life, group, member, &lists[l].at[k], l == 1);
+            for (; lists[l].count > 0; held_runs_next(&lists[l])) {
+                scan_run(life, group, member, lists[l].at, l == 1);
             }
         }
         life_trace(life, "  %.*s (%" PRIu64 ") epoch %d before %d: has %d, gives up %d%s",
                    (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data, member->id,
                    member->consumer->epoch, member->consumer->previous_epoch,
-                   (int)held_runs_partitions(lists[0].at, lists[0].count),
-                   (int)held_runs_partitions(lists[1].at, lists[1].count),
+                   (int)held_runs_partitions(lists[0]), (int)held_runs_partitions(lists[1]),
                    member->consumer->is_away ? ", away" : "");
         check_named(life, group, member);
         if (!consumer_is_dismissed(member)) {
