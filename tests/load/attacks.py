@@ -849,19 +849,76 @@ def _(e, measured):
         raise RuntimeError("not all members have got their shares")
 
 
-@attack("ConsumerGroupHeartbeat", "one member gets 400,000 shards that lie between sealed ones",
-        is_long=True)
-def _(e, measured):
-    names, group = [e.new_name() for _ in range(8)], e.new_name()
+@contextlib.contextmanager
+def between_sealed(e):
+    """Yields eight topics in which every second shard is sealed."""
+    names = [e.new_name() for _ in range(8)]
     with room_for_partitions(e):
         e.add_topics(names, e.width)
         for name in names:
             ask_admin(e, "POST", f"/v1/topics/{name}/shards/seal", [
                 {"shards": [{"partition": p, "end": 0} for p in range(at, at + 2000, 2)]}
                 for at in range(0, e.width, 2000)])
-        with measured():
-            await_share(e, group, names, bool)
+        yield names
         delete_topics(e, [names])
+
+
+def during_backup(e, step):
+    """Takes steps for as long as a backup takes, which freezes the facts as a snapshot does."""
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        backup = pool.submit(ask_admin, e, "GET", "/v1/backup", [None])
+        while not backup.done():
+            step()
+        backup.result()
+
+
+@attack("ConsumerGroupHeartbeat", "one member gets 400,000 shards that lie between sealed ones, "
+        "is described, gives some up during a snapshot, joins again, and leaves",
+        is_sliced=True, is_long=True)
+def _(e, measured):
+    def beat(member, **more):
+        """Returns how many topics the assignment has; None: the answer has none."""
+        def is_served():
+            body = consumers.heartbeat(group, member, epochs[member], **more)
+            got[:] = beat_head(e.send(consumers.HEARTBEAT, 1, [body], True)[0])
+            return got[0] not in consumers.RETRIABLE
+
+        got = []
+        e.until(is_served, "the heartbeat is not served")
+        if got[0] != 0:
+            raise RuntimeError(f"member {member} gets error {got[0]}")
+        epochs[member] = got[1]
+        return got[2]
+
+    def join(member):
+        epochs[member] = 0
+        beat(member, **whole, owned=[])
+
+    def gather():
+        e.until(lambda: beat("m", **whole, owned=[]) == len(names), "the member gets no share")
+        for _ in range(e.width // 2 // 5000):
+            beat("m")
+        with consumers.Client("127.0.0.1", e.cluster.ports[e.cluster.wait_leader()],
+                              PATIENCE_S) as client:
+            owned = client.beat(group, "m", epochs["m"], **whole, owned=[]).assigned
+        if len(owned) != len(names) * e.width // 2:
+            raise RuntimeError(f"the member has only {len(owned)} shards")
+        beat("m", owned=sorted(owned))
+
+    group, epochs = e.new_name(), {}
+    with between_sealed(e) as names, measured():
+        whole = {"rebalance_ms": LONG_MS, "names": names}
+        join("m")
+        gather()
+        e.send(consumers.DESCRIBE, 0, [compact_array([compact_string(group)]) + b"\0\0"], True)
+        for page in ("", "/owners", "/offsets"):
+            ask_admin(e, "GET", f"/v1/groups/{group}{page}?limit=500", [None])
+        join("n")
+        e.until(lambda: beat("m") is not None, "the member is asked for nothing")
+        during_backup(e, lambda: beat("m", owned=[]))
+        join("m")
+        beat("m")
+        e.dismiss(group, epochs.items())
 
 
 @attack("ConsumerGroupHeartbeat", "a member lets go of every other of 40,000 shards unasked",
@@ -881,13 +938,14 @@ def _(e, measured):
         time.sleep(3)  # the group gets its target
         kept = sorted(first.assigned)[1::2]
         with measured():
-            answer = client.beat(group, "m", first.epoch, owned=kept)
+            for _ in range(len(kept) // 5000):  # a step splits no more runs than that
+                answer = client.beat(group, "m", first.epoch, owned=kept)
             client.beat(group, "m", answer.epoch, owned=kept)
             time.sleep(0.5)
         client.beat(group, "m", consumers.LEAVE)
     delete_topics(e, [[name]])
     if answer.epoch <= first.epoch or len(answer.assigned or []) != len(kept):
-        raise RuntimeError(f"the member does not lose them in one step: error {answer.error}")
+        raise RuntimeError(f"the member does not lose them in four steps: error {answer.error}")
 
 
 def split_all(e, topic, count):

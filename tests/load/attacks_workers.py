@@ -8,7 +8,7 @@ import socket
 import time
 import uuid
 
-from attacks import attack, change_leader, delete_topics, end_leader
+from attacks import attack, between_sealed, change_leader, delete_topics, during_backup, end_leader
 from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
@@ -68,6 +68,35 @@ def _(e, measured):
         at_once(lambda one: one.beat(version=0, progress={
             name: {**at, "offset": 1, "text": "\n" * 20 + noise(60)}
             for name, at in one.shards.items()}), workers)
+
+
+@attack("workers", f"PUT {MEMBER}, by one that gets 400,000 shards between sealed ones, hears of "
+        "them again, releases some during a snapshot, and leaves", is_sliced=True, is_long=True)
+def _(e, measured):
+    def beat(who, version, **more):
+        return json.loads(ask(e, "PUT", MEMBER.format(group=group, member=who), {
+            "version": version, "wait_ms": 0, "topics": names, "session_ms": LONG_MS,
+            "delta": True, **more}))
+
+    def step():
+        told.update(release={}, shards={})
+        told.update(beat(first, told["version"], released=asked.copy()))
+        asked.clear()
+        asked.update(told["release"])
+        return asked
+
+    group, first, second = e.new_name(), uuid.uuid4(), uuid.uuid4()
+    with between_sealed(e) as names, measured():
+        told, asked, count = {"version": 0}, {}, 0
+        while count < len(names) * e.width // 2:
+            step()
+            count += len(told["shards"])
+        beat(first, 0)
+        beat(second, 0)
+        e.until(step, "the worker is asked for nothing")
+        during_backup(e, step)
+        for who in (first, second):
+            ask(e, "DELETE", MEMBER.format(group=group, member=who))
 
 
 @attack("workers", f"PUT {MEMBER}, with 1 MiB of tiny items", is_sliced=True)
