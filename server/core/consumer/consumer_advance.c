@@ -297,9 +297,9 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
                                                const struct group *group,
                                                struct seat *seat,
                                                const struct member *member,
-                                               struct arena *arena,
                                                const struct consumer_report *report)
 {
+    struct arena *arena = &c->effects.arena;
     struct view view = view_of(c, group, member);
     view.named = report->named;
     view.lost_topic = lost_topic_of_group(c->state, state_group_by_id(c->state, group->id)->live);
@@ -389,8 +389,7 @@ void consumer_advance(struct coordinator *c,
     if (report.is_given) {
         report.partitions = consumer_report_of(c, call);
     }
-    struct reconcile_outcome outcome =
-        consumer_advance_look(c, group, seat, member, call->arena, &report);
+    struct reconcile_outcome outcome = consumer_advance_look(c, group, seat, member, &report);
     if (!outcome.is_changed) {
         answer(c, seat, member, call);
         return;

@@ -22,12 +22,12 @@ struct reconcile_difference consumer_advance_compare(const struct coordinator *c
                                                      int32_t lacking_max,
                                                      struct arena *arena);
 /* The member's next step. [seat] NULL: a member that speaks the classic protocol, whose client
- * takes what it is given before it calls again. */
+ * takes what it is given before it calls again. The outcome is in the arena of the effects, since
+ * one call may take many steps. */
 struct reconcile_outcome consumer_advance_look(struct coordinator *c,
                                                const struct group *group,
                                                struct seat *seat,
                                                const struct member *member,
-                                               struct arena *arena,
                                                const struct consumer_report *report);
 
 #endif

@@ -130,8 +130,13 @@ static void go_away(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
+    if (member->consumer->epoch == 0) { /* its join has no epoch yet, which a step needs */
+        consumer_seat_log_left(c, seat, true);
+        consumer_reply_left(c, call);
+        return;
+    }
     struct reconcile_outcome outcome =
-        reconcile_stop(member->consumer->epoch, consumer_revoking(member), call->arena);
+        reconcile_stop(member->consumer->epoch, consumer_revoking(member), &c->effects.arena);
     bool is_away = !outcome.is_interim;
     if (step_record_add(c, live, call, seat, member, &outcome, is_away) && is_away) {
         consumer_seat_log_left(c, seat, true);

@@ -28,7 +28,7 @@ bool step_record_add(struct coordinator *c,
                      bool is_away)
 {
     const struct consumer_member *consumer = member->consumer;
-    struct arena *arena = call->arena;
+    struct arena *arena = &c->effects.arena;
     struct held_lists had = consumer_lists(member);
     int32_t count = held_lists_count(had);
     bool is_partial = count > LIMIT_CHEAP_STEPS &&

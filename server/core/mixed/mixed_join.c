@@ -69,8 +69,7 @@ static void advance(struct coordinator *c,
         .partitions = joiner_report(joiner, c, call),
         .named = study_topics_of(call, member),
     };
-    struct reconcile_outcome outcome =
-        consumer_advance_look(c, group, NULL, member, call->arena, &report);
+    struct reconcile_outcome outcome = consumer_advance_look(c, group, NULL, member, &report);
     if (!outcome.is_changed) {
         answer(c, seat, member, call);
         return;

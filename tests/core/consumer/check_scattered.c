@@ -191,12 +191,12 @@ static size_t memory_to_revoke(int runs)
     add_scattered(runs);
     aim(0, NULL, 0);
     lead();
-    size_t before = arena.used;
+    size_t before = arena.used + turn_bytes;
     send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
     while (held_count == 0) {
         step();
     }
-    size_t used = arena.used - before;
+    size_t used = arena.used + turn_bytes - before;
     while (reply == NULL) {
         step();
     }
@@ -286,18 +286,23 @@ static void check_unread(int missing)
     end();
 }
 
-/* The member joins again during a snapshot, and takes back one portion. Its next call frees the
- * rest with so many records. */
-static void check_rejoin(int rest, bool goes_away, int records)
+static void join_again(void)
 {
-    add_scattered(LIMIT_STEP_RUNS + rest);
-    void *frozen = coordinator_freeze(core);
     struct record_consumer_member reborn = member_of("g", 0);
     reborn.member = scattered(0, 0, 0).member;
     reborn.is_reborn = true;
     reborn.topics = &names[0];
     reborn.rebalance_timeout_ms = 1000;
     apply(RECORD_CONSUMER_MEMBER, &reborn);
+}
+
+/* The member joins again during a snapshot, and takes back one portion. Its next call frees the
+ * rest with so many records. Returns the memory that the call holds at its end. */
+static size_t check_rejoin(int rest, bool goes_away, int records)
+{
+    add_scattered(LIMIT_STEP_RUNS + rest);
+    void *frozen = coordinator_freeze(core);
+    join_again();
     ensure(count_copied() <= 1);
     coordinator_release(core, frozen);
     aim(0, scattered(0, 0, 2 * LIMIT_STEP_RUNS).owned, 2 * LIMIT_STEP_RUNS);
@@ -317,11 +322,33 @@ static void check_rejoin(int rest, bool goes_away, int records)
     struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
     request->instance_id = names[0];
     request->member_epoch = goes_away ? -2 : request->member_epoch;
+    size_t before = arena.used;
     ensure(beat(request)->error_code == KAFKA_NONE);
+    size_t used = arena.used - before;
     ensure(committed[RECORD_CONSUMER_STEP] + committed[RECORD_CONSUMER_CURRENT] == records);
     const struct member *member = group_find_member(group("g"), names[0]);
     ensure(consumer_revoking(member).count == 0 && member->consumer->is_away == goes_away);
     ensure((consumer_owned(member).count > LIMIT_STEP_RUNS) != goes_away);
+    end();
+    return used;
+}
+
+/* The member leaves for a while before its new join has been answered. */
+static void check_early_leave(void)
+{
+    add_scattered(LIMIT_LOST_RUNS + 1);
+    join_again();
+    aim(0, NULL, 0);
+    lead();
+    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
+    request->instance_id = names[0];
+    request->member_epoch = -2;
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+    while (reply == NULL) {
+        step();
+        ensure(committed[RECORD_CONSUMER_STEP] + committed[RECORD_CONSUMER_CURRENT] == 0);
+    }
+    ensure(((const struct consumer_group_heartbeat_response *)reply)->member_epoch == -2);
     end();
 }
 
@@ -379,10 +406,10 @@ int main(void)
         check_unread(page * LIMIT_PAGE_RUNS - 1);
         check_unread(page * LIMIT_PAGE_RUNS);
     }
-    check_rejoin(LIMIT_LOST_RUNS, false, 1);
-    check_rejoin(LIMIT_LOST_RUNS + 1, false, 2);
-    check_rejoin(LIMIT_LOST_RUNS, true, 1);
-    check_rejoin(LIMIT_LOST_RUNS + 5 * LIMIT_STEP_RUNS, true, 6);
+    ensure(check_rejoin(LIMIT_LOST_RUNS, false, 1) >= check_rejoin(LIMIT_LOST_RUNS + 1, false, 2));
+    ensure(check_rejoin(LIMIT_LOST_RUNS, true, 1) ==
+           check_rejoin(LIMIT_LOST_RUNS + 5 * LIMIT_STEP_RUNS, true, 6));
+    check_early_leave();
     check_splits(LIMIT_STEP_RUNS, LIMIT_STEP_RUNS);
     check_splits(LIMIT_STEP_RUNS + 1, 0);
     arena_close(&arena);

@@ -33,6 +33,7 @@ static const void *reply;
 static int held_count, jobs_count;
 static int committed[RECORD_TYPES_END]; /* proposals, by their first record; 0: empty ones */
 static size_t committed_bytes;
+static size_t turn_bytes; /* that the turns have taken from their own arena */
 static int chores, studies;
 static void (*during_pause)(void);
 
@@ -53,6 +54,7 @@ static inline void drain(void)
             reply = effect->response;
         }
     }
+    turn_bytes += effects->arena.used;
     effects_reset(effects);
 }
 
