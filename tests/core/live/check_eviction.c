@@ -21,6 +21,7 @@ static struct rig rig;
 static struct arena arena;
 static struct call *last;
 static int64_t version;
+static uint64_t decided;
 static int32_t evicted, served, looks;
 
 static void on_reply(struct call *call, const void *response)
@@ -72,6 +73,7 @@ static void begin(void)
     rig_init(&rig, on_reply);
     apply(RECORD_FEATURE_LEVEL, &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
     evicted = served = 0;
+    decided = 0;
 }
 
 /* Carries out the effects of an input. Returns how many calls it has answered. */
@@ -225,6 +227,20 @@ static void check_forgetting(void)
     rig_close(&rig);
 }
 
+/* The node loses a second term while proposals of the first are left. */
+static void check_deposed_twice(void)
+{
+    begin();
+    in_proposals();
+    coordinator_winning(rig.core, rig.core->term + 1, rig.now_ms);
+    proposal_make_of(rig.core, NULL, SPAN_EMPTY, NULL);
+    rig_depose(&rig);
+    ensure(evicted < CALLS);
+    rig_tick(&rig, rig.now_ms);
+    ensure(evicted == CALLS);
+    rig_close(&rig);
+}
+
 static void check_expiry(void (*park)(void))
 {
     begin();
@@ -239,8 +255,7 @@ static void check_expiry(void (*park)(void))
 
 static void note_decided(struct coordinator *c, struct call *call)
 {
-    static uint64_t sequence;
-    ensure(call->sequence == sequence++); /* no call overtakes another */
+    ensure(call->sequence == decided++); /* no call overtakes another */
     reply_ok(c, call);
 }
 
@@ -282,6 +297,22 @@ static void check_admission(void)
     rig_close(&rig);
 }
 
+/* Nothing but the queue asks for these ticks. Its calls are late, but the node can serve them. */
+static void check_late_admission(void)
+{
+    begin();
+    rig_tick(&rig, rig.now_ms);
+    coordinator_suspended(rig.core, rig.now_ms);
+    for (int32_t i = 0; i <= 2 * LIMIT_SLICE_UNSETTLED; i++) {
+        join_noted();
+    }
+    rig_commit(&rig);
+    ensure(tick() == LIMIT_SLICE_UNSETTLED);
+    rig.now_ms += LIMIT_PROPOSAL_TIMEOUT_MS;
+    ensure(tick() == 1 && evicted == 0);
+    rig_close(&rig);
+}
+
 /* Deadlines without an effect have the higher limit. */
 static void check_idle_deadlines(void)
 {
@@ -294,6 +325,28 @@ static void check_idle_deadlines(void)
     }
     looks = 0;
     ensure(tick() == 0 && looks == LIMIT_DEADLINES && tick() == 0 && looks == LIMIT_DEADLINES + 1);
+    rig_close(&rig);
+}
+
+static void mark_next(void *ctx, struct deadline *deadline)
+{
+    (void)deadline;
+    live_mark(ctx, state_group(coordinator_state(ctx), name_of(looks++))->live);
+}
+
+/* Those that give a group a turn have the lower one. */
+static void check_marking_deadlines(void)
+{
+    static struct deadline all[LIMIT_SLICE_DUE + 1];
+    begin();
+    in_many_groups();
+    rig_tick(&rig, rig.now_ms);
+    for (size_t i = 0; i <= LIMIT_SLICE_DUE; i++) {
+        deadline_init(&all[i], mark_next);
+        deadline_set(&rig.core->deadlines, &all[i], rig.now_ms);
+    }
+    looks = 0;
+    ensure(tick() == 0 && looks == LIMIT_SLICE_DUE && tick() == 0 && looks == LIMIT_SLICE_DUE + 1);
     rig_close(&rig);
 }
 
@@ -349,10 +402,13 @@ int main(void)
     check_backlog();
     check_looks();
     check_forgetting();
+    check_deposed_twice();
     check_expiry(for_the_barrier);
     check_expiry(in_proposals);
     check_admission();
+    check_late_admission();
     check_idle_deadlines();
+    check_marking_deadlines();
     arena_close(&arena);
     puts("pass");
     return 0;
