@@ -107,6 +107,7 @@ struct coordinator {
     struct past *past;      /* offsets/past.c */
     uint64_t rewound_index; /* offsets/rewind.c: the entry and the group of its last line */
     uint64_t rewound_group;
+    uint64_t last_commits[256]; /* offsets/offset_commit.c: their sequences, by the group's id */
     struct catalog *catalogs[LIMIT_CATALOGS]; /* consumer/catalog.c */
     struct census_queue census_queue;
     struct backlog *backlog;       /* live/backlog.c */

@@ -177,6 +177,18 @@ static void refuse_commit(struct coordinator *c,
     reply_items(c, call, response);
 }
 
+/* R12 (order on a connection): a commit that is decided again must not undo a later one. Groups
+ * share the places, so it may seem overtaken though it is not. Its client then tries again. */
+static int16_t check_order(struct coordinator *c, const struct call *call, uint64_t group)
+{
+    uint64_t *last = &c->last_commits[group % (sizeof c->last_commits / sizeof *last)];
+    if (call->sequence < *last) {
+        return call->attempts > 1 ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
+    }
+    *last = call->sequence;
+    return KAFKA_NONE;
+}
+
 void offset_commit_handle(struct coordinator *c, struct call *call)
 {
     const struct offset_commit_request *request = call->request;
@@ -184,6 +196,7 @@ void offset_commit_handle(struct coordinator *c, struct call *call)
         refuse(c, call, KAFKA_INVALID_GROUP_ID);
         return;
     }
+    call->attempts++;
     struct commit *commit = arena_alloc(call->arena, sizeof *commit);
     commit->response = offset_commit_error(call, KAFKA_NONE);
     commit->topics =
@@ -202,6 +215,9 @@ void offset_commit_handle(struct coordinator *c, struct call *call)
     commit->group = slot == NULL ? 0 : slot->facts->id;
     commit->member = member == NULL ? 0 : member->id;
     struct buf records = BUF_EMPTY;
+    if (error == KAFKA_NONE) {
+        error = check_order(c, call, commit->group);
+    }
     if (error == KAFKA_NONE) {
         error = commit_records_put(c, call, slot == NULL ? NULL : slot->facts, commit, &records);
     }
