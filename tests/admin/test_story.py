@@ -17,12 +17,25 @@ SHARDS, AHEAD = 10, 20  # the parent ends this many items ahead
 
 
 class Story(test_work.Copies, ask.AdminTest):
+    def shares(self):
+        """Returns {member: its shards} as the cluster has them, or nothing while they change."""
+        def get(target):
+            return ask.get(self.cluster, self.cluster.wait_leader(), target, follow=True).json
+        group, shares = get("/v1/groups/g"), {}
+        if group.get("state") == "Stable" and group["member_count"] == len(self.copies):
+            for owner in get("/v1/groups/g/owners").get("owners", ()):
+                shares.setdefault(owner["member_id"], set()).add(owner["partition"])
+        return shares
+
     def settle(self, *wanted):
-        """Waits until the copies work on this many shards each, largest first. Returns the owner of
-        each shard."""
+        """Waits until the copies work on this many shards each, largest first. Returns the shards
+        of each copy. The journal still shows the old owner of a shard that is on its way, so the
+        cluster has to agree."""
         def settled():
-            owned = self.owned()
-            return sorted(map(len, owned.values()), reverse=True) == list(wanted) and owned
+            shares, owned = self.shares(), self.owned()
+            is_same = sorted(map(sorted, shares.values())) == sorted(map(sorted, owned.values()))
+            sizes = sorted(map(len, owned.values()), reverse=True)
+            return is_same and sizes == list(wanted) and owned
         return self.wait(settled, 30, f"not {wanted}")
 
     def split(self, shard):
