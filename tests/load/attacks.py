@@ -284,6 +284,10 @@ def batches(e, names):
     return [names[at * size:(at + 1) * size] for at in range(AT_ONCE)]
 
 
+def delete_groups(e, names):
+    e.send(groups.DELETE_GROUPS, 1, [array(map(string, names))])
+
+
 def delete_topics(e, lists):
     e.send(groups.DELETE_TOPICS, 1, [array(map(string, names)) + int32(0) for names in lists])
 
@@ -300,12 +304,13 @@ def _(e, measured):
 
 @contextlib.contextmanager
 def room_for_partitions(e):
-    """All wide topics but the first are gone meanwhile."""
+    """All wide topics but the first are gone meanwhile. So is the group with their offsets, which
+    would keep their room in the state until the next look for expired ones."""
+    delete_groups(e, ["rich"])
     delete_topics(e, [e.wide[1:]])
     yield
     e.add_topics(e.wide[1:], e.width)
-    for topic in e.wide[1:]:
-        e.send(groups.OFFSET_COMMIT, 2, [commit("rich", [(topic, offsets(e.width))])])
+    e.add_rich_group("rich")
 
 
 @attack("CreateTopics", "800,000 partitions, which get scattered offsets and ends", is_long=True)
@@ -798,7 +803,7 @@ def lone_members(e, count):
         name, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.topics[:1]))
     beat_all(names, lambda name: consumers.heartbeat(name, "m", consumers.LEAVE))
     for at in range(0, count, CHANGES):
-        e.send(groups.DELETE_GROUPS, 1, [array(map(string, names[at:at + CHANGES]))])
+        delete_groups(e, names[at:at + CHANGES])
 
 
 @attack("ConsumerGroupHeartbeat", "2,000 connections make 10,000 groups", is_long=True)
@@ -994,6 +999,7 @@ def _(e, measured):
             split_all(e, name, parents)
         with measured():
             await_share(e, group, names, lambda has: len(has) == len(names) * 2 * parents)
+        delete_groups(e, [group, holder])
         delete_topics(e, [names])
 
 
@@ -1015,6 +1021,7 @@ def _(e, measured):
         ask_admin(e, "PUT", f"/v1/groups/{group}/start", [{"at": "latest"}])
         with measured():
             await_share(e, group, names, lambda has: has and not any(p in sealed for _, p in has))
+        delete_groups(e, [group, holder])
         delete_topics(e, [names])
 
 
@@ -1227,7 +1234,8 @@ def ask_route(route, e, measured):
         names = {"group": group, "topic": topic, "partition": 0, "file": "style.css",
                  "cluster": "none"}
         ask_admin(e, method, path.format(**names) + query, bodies)
-    delete_topics(e, [[topic]])
+    made = [body["topic"] for body in bodies if path == "/v1/topics" and body]
+    delete_topics(e, [[topic, *made]])
 
 
 for row in ROUTES:
