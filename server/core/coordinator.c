@@ -63,12 +63,18 @@ static void group_moved(void *ctx, const struct group *group)
     wishes_moved(ctx, group);
 }
 
+static void topic_deleted(void *ctx)
+{
+    expiry_hasten(ctx);
+}
+
 struct coordinator *coordinator_new(const struct coordinator_limits *limits, uint64_t node_id)
 {
     static const struct state_events events = {.group_deleted = group_deleted,
                                                .shards_changed = shards_changed,
                                                .offset_replaced = offset_replaced,
-                                               .group_moved = group_moved};
+                                               .group_moved = group_moved,
+                                               .topic_deleted = topic_deleted};
     struct coordinator *c = calloc(1, sizeof *c);
     ensure(c != NULL);
     c->limits = *limits;

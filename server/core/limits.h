@@ -160,6 +160,8 @@ enum {
 
     /* A decision that the log had no room for is made again after this time. */
     LIMIT_RETRY_MS = 100,
+    /* The leader looks for the offsets of deleted topics after this time (offsets/expiry.h). */
+    LIMIT_EXPIRE_EARLY_MS = 5000,
     /* A target or matches that the state had no room for are tried again after this time. */
     LIMIT_FULL_RETRY_MS = 5000,
     /* So is a downgrade in chunks, if the topics have changed before its end. */

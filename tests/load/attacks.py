@@ -305,7 +305,7 @@ def _(e, measured):
 @contextlib.contextmanager
 def room_for_partitions(e):
     """All wide topics but the first are gone meanwhile. So is the group with their offsets, which
-    would keep their room in the state until the next look for expired ones."""
+    would keep their room in the state for some seconds."""
     delete_groups(e, ["rich"])
     delete_topics(e, [e.wide[1:]])
     yield

@@ -428,6 +428,9 @@ void state_remove_topic(struct state *state, struct topic *topic)
     state->totals.ending -= shard_names_counts(topic).ending;
     state->totals.ended -= topic->lineage == NULL ? 0 : (uint64_t)topic->lineage->ended_count;
     topic_drop(&state->editions, topic);
+    if (state->events.topic_deleted != NULL) {
+        state->events.topic_deleted(state->events_ctx);
+    }
     if (state->observer.topic_deleted != NULL) {
         state->observer.topic_deleted(state->observer.ctx);
     }

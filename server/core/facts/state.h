@@ -120,6 +120,7 @@ struct state_events {
     void (*offset_replaced)(void *ctx, const struct overwrite *overwrite);
     /* Kafka has to hear of a change of the group, or to be asked about it (group_move.h). */
     void (*group_moved)(void *ctx, const struct group *group);
+    void (*topic_deleted)(void *ctx); /* Groups keep their offsets of it until these expire. */
 };
 /* group_deleted is also called for slots with a live group when all facts are replaced or freed. */
 void state_set_events(struct state *state, const struct state_events *events, void *ctx);

@@ -1,5 +1,6 @@
 /* The leader goes through all groups every offsets.retention.check.interval.ms, a turn of bounded
- * work per tick, and proposes what it finds. The next turn waits until that is applied.
+ * work per tick, and proposes what it finds. The next turn waits until that is applied. Between two
+ * such regular passes it may make early ones, which take only the offsets of deleted topics.
  *
  * The records are conditional, R5 (conditional decisions): a row expires only if nobody has
  * committed it again. While the wall clock cannot be trusted, R19 (wall clock), only the offsets of
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 
 #include "rpc/ensure.h"
+#include "rpc/errors.h"
 #include "server/core/live/live.h"
 #include "server/core/offsets/expiry_turn.h"
 #include "server/core/records/record.h"
@@ -20,12 +22,13 @@ enum {
 
 struct sweep {
     struct deadline due;
-    int64_t pass_began_ms; /* -1: no pass over the groups is on */
-    int64_t next_ms;       /* when the next turn is due */
-    uint64_t at;           /* for state_next_group() */
-    uint64_t group;        /* the group in whose rows the last turn stopped; 0: in none */
-    uint32_t row;          /* where in its rows; for offsets_next() */
-    int64_t work;          /* how many rows this turn may still look at */
+    enum { PASS_NONE, PASS_REGULAR, PASS_EARLY } pass; /* which one is on */
+    int64_t regular_ms; /* when the next regular pass is due */
+    int64_t early_ms;   /* the same for an early one; INT64_MAX: none is wanted */
+    uint64_t at;        /* for state_next_group() */
+    uint64_t group;     /* the group in whose rows the last turn stopped; 0: in none */
+    uint32_t row;       /* where in its rows; for offsets_next() */
+    int64_t work;       /* how many rows this turn may still look at */
     struct expiry_rule rule;
     struct record_expired_offset expired[LIMIT_EXPIRE_ROWS]; /* room for a record */
     struct expiry_turn turn;
@@ -34,8 +37,18 @@ struct sweep {
 
 static void set_due(struct coordinator *c, int64_t least_ms)
 {
-    int64_t next_ms = c->sweep->next_ms;
-    deadline_set(&c->deadlines, &c->sweep->due, next_ms > least_ms ? next_ms : least_ms);
+    struct sweep *sweep = c->sweep;
+    int64_t next_ms = sweep->early_ms < sweep->regular_ms ? sweep->early_ms : sweep->regular_ms;
+    bool waits = sweep->pass == PASS_NONE && next_ms > least_ms;
+    deadline_set(&c->deadlines, &sweep->due, waits ? next_ms : least_ms);
+}
+
+void expiry_hasten(struct coordinator *c)
+{
+    if (c->role != ROLE_FOLLOWING && c->has_begun && c->sweep->early_ms == INT64_MAX) {
+        c->sweep->early_ms = c->now_ms + LIMIT_EXPIRE_EARLY_MS;
+        set_due(c, c->now_ms + 1);
+    }
 }
 
 /* ---- What a turn finds ---- */
@@ -48,6 +61,9 @@ static bool look_at_rows(struct coordinator *c, const struct group_slot *slot, i
     struct expiry_rule *rule = &sweep->rule;
     bool has_ended = false;
     expiry_rule_init(rule, c, slot);
+    if (sweep->pass == PASS_EARLY) {
+        rule->scope = EXPIRES_NONE;
+    }
     *expired = 0;
     while (sweep->work > rule->work / MEMBERS_PER_ROW) {
         const struct offset_row *row = offsets_next(&slot->facts->offsets, &sweep->row);
@@ -84,7 +100,8 @@ static void look_at_group(struct coordinator *c, const struct group_slot *slot, 
     int32_t expired = 0;
     uint32_t first_row = sweep->row;
     bool has_ended = look_at_rows(c, slot, &expired);
-    bool is_deleted = has_ended && (uint32_t)expired == group->offsets.count && !is_in_use(slot);
+    bool is_deleted = sweep->pass == PASS_REGULAR && has_ended &&
+                      (uint32_t)expired == group->offsets.count && !is_in_use(slot);
     sweep->group = has_ended ? 0 : group->id;
     if (!has_ended && expired > 0) {
         sweep->row =
@@ -150,6 +167,11 @@ static void turn_done(struct coordinator *c,
     if (expiry_turn_log(c, &sweep->turn, verdicts, count, sweep->group)) {
         sweep->group = 0; /* The group is changing. The next pass looks at it again. */
     }
+    for (int i = 0; i < count; i++) {
+        if (verdicts[i].error == KAFKA_REBALANCE_IN_PROGRESS) {
+            expiry_hasten(c); /* The rows that are left may be those of a deleted topic. */
+        }
+    }
     sweep->is_in_flight = false;
     set_due(c, c->now_ms + 1);
 }
@@ -159,6 +181,7 @@ static void give_up(struct coordinator *c, struct proposal *proposal, int16_t er
     struct sweep *sweep = c->sweep;
     (void)proposal;
     (void)error;
+    expiry_hasten(c);
     sweep->turn.is_void = sweep->turn.is_void || is_void;
 }
 
@@ -180,6 +203,30 @@ static void propose(struct coordinator *c, struct buf *records)
     c->sweep->is_in_flight = true;
 }
 
+static void begin_pass(struct coordinator *c)
+{
+    struct sweep *sweep = c->sweep;
+    sweep->pass = sweep->regular_ms <= c->now_ms ? PASS_REGULAR : PASS_EARLY;
+    if (sweep->pass == PASS_REGULAR) {
+        sweep->regular_ms = c->now_ms + c->limits.offsets_check_interval_ms;
+    }
+    sweep->early_ms = INT64_MAX;
+    sweep->at = 0;
+    sweep->group = 0;
+    sweep->row = 0;
+}
+
+/* The pause before an early pass counts from the end of the last one. Otherwise a client that keeps
+ * deleting topics could make the leader go through a large state without rest. */
+static void end_pass(struct coordinator *c)
+{
+    struct sweep *sweep = c->sweep;
+    sweep->pass = PASS_NONE;
+    if (sweep->early_ms != INT64_MAX) {
+        sweep->early_ms = c->now_ms + LIMIT_EXPIRE_EARLY_MS;
+    }
+}
+
 static void take_turn(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
@@ -190,17 +237,12 @@ static void take_turn(void *ctx, struct deadline *deadline)
         set_due(c, c->now_ms + RETRY_MS);
         return;
     }
-    if (sweep->pass_began_ms < 0) {
-        sweep->pass_began_ms = c->now_ms;
-        sweep->at = 0;
-        sweep->group = 0;
-        sweep->row = 0;
+    if (sweep->pass == PASS_NONE) {
+        begin_pass(c);
     }
     expiry_turn_clear(&sweep->turn);
-    sweep->next_ms = c->now_ms;
     if (look_around(c, &records)) {
-        sweep->next_ms = sweep->pass_began_ms + c->limits.offsets_check_interval_ms;
-        sweep->pass_began_ms = -1;
+        end_pass(c);
     }
     if (sweep->turn.groups_count > 0) {
         propose(c, &records);
@@ -216,7 +258,6 @@ void expiry_init(struct coordinator *c)
     ensure(c->sweep != NULL);
     deadline_init(&c->sweep->due, take_turn);
     expiry_turn_init(&c->sweep->turn, &c->effects);
-    c->sweep->pass_began_ms = -1;
 }
 
 void expiry_close(struct coordinator *c)
@@ -228,8 +269,9 @@ void expiry_close(struct coordinator *c)
 
 void expiry_start(struct coordinator *c)
 {
-    c->sweep->pass_began_ms = -1;
-    c->sweep->next_ms = c->now_ms + c->limits.offsets_check_interval_ms;
+    c->sweep->pass = PASS_NONE;
+    c->sweep->regular_ms = c->now_ms + c->limits.offsets_check_interval_ms;
+    c->sweep->early_ms = c->now_ms + LIMIT_EXPIRE_EARLY_MS;
     set_due(c, c->now_ms);
 }
 
