@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/facts/target_marks.h"
 
 enum { HALF = LIMIT_PAGE_RUNS / 2, FREED_AT_ONCE = 16 };
 
@@ -25,7 +26,7 @@ static struct held_page page_of(const struct held_run *runs, int32_t count, uint
     for (const struct held_run *run = runs; run < runs + count; run++) {
         page.oldest = run->position < page.oldest ? run->position : page.oldest;
         page.newest = run->position > page.newest ? run->position : page.newest;
-        page.print += runs_print(held_run_plain(run));
+        page.print += target_marks_print(held_run_plain(run));
         page.partitions += run->count;
         page.epoch = run->epoch > page.epoch ? run->epoch : page.epoch;
     }

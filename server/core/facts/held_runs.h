@@ -28,7 +28,7 @@ struct held_page {
     struct run last;
     uint64_t topic;          /* of all its runs; 0: they have several */
     uint64_t oldest, newest; /* positions */
-    uint64_t print;          /* runs_print() */
+    uint64_t print;          /* target_marks_print() */
     uint32_t made;           /* in which edition (copy on write) */
     int32_t count;           /* 1 to LIMIT_PAGE_RUNS */
     int32_t partitions;

@@ -35,13 +35,6 @@ static inline bool runs_ends_before(struct run run, uint64_t topic, int32_t part
     return run.topic != topic ? run.topic < topic : run.first + run.count <= partition;
 }
 
-/* Two lists within one topic have the same partitions if the sums of this over their runs are
- * equal, however they divide them into runs. This is a hash, so no promise may rest on it. */
-static inline uint64_t runs_print(struct run run)
-{
-    return hash_end((uint32_t)(run.first + run.count)) - hash_end((uint32_t)run.first);
-}
-
 /* Whether a list stays in order with [run] behind [last], which is zeroed for an empty list. */
 bool runs_may_follow(struct run last, struct run run);
 bool runs_are_ordered(const struct run *runs, int32_t count);

@@ -3,8 +3,20 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/store/hash.h"
+#include "server/core/store/key.h"
 
 enum { MARK_RUNS = 32 };
+
+static uint64_t print_of(int32_t partition)
+{
+    return hash_end(key_hash_pair((uint32_t)partition, 0));
+}
+
+uint64_t target_marks_print(struct run run)
+{
+    return print_of(run.first + run.count) - print_of(run.first);
+}
 
 size_t target_marks_size(int32_t runs)
 {
@@ -21,7 +33,7 @@ static uint64_t sum_from(struct runs target, int32_t marked, int32_t count)
 {
     uint64_t sum = marked == 0 ? 0 : marks_of(target)[marked / MARK_RUNS - 1];
     for (int32_t i = marked; i < count; i++) {
-        sum += runs_print(target.at[i]);
+        sum += target_marks_print(target.at[i]);
     }
     return sum;
 }

@@ -2,7 +2,7 @@
  *
  * Anybody can compute names that have the same hash_of_span(). A table with a million of them would
  * be one long list. So this hash depends on a secret, which differs from process to process. It
- * must never decide anything, nor be stored or sent. */
+ * must never be stored or sent, and no fact may depend on its value. */
 #ifndef SERVER_CORE_STORE_KEY_H
 #define SERVER_CORE_STORE_KEY_H
 

@@ -286,6 +286,32 @@ static void check_unread(int missing)
     end();
 }
 
+/* Somebody has searched for 16 runs whose ends have the same sum of hash_end() as those that they
+ * replace in the member's second page. A step sees the difference all the same. */
+static void check_collision(void)
+{
+    enum { RUNS = 3 * LIMIT_PAGE_RUNS, APART = 256 };
+    static const uint64_t found[][2] = {
+        {39, 65},  {133, 92}, {9, 122},  {0, 112},  {51, 107}, {3, 87},   {16, 198}, {87, 85},
+        {23, 105}, {58, 175}, {103, 23}, {17, 164}, {56, 78},  {182, 49}, {53, 56},  {0, 172}};
+    add_scattered(0);
+    struct record_consumer_current current = scattered(0, 0, RUNS);
+    for (int i = 0; i < RUNS; i++) {
+        current.owned[i].first = APART * (uint64_t)i;
+    }
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    for (size_t i = 0; i < sizeof found / sizeof *found; i++) {
+        current.owned[LIMIT_PAGE_RUNS + i].first += found[i][0];
+        current.owned[LIMIT_PAGE_RUNS + i].count = found[i][1];
+    }
+    aim(0, current.owned, RUNS);
+    const struct member *member = group_find_member(group("g"), names[0]);
+    struct reconcile_difference difference =
+        consumer_advance_compare(core, group("g"), member, RUNS, RUNS, &arena);
+    ensure(difference.lacking.count == 16 && difference.surplus.count == 14);
+    end();
+}
+
 static void join_again(void)
 {
     struct record_consumer_member reborn = member_of("g", 0);
@@ -406,6 +432,7 @@ int main(void)
         check_unread(page * LIMIT_PAGE_RUNS - 1);
         check_unread(page * LIMIT_PAGE_RUNS);
     }
+    check_collision();
     ensure(check_rejoin(LIMIT_LOST_RUNS, false, 1) >= check_rejoin(LIMIT_LOST_RUNS + 1, false, 2));
     ensure(check_rejoin(LIMIT_LOST_RUNS, true, 1) ==
            check_rejoin(LIMIT_LOST_RUNS + 5 * LIMIT_STEP_RUNS, true, 6));
