@@ -396,10 +396,8 @@ void consumer_advance(struct coordinator *c,
     }
     bool goes_on = outcome.state != CONSUMER_UNREVOKED || outcome.epoch > member->consumer->epoch ||
                    outcome.is_next_portion || outcome.is_interim;
-    if (goes_on && member->consumer->state == CONSUMER_UNREVOKED) {
-        /* The client is in time, however long the record of that takes. */
-        consumer_seat_expect(c, seat,
-                             c->now_ms + member->rebalance_timeout_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
+    if (goes_on) {
+        consumer_seat_expect_record(c, seat, member);
     }
     if (!batch_is_open(live) || batch_has_seat(live, seat)) {
         gate_wait(c, live, call);

@@ -138,6 +138,7 @@ static void go_away(struct coordinator *c,
     struct reconcile_outcome outcome =
         reconcile_stop(member->consumer->epoch, consumer_revoking(member), &c->effects.arena);
     bool is_away = !outcome.is_interim;
+    consumer_seat_expect_record(c, seat, member);
     if (step_record_add(c, live, call, seat, member, &outcome, is_away) && is_away) {
         consumer_seat_log_left(c, seat, true);
         call->done |= STEP_LEFT;
@@ -199,7 +200,8 @@ static void beat(struct coordinator *c,
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     bool is_undecided = (call->done & (STEP_ADVANCED | STEP_CHANGED)) == 0;
-    if (is_undecided && !has_right_epoch(c, member, call)) {
+    /* Its client may have left while the call waited. A step would bring the member back. */
+    if ((is_undecided || member->consumer->is_away) && !has_right_epoch(c, member, call)) {
         refuse_epoch(c, member, call);
         return;
     }

@@ -102,6 +102,16 @@ void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_m
     deadline_set(&c->deadlines, &seat->share->revoke_due, at_ms);
 }
 
+void consumer_seat_expect_record(struct coordinator *c,
+                                 struct seat *seat,
+                                 const struct member *member)
+{
+    if (member->consumer->state == CONSUMER_UNREVOKED) {
+        consumer_seat_expect(c, seat,
+                             c->now_ms + member->rebalance_timeout_ms + LIMIT_PROPOSAL_TIMEOUT_MS);
+    }
+}
+
 void consumer_seat_arm_revoke(struct coordinator *c, struct seat *seat, const struct member *member)
 {
     if (member->consumer->is_classic || consumer_is_worker(member)) {

@@ -34,6 +34,11 @@ void consumer_seat_arm_revoke(struct coordinator *c,
                               const struct member *member);
 /* Removes the member at [at_ms], unless its client has done by then what it was told to. */
 void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_ms);
+/* The client has given up in time what the member revokes, however long the record of that takes.
+ */
+void consumer_seat_expect_record(struct coordinator *c,
+                                 struct seat *seat,
+                                 const struct member *member);
 
 /* Adds the removal of the flagged members to the batch. */
 void consumer_seat_remove(struct coordinator *c, struct live_group *live);

@@ -322,9 +322,8 @@ static void join_again(void)
     apply(RECORD_CONSUMER_MEMBER, &reborn);
 }
 
-/* The member joins again during a snapshot, and takes back one portion. Its next call frees the
- * rest with so many records. Returns the memory that the call holds at its end. */
-static size_t check_rejoin(int rest, bool goes_away, int records)
+/* The member joins again during a snapshot, and takes back one portion. It revokes the rest. */
+static void add_rejoined(int rest)
 {
     add_scattered(LIMIT_STEP_RUNS + rest);
     void *frozen = coordinator_freeze(core);
@@ -345,9 +344,22 @@ static size_t check_rejoin(int rest, bool goes_away, int records)
               .owned = first.owned,
               .owned_count = first.owned_count});
     lead();
+}
+
+static struct consumer_group_heartbeat_request *leave_for_a_while(void)
+{
     struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
     request->instance_id = names[0];
-    request->member_epoch = goes_away ? -2 : request->member_epoch;
+    request->member_epoch = -2;
+    return request;
+}
+
+/* Its next call frees the rest with so many records. Returns the memory that the call holds at its
+ * end. */
+static size_t check_rejoin(int rest, bool goes_away, int records)
+{
+    add_rejoined(rest);
+    const void *request = goes_away ? leave_for_a_while() : beat_of(0, 0, -1);
     size_t before = arena.used;
     ensure(beat(request)->error_code == KAFKA_NONE);
     size_t used = arena.used - before;
@@ -359,6 +371,65 @@ static size_t check_rejoin(int rest, bool goes_away, int records)
     return used;
 }
 
+/* Waits for all calls. The member is then away, and has kept its portion. */
+static void expect_away(void)
+{
+    while (coordinator_parked_calls(core) > 0 || held_count > 0) {
+        step();
+    }
+    const struct member *member = group_find_member(group("g"), names[0]);
+    ensure(member != NULL && member->consumer->is_away);
+    ensure(consumer_revoking(member).count == 0 && consumer_owned(member).count >= LIMIT_STEP_RUNS);
+}
+
+/* The client leaves for a while when so many records of its last heartbeat are in the log. */
+static void check_leave_within_step(int records)
+{
+    add_rejoined(LIMIT_LOST_RUNS + 3 * LIMIT_STEP_RUNS);
+    send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
+    while (committed[RECORD_CONSUMER_STEP] < records) {
+        step();
+    }
+    send_call(API_ConsumerGroupHeartbeat, 1, leave_for_a_while());
+    expect_away();
+    end();
+}
+
+/* It leaves while that heartbeat, which has changed the member, waits for a chore. The heartbeat
+ * must not bring the member back, or its instance id would stay taken. */
+static void check_leave_within_study(void)
+{
+    add_rejoined(LIMIT_LOST_RUNS + 1);
+    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
+    request->rebalance_timeout_ms = 2000;
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+    while (making == NULL) {
+        step();
+    }
+    struct call *studied = making;
+    making = NULL;
+    ensure(committed[RECORD_CONSUMER_MEMBER] == 1 && studied->is_studying);
+    ensure(beat(leave_for_a_while())->member_epoch == -2);
+    making = studied;
+    expect_away();
+    end();
+}
+
+/* The client leaves in time, but its time to revoke ends between the records. */
+static void check_slow_leave(void)
+{
+    add_rejoined(LIMIT_LOST_RUNS + 3 * LIMIT_STEP_RUNS);
+    tick();
+    send_call(API_ConsumerGroupHeartbeat, 1, leave_for_a_while());
+    while (committed[RECORD_CONSUMER_STEP] == 0) {
+        step();
+    }
+    now_ms += 1000;
+    tick();
+    expect_away();
+    end();
+}
+
 /* The member leaves for a while before its new join has been answered. */
 static void check_early_leave(void)
 {
@@ -366,10 +437,7 @@ static void check_early_leave(void)
     join_again();
     aim(0, NULL, 0);
     lead();
-    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
-    request->instance_id = names[0];
-    request->member_epoch = -2;
-    send_call(API_ConsumerGroupHeartbeat, 1, request);
+    send_call(API_ConsumerGroupHeartbeat, 1, leave_for_a_while());
     while (reply == NULL) {
         step();
         ensure(committed[RECORD_CONSUMER_STEP] + committed[RECORD_CONSUMER_CURRENT] == 0);
@@ -436,6 +504,11 @@ int main(void)
     ensure(check_rejoin(LIMIT_LOST_RUNS, false, 1) >= check_rejoin(LIMIT_LOST_RUNS + 1, false, 2));
     ensure(check_rejoin(LIMIT_LOST_RUNS, true, 1) ==
            check_rejoin(LIMIT_LOST_RUNS + 5 * LIMIT_STEP_RUNS, true, 6));
+    for (int records = 0; records <= 3; records++) {
+        check_leave_within_step(records);
+    }
+    check_leave_within_study();
+    check_slow_leave();
     check_early_leave();
     check_splits(LIMIT_STEP_RUNS, LIMIT_STEP_RUNS);
     check_splits(LIMIT_STEP_RUNS + 1, 0);
