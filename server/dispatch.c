@@ -32,7 +32,7 @@ struct errand {
 /* This clock leaves out the time that has been billed, since one bill may begin within another. */
 static int64_t unbilled_us(const struct dispatch *dispatch)
 {
-    return clock_monotonic_us() - dispatch->billed_us;
+    return driver_billing_us(dispatch->driver) - dispatch->billed_us;
 }
 
 /* Charges the time since [began_us] to a client that has a quota. Its request may be gone. */

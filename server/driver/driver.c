@@ -79,6 +79,11 @@ int64_t driver_now_ms(const struct driver *driver)
     return (int64_t)uv_now(driver->loop);
 }
 
+int64_t driver_billing_us(const struct driver *driver)
+{
+    return clock_monotonic_us() - driver->spared_us;
+}
+
 static void notice_gap(struct driver *driver, int64_t gap_ms)
 {
     const struct coordinator_counters *counters = coordinator_counters(driver->coordinator);
@@ -187,8 +192,13 @@ void driver_set_card(struct driver *driver, struct span card)
 void driver_request(struct driver *driver, struct call *call)
 {
     int64_t now_ms = driver_begin_input(driver);
+    bool is_spared = call_queue_is_due(driver->coordinator);
+    int64_t began_us = is_spared ? clock_monotonic_us() : 0;
     coordinator_request(driver->coordinator, call, now_ms);
     driver_end_input(driver, now_ms);
+    if (is_spared) {
+        driver->spared_us += clock_monotonic_us() - began_us;
+    }
 }
 
 void driver_made(struct driver *driver, struct call *call, const void *response)

@@ -50,6 +50,7 @@ struct driver {
     int64_t election_timeout_ms;
     int64_t turn_ms;  /* when the loop last ran, by the monotonic clock */
     bool is_draining; /* the effects of an input are being carried out */
+    int64_t spared_us; /* that driver_billing_us() has left out */
     struct effect_log effect_log;
     struct denial_log denial_log;
     struct alarm alarm;
@@ -102,6 +103,9 @@ void driver_end_input(struct driver *driver, int64_t now_ms);
 
 /* The loop's time, which is also the coordinator's. */
 int64_t driver_now_ms(const struct driver *driver);
+/* The monotonic clock for quotas. It stands still while a new call lets the coordinator decide
+ * those of other clients, which have waited for the leader: call_arrive(). */
+int64_t driver_billing_us(const struct driver *driver);
 const struct state *driver_state(const struct driver *driver);
 /* The authorizer (core/call/access.h). */
 const struct access *driver_access(const struct driver *driver);

@@ -6,7 +6,6 @@
 #include "server/http/exchange.h"
 #include "server/net/conn_user.h"
 #include "server/server.h"
-#include "server/system/clock.h"
 
 static bool begins_with(const char *path, const char *prefix)
 {
@@ -79,9 +78,10 @@ void ration_serve(struct exchange *exchange, void (*serve)(struct exchange *exch
                meter_throttle_ms(meter, shares, exchange->principal, agent, now_ms) > 0) {
         refuse(exchange, "You have taken more of this node's time", QUOTA_REQUEST_PERCENTAGE);
     } else {
-        int64_t began_us = clock_monotonic_us();
+        const struct driver *driver = &exchange->server->driver;
+        int64_t began_us = driver_billing_us(driver) - METER_REQUEST_US;
         serve(exchange);
-        meter_charge(meter, shares, METER_REQUEST_US + clock_monotonic_us() - began_us, now_ms);
+        meter_charge(meter, shares, driver_billing_us(driver) - began_us, now_ms);
     }
 }
 

@@ -31,7 +31,7 @@ add_test(NAME server.unit COMMAND test_shell)
 add_executable(test_dispatch stage.c test_dispatch.c)
 target_link_libraries(test_dispatch PRIVATE shell PkgConfig::CRITERION)
 target_link_options(test_dispatch PRIVATE
-    LINKER:--wrap=driver_request,--wrap=raftlog_stats,--wrap=clock_gettime,--wrap=meter_charge)
+    LINKER:--wrap=coordinator_request,--wrap=raftlog_stats,--wrap=clock_gettime,--wrap=meter_charge)
 add_test(NAME server.dispatch COMMAND test_dispatch)
 
 add_executable(check_heap_sweep check_heap_sweep.c

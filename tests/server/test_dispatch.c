@@ -5,6 +5,8 @@
 #include <time.h>
 
 #include "rpc/frame.h"
+#include "server/core/call/internal.h"
+#include "server/core/coordinator.h"
 #include "server/dispatch.h"
 #include "tests/server/stage.h"
 
@@ -16,16 +18,16 @@ static struct raftlog_stats stats;
 static int64_t now_us, billed_us;
 static char decided[16]; /* the offsets that the coordinator has got, as digits */
 
-__typeof__(driver_request) __wrap_driver_request;
+__typeof__(coordinator_request) __wrap_coordinator_request;
 __typeof__(raftlog_stats) __wrap_raftlog_stats;
 __typeof__(clock_gettime) __wrap_clock_gettime;
 __typeof__(meter_charge) __wrap_meter_charge;
 
-void __wrap_driver_request(struct driver *asked, struct call *call)
+void __wrap_coordinator_request(struct coordinator *asked, struct call *call, int64_t now_ms)
 {
     static const struct offset_commit_response response;
     const struct offset_commit_request *request = call->request;
-    (void)asked;
+    (void)asked, (void)now_ms;
     decided[strlen(decided)] = (char)('0' + request->topics[0].partitions[0].committed_offset);
     now_us += DECISION_US;
     conn_reply(request_of_call(call), &response);
@@ -185,4 +187,17 @@ Test(dispatch, a_commit_is_billed_once_on_each_of_its_ways)
     commit(fd, 'g', 3);
     next_batch();
     cr_assert_eq(billed_us, 3 * COMMIT_US, "admitted later");
+}
+
+/* The coordinator then decides those calls, and the new one stands behind them: call_arrive(). */
+Test(dispatch, a_commit_is_not_billed_for_calls_that_have_waited_for_the_leader)
+{
+    struct coordinator *core = driver.coordinator;
+    struct call waiting = {0};
+    core->role = ROLE_LEADING;
+    call_list_push(&core->unsettled, &waiting);
+    commit(stage_dial(), 'g', 1);
+    call_list_pop(&core->unsettled);
+    core->role = ROLE_FOLLOWING;
+    cr_assert_eq(billed_us, METER_REQUEST_US);
 }
