@@ -297,6 +297,32 @@ static void check_admission(void)
     rig_close(&rig);
 }
 
+/* Many calls come between any two ticks. The queue never grows, and each tick shortens it, also if
+ * all calls are large. So no flood keeps a session from its end. */
+static void check_flood(bool is_large)
+{
+    struct deadline session;
+    begin();
+    deadline_init(&session, note_due);
+    coordinator_suspended(rig.core, rig.now_ms);
+    for (int32_t i = 0; i < 3 * LIMIT_SLICE_UNSETTLED; i++) {
+        join_noted();
+        last->is_large = is_large;
+    }
+    rig_commit(&rig);
+    deadline_set(&rig.core->deadlines, &session, rig.now_ms);
+    for (looks = 0; looks == 0;) {
+        size_t before = coordinator_parked_calls(rig.core);
+        for (int32_t i = 0; i < 5 && coordinator_parked_calls(rig.core) > 2; i++) {
+            join_noted();
+            last->is_large = is_large;
+        }
+        tick();
+        ensure(coordinator_parked_calls(rig.core) < before);
+    }
+    rig_close(&rig);
+}
+
 /* Nothing but the queue asks for these ticks. Its calls are late, but the node can serve them. */
 static void check_late_admission(void)
 {
@@ -406,6 +432,8 @@ int main(void)
     check_expiry(for_the_barrier);
     check_expiry(in_proposals);
     check_admission();
+    check_flood(false);
+    check_flood(true);
     check_late_admission();
     check_idle_deadlines();
     check_marking_deadlines();
