@@ -17,6 +17,7 @@ struct census {
     struct job_subscriptions *subscriptions; /* owned; NULL: no census is under way */
     uint64_t version;                        /* of the group, when it began */
     uint64_t topics_version; /* when it began; 0: shards have changed for the group since */
+    uint64_t unborn;         /* topics from this id on were created after it began */
     int64_t since_ms; /* when the group began to wait for other groups, ... */
     int64_t until_ms; /* ... and until when that counts */
     bool is_awaited;  /* census_take() has returned NULL in this turn of the group */

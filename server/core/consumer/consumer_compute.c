@@ -23,7 +23,10 @@ static bool wants_look(const struct coordinator *c, const struct live_group *liv
 static void look(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
-    if (own->patterns != NULL && !own->census.holds_epoch && !patterns_propose(c, live)) {
+    /* A record of matches says that the group has seen all topics, also those that it puts off. */
+    bool has_matches = own->patterns != NULL && !own->census.holds_epoch;
+    bool do_matches_wait = has_matches && own->shards.put_off_from != 0;
+    if (has_matches && !do_matches_wait && !patterns_propose(c, live)) {
         return; /* a target now would know only some of the topics */
     }
     if (live->gates == 0 && wants_look(c, live)) {
@@ -41,6 +44,9 @@ static void look(struct coordinator *c, struct live_group *live)
         target_try(c, live);
     }
     census_end_turn(c, live);
+    if (do_matches_wait && own->shards.put_off_from == 0) {
+        live_mark(c, live);
+    }
 }
 
 void consumer_compute_turn(struct coordinator *c, struct live_group *live)

@@ -15,6 +15,7 @@ void consumer_shards_close(struct consumer_shards *shards)
     free(shards->awaited.parents);
     shards->awaited = (struct awaited){0};
     shards->holds_target = false;
+    shards->put_off_from = 0;
 }
 
 bool consumer_shards_are_left(const struct live_group *live)
@@ -37,11 +38,14 @@ static bool look(struct coordinator *c, struct live_group *live)
     if (subscriptions == NULL) {
         return false;
     }
+    struct census *census = &live->consumer->census;
     struct supply *supply = &subscriptions->supply;
     if (!supply->is_taken) {
         consumer_shards_close(shards);
         supply_take(supply, &shards->handout, &shards->awaited);
         shards->holds_target = shards->handout.passes;
+        shards->put_off_from = shards->handout.passes ? census->unborn : 0;
+        census->topics_version = supply->has_put_off ? 0 : census->topics_version;
         c->live.looked += supply->shards_count;
     }
     c->live.looked += group->members_count;

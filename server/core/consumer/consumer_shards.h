@@ -5,7 +5,10 @@
  * the topic.
  *
  * One look finds all of that, and then it is written portion by portion (handout.h). Between two
- * portions the group decides its calls, and gets a target if it needs one. */
+ * portions the group decides its calls, and gets a target if it needs one.
+ *
+ * New topics must be noted before all else, and each look may find more of them. So the look that
+ * follows such notes leaves out the topics that were created meanwhile, and asks for another. */
 #ifndef SERVER_CORE_CONSUMER_CONSUMER_SHARDS_H
 #define SERVER_CORE_CONSUMER_CONSUMER_SHARDS_H
 
@@ -17,6 +20,7 @@ struct consumer_shards {
     struct awaited awaited; /* of that look; its parents are owned */
     bool holds_target;      /* the target waits until the handout is empty */
     bool has_held_target;   /* the target that is due has waited for children once */
+    uint64_t put_off_from;  /* for the supply of the next look */
 };
 
 void consumer_shards_close(struct consumer_shards *shards);

@@ -120,7 +120,13 @@ int64_t supply_work(struct job_subscriptions *subscriptions,
             *out = (struct assignor_topic){.partition_count = outline.partitions_count};
         }
         if (supply->next == 0 && starts_latest && group_shards_is_new_to(group, id)) {
-            handout_add_topic(&supply->handout, id, outline.partitions_count);
+            if (supply->put_off_from == 0 || id < supply->put_off_from) {
+                handout_add_topic(&supply->handout, id, outline.partitions_count);
+            } else {
+                supply->has_put_off = true;
+                out->partition_count = 0;
+                outline.exists = false;
+            }
         }
         look.cost += starts_latest ? LOOKUP : 1;
         if (!outline.exists || outline.is_plain ||

@@ -33,6 +33,9 @@ struct supply {
     struct handout handout;
     struct awaited awaited;
     bool is_taken; /* supply_take() has moved these two out */
+    /* Topics from this id on count as empty if they are new to the group; 0: none do. */
+    uint64_t put_off_from;
+    bool has_put_off;
 
     /* Of the topic at hand. */
     int32_t next;

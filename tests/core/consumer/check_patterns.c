@@ -221,6 +221,53 @@ static void check_parts(void)
     arena_close(&arena);
 }
 
+/* It takes a second until a group with start=latest has noted a topic. So each look finds a new
+ * one, until there are [most]. The group gets a target all the same. If that leaves topics out,
+ * they follow even though the setting is taken back. */
+static void check_new_topics(int most)
+{
+    add_group();
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, true});
+    add_topic();
+    lead();
+    run(0);
+    for (int i = 0; group()->consumer->assignment_epoch < group()->generation; i++) {
+        ensure(i < 8);
+        if (topics < most) {
+            add_topic();
+        }
+        if (held_count > 0 && held[0].data[0] == RECORD_SHARDS_PASSED) {
+            now_ms += LIMIT_PATTERNS_INTERVAL_MS;
+        }
+        run(1);
+    }
+    coordinator_deposed(core, now_ms);
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, false});
+    lead();
+    run(1000);
+    int targeted = 0;
+    for (int i = 0; i < PATTERNS; i++) {
+        targeted += consumer_target_of(group(), group()->members[i]).count;
+    }
+    ensure(targeted == topics);
+}
+
+/* A settled group gets that setting. Matches are found while it notes its topic, and must not be
+ * forgotten. */
+static void check_matches_behind_notes(void)
+{
+    add_group();
+    add_topic();
+    lead();
+    run(1000);
+    apply(RECORD_GROUP_START, &(struct record_group_start){group()->id, true});
+    ensure(held_count == 1 && held[0].data[0] == RECORD_SHARDS_PASSED);
+    add_topic();
+    consumer_live_shards_changed(core, state_group(coordinator_state(core), group()->name)->live);
+    run(1000);
+    check_all_match();
+}
+
 static struct catalog *take_catalog(void)
 {
     return catalog_take(core, state_totals(coordinator_state(core))->topics_version);
@@ -254,7 +301,6 @@ static void check_catalogs(void)
     for (int i = 0; i < LIMIT_CATALOGS; i++) {
         catalog_release(taken[i]);
     }
-    topics = 0;
 }
 
 static void begin(void)
@@ -262,6 +308,7 @@ static void begin(void)
     struct coordinator_limits limits = test_limits;
     limits.member_metadata_bytes_max = 2 * LIMIT_PROPOSAL_BYTES;
     core = coordinator_new(&limits, 1);
+    topics = 0;
 }
 
 int main(void)
@@ -272,6 +319,14 @@ int main(void)
     begin();
     check_parts();
     coordinator_free(core);
+    begin();
+    check_matches_behind_notes();
+    coordinator_free(core);
+    for (int most = 1; most <= 10; most++) {
+        begin();
+        check_new_topics(most);
+        coordinator_free(core);
+    }
     begin();
     while (topics < TOPICS) {
         add_topic();

@@ -387,6 +387,45 @@ static void check_new_topics(int topics, int portions)
     end();
 }
 
+/* A topic that the member names comes before each turn. Its first shard is sealed. */
+static void add_named_topic(int i)
+{
+    struct record_shard_end first = {0, 5};
+    ensure(i < NAMES);
+    apply(RECORD_SHARDS_SEALED,
+          &(struct record_shards_sealed){add_other_topic(i, 2), &first, 1, 0});
+    consumer_live_look(core, own()->live);
+    step();
+    for (int k = 0; k < target().count; k++) {
+        ensure(!group_shards_is_new_to(group("g"), target().at[k].topic));
+        ensure(target().at[k].first > 0);
+    }
+}
+
+/* Each look finds new topics. The group gets targets all the same, with the children of an old
+ * topic and with more and more of the new ones. */
+static void check_topics_without_end(void)
+{
+    begin_with(1);
+    seal(0, 1, 1, 5, 2);
+    start_latest();
+    struct record_consumer_member member = member_of("g", 0);
+    member.topics_count = NAMES;
+    apply(RECORD_CONSUMER_MEMBER, &member);
+    lead();
+    step();
+    int topics = 1;
+    while (target().count == 0 || target().at->topic != topic()) {
+        add_named_topic(topics++);
+    }
+    for (int before = topics; target().count < before;) {
+        add_named_topic(topics++);
+    }
+    pass_ms(3000);
+    ensure(target().count == topics);
+    end();
+}
+
 /* A hand-out shares all pages with the facts before it, but the one that it adds to. */
 static void check_pages_stay(void)
 {
@@ -553,6 +592,7 @@ int main(void)
     check_passed_anew();
     check_new_topics(HANDOUT_TOPICS, 1);
     check_new_topics(HANDOUT_TOPICS + 1, 2);
+    check_topics_without_end();
     check_pages_stay();
     check_pieces(LIMIT_SHARE_RUNS, 0);
     check_pieces(LIMIT_SHARE_RUNS + 1, 1);
