@@ -25,7 +25,8 @@ add_library(sim_shared OBJECT EXCLUDE_FROM_ALL
     oracle/oracle_log.c
     oracle/oracle_offsets.c
     oracle/oracle_owners.c
-    oracle/oracle_shards.c)
+    oracle/oracle_shards.c
+    oracle/oracle_start.c)
 target_link_libraries(sim_shared PRIVATE core)
 
 # The lives of whole nodes, without their world (world/).

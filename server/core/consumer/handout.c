@@ -16,7 +16,7 @@ enum {
 
 /* A new topic with more shards is noted by the records of parts, which the log takes to be costly
  * (records/effort.h). */
-enum { FEW_SHARDS = 100 };
+enum { FEW_SHARDS = LIMIT_PASSED_SHARDS / 50 };
 
 struct entry {
     uint64_t topic;

@@ -42,9 +42,11 @@ endfunction()
 random_test(classic 3 147)
 random_test(subscribers 3 97 --subscribers)
 random_test(mixed 3 97 --mixed)
+random_test(latest 3 47 --latest)
 add_test(NAME core.random.sliced COMMAND sim_sliced 1 6)
 add_test(NAME core.random.sliced_subscribers COMMAND sim_sliced --subscribers 1 2)
 add_test(NAME core.random.sliced_mixed COMMAND sim_sliced --mixed 1 5)
+add_test(NAME core.random.sliced_latest COMMAND sim_sliced --latest 1 5)
 
 # Run by hand and without sanitizers, for a group of 10,000 members.
 add_executable(measure_large EXCLUDE_FROM_ALL measure_large.c)

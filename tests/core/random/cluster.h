@@ -114,15 +114,17 @@ void cluster_install(struct life *life, int machine, int from);
 enum kind {
     KIND_CLASSIC,     /* only groups of the classic protocol */
     KIND_SUBSCRIBERS, /* also server-assigned groups */
-    KIND_MIXED        /* also groups with members of both protocols, and shards with lineage */
+    KIND_MIXED,       /* also groups with members of both protocols, and shards with lineage */
+    KIND_LATEST       /* also groups with start=latest */
 };
 void life_run(struct life *life, uint64_t seed, enum kind kind, bool is_traced);
 /* options.c */
 void options_draw(struct life *life);
 /* Later draws of a seed, for lives that also have server-assigned groups. */
 void options_draw_subscribers(struct life *life);
-/* After that. */
+/* After that, one of these. */
 void options_draw_mixed(struct life *life);
+void options_draw_latest(struct life *life);
 /* nemesis.c */
 void nemesis_start(struct life *life);
 /* Ends all faults. */

@@ -128,6 +128,8 @@ static void begin(struct life *life, uint64_t seed, enum kind kind, bool is_trac
     }
     if (kind == KIND_MIXED) {
         options_draw_mixed(life);
+    } else if (kind == KIND_LATEST) {
+        options_draw_latest(life);
     }
     life->now_ms = 1000;
     life->wire = calloc(1, sizeof *life->wire);

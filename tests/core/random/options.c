@@ -116,3 +116,11 @@ void options_draw_mixed(struct life *life)
         options->limits.consumer_migration |= MIGRATION_DOWNGRADE;
     }
 }
+
+void options_draw_latest(struct life *life)
+{
+    struct options *options = &life->options;
+    options_draw_mixed(life);
+    options->has_shards = options->has_starts = !options->has_small_limits;
+    options->admins = 2;
+}

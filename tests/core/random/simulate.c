@@ -4,8 +4,9 @@
  *   sim_random [KIND] --fork FIRST COUNT  each life in a process; goes on after a life that fails
  *   sim_random [KIND] --seed N [--trace]  one life; --trace prints all that the coordinators log
  *
- * KIND is nothing, --subscribers (also server-assigned groups) or --mixed (also groups with members
- * of both protocols, and shards that are split, merged and sealed). */
+ * KIND is nothing, --subscribers (also server-assigned groups), --mixed (also groups with members
+ * of both protocols, and shards that are split, merged and sealed) or --latest (also groups with
+ * start=latest). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,6 +68,8 @@ int main(int argc, char **argv)
         kind = KIND_SUBSCRIBERS;
     } else if (argc > 1 && strcmp(argv[1], "--mixed") == 0) {
         kind = KIND_MIXED;
+    } else if (argc > 1 && strcmp(argv[1], "--latest") == 0) {
+        kind = KIND_LATEST;
     }
     if (kind != KIND_CLASSIC) {
         argc--;
@@ -79,7 +82,8 @@ int main(int argc, char **argv)
     bool is_apart = argc > 1 && strcmp(argv[1], "--fork") == 0;
     if (argc < 3 + is_apart) {
         fprintf(stderr,
-                "usage: %s [--subscribers | --mixed] [--fork] FIRST COUNT | --seed N [--trace]\n",
+                "usage: %s [--subscribers | --mixed | --latest] [--fork] FIRST COUNT | "
+                "--seed N [--trace]\n",
                 argv[0]);
         return 2;
     }

@@ -31,10 +31,24 @@ static int32_t some_shard(struct life *life, const struct topic *topic)
     return shard;
 }
 
+static void set_start(struct life *life, struct lane *lane, message_fn *done, void *owner)
+{
+    char name[TEXT];
+    snprintf(name, sizeof name, "c%d",
+             (int)chance_below(&life->chance, life->options.server_groups_count));
+    struct shard_start_request request = {span_from_cstr(name), chance_in(&life->chance, 700)};
+    message_send(life, message_new(life, lane, SHARD_CALL_ShardStart, 0, "sharder"), &request, done,
+                 owner, 0);
+}
+
 void sharder_act(struct life *life, struct lane *lane, message_fn *done, void *owner)
 {
     static const int16_t keys[] = {SHARD_CALL_ShardEnd, SHARD_CALL_ShardSplit,
                                    SHARD_CALL_ShardMerge, SHARD_CALL_ShardSeal};
+    if (life->options.has_starts && chance_in(&life->chance, 250)) {
+        set_start(life, lane, done, owner);
+        return;
+    }
     char name[TEXT];
     snprintf(name, sizeof name, "t%d", (int)chance_below(&life->chance, TOPICS));
     const struct topic *topic =

@@ -42,6 +42,7 @@ struct options {
     int server_groups_count;
     int classics;    /* this many of 1000 subscribers speak the classic protocol */
     bool has_shards; /* partitions are split, merged and sealed */
+    bool has_starts; /* operators give groups the setting start=latest, and take it back */
     int32_t session_ms, rebalance_ms;
     int32_t beat_ms;
     bool has_small_limits;

@@ -8,6 +8,7 @@
 #include "tests/sim/oracle/oracle.h"
 #include "tests/sim/oracle/oracle_owners.h"
 #include "tests/sim/oracle/oracle_shards.h"
+#include "tests/sim/oracle/oracle_start.h"
 
 typedef void record_look_fn(struct life *life, void *ctx, const struct record *record);
 
@@ -378,5 +379,8 @@ void oracle_applied(struct life *life, struct span records)
     each_record(life, records, look_after, &applying);
     if (applying.is_about_owners) {
         owners_applied(life);
+    }
+    if (life->options.has_starts) {
+        start_applied(life);
     }
 }

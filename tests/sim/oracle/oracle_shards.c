@@ -13,9 +13,10 @@ bool shards_is_past(const struct group *group, const struct topic *topic, int32_
 {
     const struct shard *shard = lineage_shard(topic, partition);
     const struct offset_row *row = offsets_find(&group->offsets, topic->id, partition);
+    bool is_done =
+        row != NULL ? row->offset >= shard->end : group_shards_passes(group, topic->id, partition);
     return shard->state == SHARD_RETIRED ||
-           (shard->state == SHARD_SEALED &&
-            (shard->end == 0 || (row != NULL && row->offset >= shard->end)));
+           (shard->state == SHARD_SEALED && (shard->end == 0 || is_done));
 }
 
 bool shards_may_hold(const struct group *group, const struct topic *topic, int32_t partition)
