@@ -94,3 +94,18 @@ Test(run_pages, change_as_a_plain_set_does_and_leave_a_snapshot_alone)
     cr_assert_null(run_pages_remove(&editions, pages, &plain, &arena));
     run_pages_drop(&editions, anew);
 }
+
+/* Else the runs, and so the hash, would depend on where pages begin. */
+Test(run_pages, a_new_run_becomes_one_with_the_first_of_the_next_page)
+{
+    struct run_set plain = {0};
+    for (int32_t i = 0; i < 2 * RUN_PAGE_RUNS; i++) {
+        run_set_push(&plain, &arena, (struct run){1, 3 * i, 1});
+    }
+    struct run_pages *pages = run_pages_new(&editions, (struct runs){plain.runs, plain.count});
+    struct run_set more = {&(struct run){1, 3 * RUN_PAGE_RUNS - 1, 1}, 1, 1};
+    pages = run_pages_add(&editions, pages, &more, &arena);
+    plain = run_set_or(&arena, &plain, &more);
+    expect(pages, &plain);
+    run_pages_drop(&editions, pages);
+}
