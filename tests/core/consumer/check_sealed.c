@@ -402,9 +402,8 @@ static void add_named_topic(int i)
     }
 }
 
-/* Each look finds new topics. The group gets targets all the same, with the children of an old
- * topic and with more and more of the new ones. */
-static void check_topics_without_end(void)
+/* The member names many topics. Only the first exists, and its parent shard is to be skipped. */
+static void begin_naming(void)
 {
     begin_with(1);
     seal(0, 1, 1, 5, 2);
@@ -414,12 +413,29 @@ static void check_topics_without_end(void)
     apply(RECORD_CONSUMER_MEMBER, &member);
     lead();
     step();
+}
+
+/* Each look finds new topics. The group gets targets all the same, with the children of an old
+ * topic and with more and more of the new ones. */
+static void check_topics_without_end(void)
+{
+    begin_naming();
     int topics = 1;
     while (target().count == 0 || target().at->topic != topic()) {
         add_named_topic(topics++);
     }
     for (int before = topics; target().count < before;) {
         add_named_topic(topics++);
+    }
+    end();
+}
+
+/* The last ones follow, though nothing changes any more. */
+static void check_last_topics(int topics)
+{
+    begin_naming();
+    for (int i = 1; i < topics; i++) {
+        add_named_topic(i);
     }
     pass_ms(3000);
     ensure(target().count == topics);
@@ -593,6 +609,9 @@ int main(void)
     check_new_topics(HANDOUT_TOPICS, 1);
     check_new_topics(HANDOUT_TOPICS + 1, 2);
     check_topics_without_end();
+    for (int topics = 1; topics < 40; topics++) {
+        check_last_topics(topics);
+    }
     check_pages_stay();
     check_pieces(LIMIT_SHARE_RUNS, 0);
     check_pieces(LIMIT_SHARE_RUNS + 1, 1);
