@@ -287,6 +287,16 @@ Test(conns_turn, a_connection_begins_so_many)
     stage_end();
 }
 
+Test(conns_turn, a_waiting_connection_overtakes_no_other)
+{
+    int fds[BUSY + 1];
+    begin_beyond(fds);
+    turn_begin(&stage.conns.turn);
+    conn_pipeline_run(TAILQ_FIRST(&stage.conns.waiting));
+    cr_assert_eq(stage.started, 2 * TURN_REQUESTS, "only the queue lets it go on");
+    close_busy(fds);
+}
+
 /* However much the other clients have sent before. */
 Test(conns_turn, waiting_connections_get_only_half_of_a_turn)
 {

@@ -46,6 +46,20 @@ Test(commits, are_judged_by_the_group_as_it_is)
     cr_assert_eq(trial_commit(&t, g + 77, a, 1, topic, 0, 3, "").error, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
+Test(commits, without_topics_leave_nothing_for_the_mirror)
+{
+    uint64_t topic = trial_topic(&t, "topic", 1);
+    uint64_t g = trial_group(&t, "g");
+    trial_put(&t, RECORD_KAFKA_CLUSTER, &(struct record_kafka_cluster){.cluster_id = text("k")});
+    struct record_offsets_copied takeover = {.group = g, .takes = true};
+    trial_put(&t, RECORD_OFFSETS_COPIED, &takeover);
+    struct record_offsets nothing = {.group = g, .generation = -1, .retention_ms = -1};
+    cr_assert_eq(trial_put(&t, RECORD_OFFSETS, &nothing).error, 0);
+    cr_assert(group_move_is_mirrored(group_move_of(trial_facts(&t, g))));
+    trial_commit(&t, g, 0, -1, topic, 0, 1, "");
+    cr_assert_not(group_move_is_mirrored(group_move_of(trial_facts(&t, g))));
+}
+
 Test(commits, of_a_rebalance_and_of_a_dead_incarnation)
 {
     uint64_t topic = trial_topic(&t, "topic", 4);

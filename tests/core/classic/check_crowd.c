@@ -6,6 +6,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "rpc/schema.h"
+#include "server/core/live/gate.h"
 #include "tests/core/rig.h"
 
 enum { MEMBERS = 3 * LIMIT_REMOVED_SEATS + 1 };
@@ -80,8 +81,7 @@ static uint64_t portions(int32_t most)
     return (uint64_t)((MEMBERS + most - 1) / most);
 }
 
-/* Returns the call of the leader, whose answer is still to be made. */
-static struct call *join_all(const char *group)
+static struct call *join(const char *group)
 {
     static struct join_group_request_protocol protocol;
     protocol = (struct join_group_request_protocol){SPAN_LITERAL("range"), SPAN_LITERAL("data")};
@@ -92,19 +92,30 @@ static struct call *join_all(const char *group)
                                          .protocol_type = SPAN_LITERAL("consumer"),
                                          .protocols = &protocol,
                                          .protocols_count = 1};
+    return ask(API_JoinGroup, &request, sizeof request);
+}
+
+/* Returns the call of the leader, whose answer is still to be made. */
+static struct call *join_many(const char *group, int32_t members, uint64_t records)
+{
     joined = listed = 0;
-    struct call *leader = ask(API_JoinGroup, &request, sizeof request);
+    struct call *leader = join(group);
     rig_commit(&rig);
-    for (int32_t i = 1; i < MEMBERS; i++) {
-        ask(API_JoinGroup, &request, sizeof request);
+    for (int32_t i = 1; i < members; i++) {
+        join(group);
     }
     while (rig.waiting_count == 0) {
         rig_tick(&rig, rig.now_ms + 10);
     }
-    /* The first and the last record have one member each. */
-    ensure(commit() == 2 + (MEMBERS - 3) / LIMIT_CHUNK_MEMBERS + 1 && joined == 0);
-    await(&joined, MEMBERS - 1);
+    ensure(commit() == records && joined == 0);
+    await(&joined, members - 1);
     return leader;
+}
+
+/* The first and the last record have one member each. */
+static struct call *join_all(const char *group)
+{
+    return join_many(group, MEMBERS, 2 + (MEMBERS - 3) / LIMIT_CHUNK_MEMBERS + 1);
 }
 
 static void leave(const char *group, int32_t count)
@@ -196,6 +207,35 @@ static void leave_behind_leader(void)
     await(&synced, MEMBERS - 1);
 }
 
+/* The gate cuts only what is longer than a proposal may be. Nobody applies these bytes. */
+static void check_whole_proposal(size_t bytes, size_t proposals)
+{
+    struct rig whole = rig;
+    struct buf records = BUF_EMPTY;
+    rig_init(&rig, on_reply);
+    join("g");
+    rig_commit(&rig);
+    buf_append(&records, arena_alloc(&arena, bytes), bytes);
+    struct live_group *live = state_group(coordinator_state(rig.core), SPAN_LITERAL("g"))->live;
+    gate_propose(rig.core, live, &records, NULL, NULL);
+    rig_drain(&rig);
+    ensure(rig.waiting_count == proposals);
+    rig_close(&rig);
+    rig = whole;
+}
+
+/* Without a delay, a first generation is written before any tick. */
+static void check_no_delay(void)
+{
+    struct coordinator_limits limits = *coordinator_limits(rig.core);
+    limits.initial_rebalance_delay_ms = 0;
+    coordinator_set_limits(rig.core, &limits);
+    joined = 0;
+    join("at once");
+    rig_commit(&rig);
+    ensure(joined == 1);
+}
+
 int main(void)
 {
     arena_init(&arena, SIZE_MAX);
@@ -216,6 +256,14 @@ int main(void)
 
     make(join_all("left"), just_pause);
     leave_behind_leader();
+
+    make(join_many("one chunk", LIMIT_CHUNK_MEMBERS, 1), just_pause);
+    make(join_many("two chunks", LIMIT_CHUNK_MEMBERS + 1, 2), just_pause);
+    make(join_many("not large", 2 * LIMIT_CHUNK_MEMBERS, 2), just_pause);
+    make(join_many("large", 2 * LIMIT_CHUNK_MEMBERS + 1, 4), just_pause);
+    check_whole_proposal(LIMIT_PROPOSAL_BYTES, 1);
+    check_whole_proposal(LIMIT_PROPOSAL_BYTES + 1, LIMIT_PROPOSAL_BYTES / LIMIT_CHUNK_BYTES + 1);
+    check_no_delay();
     rig_close(&rig);
     arena_close(&arena);
     puts("pass");
