@@ -136,6 +136,9 @@ void conn_end(struct conn *conn)
     if (conn->is_closed || conn->is_ending) {
         return;
     }
+    while (conn_reply_is_due(conn)) {
+        conn_reply_send_due(conn);
+    }
     conn->is_ending = true;
     conn_input_unpause(conn);
     drop_requests(conn);
@@ -242,6 +245,7 @@ void conn_read(struct conn *conn, ssize_t got)
 
 void conn_resume(struct conn *conn)
 {
+    conn_pipeline_send_due(conn);
     if (conn_reply_is_refused(conn)) {
         conn_end(conn);
         return;

@@ -89,6 +89,19 @@ void conn_pipeline_mute(struct conn *conn, int32_t ms)
     }
 }
 
+void conn_pipeline_send_due(struct conn *conn)
+{
+    while (conn_reply_is_due(conn) && conn_pipeline_has_time(conn)) {
+        turn_count(&conn->conns->turn, TURN_REQUEST);
+        conn->begun++;
+        conn_reply_send_due(conn);
+    }
+    if (conn_reply_is_due(conn)) {
+        conn_queue_remove_ready(conn);
+        conn_queue_add_waiting(conn);
+    }
+}
+
 void conn_pipeline_run(struct conn *conn)
 {
     if (conn->is_beginning || conn->is_waiting) {

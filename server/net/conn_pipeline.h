@@ -12,6 +12,8 @@ enum { CONN_TURN_REQUESTS = 32 };
 
 /* Whether this turn has time for another request of this connection. */
 bool conn_pipeline_has_time(struct conn *conn);
+/* Sends the replies that are due (conn_reply.h), as far as this turn has time. */
+void conn_pipeline_send_due(struct conn *conn);
 /* Begins all requests that may begin now. If the budget is far exceeded, it stops after one request
  * and marks the connection ready, so that conns.c makes room first. */
 void conn_pipeline_run(struct conn *conn);

@@ -14,20 +14,29 @@ bool conn_reply_is_refused(const struct conn *conn)
     return conn->first != NULL && conn->first->state == REQUEST_DONE && conn->first->is_refused;
 }
 
-/* Moves replies that waited for those before them to the outbox. */
-static void send_done(struct conn *conn)
+bool conn_reply_is_due(const struct conn *conn)
+{
+    return conn->first != NULL && conn->first->state == REQUEST_DONE && !conn->first->is_refused;
+}
+
+/* Moves up to [most] replies that waited for those before them to the outbox. */
+static void send_done(struct conn *conn, int most)
 {
     struct conns *conns = conn->conns;
-    while (conn->first != NULL && conn->first->state == REQUEST_DONE &&
-           !conn_reply_is_refused(conn)) {
+    for (; most > 0 && conn_reply_is_due(conn); most--) {
         outbox_add(&conn->outbox, &conns->outbufs, conn->first->reply);
         conn->first->reply = NULL;
         conn_requests_give_back(conns, conn, conn_requests_take_first(conn));
     }
     conn_queue_add_dirty(conn);
-    if (conn_reply_is_refused(conn)) {
+    if (conn->first != NULL && conn->first->state == REQUEST_DONE) {
         conn_queue_add_ready(conn);
     }
+}
+
+void conn_reply_send_due(struct conn *conn)
+{
+    send_done(conn, CONN_REPLY_PORTION);
 }
 
 static void count(const struct request *request, int16_t error)
@@ -148,7 +157,7 @@ void conn_reply(struct request *request, const void *response)
     size_t bytes = put_reply(conn, request, response);
     conn_requests_give_back(conn->conns, conn, conn_requests_take_first(conn));
     crowd_out(conn, bytes);
-    send_done(conn);
+    send_done(conn, 0);
     after_reply(conn);
 }
 
@@ -168,7 +177,7 @@ void conn_reply_refuse(struct request *request)
     request->state = REQUEST_DONE;
     request->is_refused = true;
     conn->is_refusing = true;
-    send_done(conn); /* a refused commit waits for the replies to the commits before it */
+    send_done(conn, 0); /* a refused commit waits for the replies to the commits before it */
 }
 
 /* ---- Held replies ---- */
@@ -210,6 +219,6 @@ void conn_reply_release(struct request *request)
     ensure(request->state == REQUEST_HELD && conn->first == request);
     deadline_clear(&conn->conns->holds, &request->hold);
     request->state = REQUEST_DONE;
-    send_done(conn);
+    send_done(conn, 1);
     after_reply(conn);
 }

@@ -31,6 +31,11 @@ void conn_reply_refuse(struct request *request);
 
 /* ---- For this folder ---- */
 
+/* Thousands of refused commits may wait with their replies behind one that the log decides. When
+ * that is answered they are due, and leave in portions that count as a request each. */
+enum { CONN_REPLY_PORTION = 8 };
+bool conn_reply_is_due(const struct conn *conn);
+void conn_reply_send_due(struct conn *conn);
 /* Sends a held reply now. */
 void conn_reply_release(struct request *request);
 /* Whether the first unanswered request was refused. It is then time for conn_end(). */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "rpc/frame.h"
+#include "server/net/conn_pipeline.h"
 #include "tests/server/stage.h"
 
 TestSuite(conns, .init = stage_set_up);
@@ -52,6 +53,45 @@ Test(conns, commits_run_together_and_all_else_waits)
     cr_assert_eq(stage_next_reply(fd), 4);
     close(fd);
     stage_end();
+}
+
+/* The first of many commits is answered last. A connection that ends sends all of them at once. */
+static void answer_backwards(bool ends)
+{
+    enum { COMMITS = 600 };
+    stage.limits.pipeline_max = COMMITS;
+    stage_begin();
+    int fd = stage_dial();
+    stage_send_commits(fd, COMMITS);
+    while (stage.started < COMMITS) {
+        stage_turn();
+    }
+    stage_turn();
+    for (size_t i = COMMITS; i-- > 0;) {
+        stage_answer(i);
+    }
+    cr_assert_eq(stage_only_conn()->pending, COMMITS - 1);
+    conns_end_turn(&stage.conns);
+    cr_assert_eq(stage_only_conn()->pending, COMMITS - 1 - CONN_TURN_REQUESTS * CONN_REPLY_PORTION);
+    if (ends) {
+        conns_finish(&stage.conns);
+    }
+    stage_turn();
+    for (int32_t i = 0; i < COMMITS; i++) {
+        cr_assert_eq(stage_next_reply(fd), i);
+    }
+    close(fd);
+    stage_end();
+}
+
+Test(conns, replies_that_have_waited_leave_in_portions)
+{
+    answer_backwards(false);
+}
+
+Test(conns, replies_that_have_waited_leave_before_the_end)
+{
+    answer_backwards(true);
 }
 
 Test(conns, held_reply_leaves_in_time)
