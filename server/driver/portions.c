@@ -72,16 +72,47 @@ static void copy_head(struct item to, struct item from, int32_t count, struct ar
 
 /* ---- Portions ---- */
 
+/* What a portion may still take. */
+struct room {
+    int32_t partitions;
+    int64_t metadata_bytes;
+};
+
+static const struct room whole_room = {PORTIONS_PARTITIONS, PORTIONS_METADATA_BYTES};
+
+static int64_t metadata_bytes_of(struct item partition)
+{
+    const struct offset_commit_request_partition *commit = (const void *)partition.bytes;
+    return partition.schema == offset_commit_request_partition_schema()
+               ? (int64_t)commit->committed_metadata.len
+               : 0;
+}
+
+/* Returns how many partitions of the topic, from [first] on, fit into the room, and takes their
+ * room. An empty portion takes one in any case. */
+static int32_t take(struct item topic, int32_t first, struct room *room)
+{
+    int32_t at = first;
+    for (; at < count_of(topic) && room->partitions > 0; at++) {
+        room->metadata_bytes -= metadata_bytes_of(element_of(topic, at));
+        if (room->metadata_bytes < 0 && room->partitions < PORTIONS_PARTITIONS) {
+            room->partitions = 0;
+            break;
+        }
+        room->partitions--;
+    }
+    return at - first;
+}
+
 static bool fits(struct item request)
 {
-    if (count_of(request) > PORTIONS_TOPICS) {
-        return false;
+    struct room room = whole_room;
+    bool does = count_of(request) <= PORTIONS_TOPICS;
+    for (int32_t i = 0; does && i < count_of(request); i++) {
+        struct item topic = element_of(request, i);
+        does = take(topic, 0, &room) == count_of(topic);
     }
-    int64_t partitions = 0;
-    for (int32_t i = 0; i < count_of(request); i++) {
-        partitions += count_of(element_of(request, i));
-    }
-    return partitions <= PORTIONS_PARTITIONS;
+    return does;
 }
 
 struct portions *portions_new(const struct api *api, const void *request, struct arena *arena)
@@ -103,16 +134,18 @@ const void *portions_next(struct portions *portions)
 {
     struct place *end = &portions->end;
     int32_t topics = 0;
-    int32_t room = PORTIONS_PARTITIONS;
+    struct room room = whole_room;
     portions->begin = *end;
-    while (end->topic < count_of(portions->request) && topics < PORTIONS_TOPICS && room > 0) {
+    while (end->topic < count_of(portions->request) && topics < PORTIONS_TOPICS) {
         struct item whole = element_of(portions->request, end->topic);
-        struct item part = element_of(portions->portion, topics++);
         int32_t left = count_of(whole) - end->partition;
-        int32_t taken = left < room ? left : room;
+        int32_t taken = take(whole, end->partition, &room);
+        if (taken == 0 && left > 0) {
+            break;
+        }
+        struct item part = element_of(portions->portion, topics++);
         memcpy(part.bytes, whole.bytes, whole.schema->size);
         set_array(part, taken == 0 ? NULL : element_of(whole, end->partition).bytes, taken);
-        room -= taken;
         *end = taken == left ? (struct place){end->topic + 1, 0}
                              : (struct place){end->topic, end->partition + taken};
     }

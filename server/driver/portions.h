@@ -1,4 +1,4 @@
-/* Divides an OffsetCommit or OffsetDelete with many partitions into portions.
+/* Divides an OffsetCommit or OffsetDelete with many partitions, or much metadata, into portions.
  *
  * The coordinator decides a call in one turn, and every node applies it in one. For 100,000
  * partitions that would take a tenth of a second. So the coordinator gets one portion after the
@@ -11,7 +11,7 @@
 #include "rpc/arena.h"
 
 /* The most that one portion names. */
-enum { PORTIONS_PARTITIONS = 2000, PORTIONS_TOPICS = 1000 };
+enum { PORTIONS_PARTITIONS = 2000, PORTIONS_TOPICS = 1000, PORTIONS_METADATA_BYTES = 512 << 10 };
 
 struct portions;
 

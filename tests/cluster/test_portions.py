@@ -9,7 +9,7 @@ import base
 import groups
 from wire import array, int32, string
 
-PARTITIONS, TOPICS = 2000, 1000  # of a portion
+PARTITIONS, TOPICS, METADATA_BYTES = 2000, 1000, 512 << 10  # of a portion
 UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE, GROUP_ID_NOT_FOUND = 3, 12, 69
 REQUEST_TIMED_OUT = 7
 
@@ -40,6 +40,14 @@ class Portions(base.ClusterTest):
             self.assertEqual(self.portions_of(offsets("a", PARTITIONS + more, 1)), 1 + more)
             self.assertEqual(self.portions_of({(f"t{i}", 0): 1 for i in range(TOPICS + more)}),
                              1 + more)
+            texts = ["x" * 4096] * (METADATA_BYTES // 4096) + ["x" * more]
+            self.assertEqual(self.portions_of({("a", p): (1, -1, text)
+                                               for p, text in enumerate(texts)}), 1 + more)
+
+    def test_a_commit_with_more_metadata_than_an_entry_holds(self):
+        commit = {(topic, p): (p + 1, -1, "x" * 4000) for topic in "ab" for p in range(500)}
+        self.assertEqual(self.client.commit("g", commit), dict.fromkeys(commit, 0))
+        self.assertEqual(self.client.fetch("g"), (0, {key: key[1] + 1 for key in commit}))
 
     def test_each_partition_has_its_answer(self):
         commit = offsets("a", 3001, 10) | offsets("absent", 999, 0) | offsets("b", 2500, 20)
