@@ -215,7 +215,7 @@ static void make_room(struct coordinator *c, size_t bytes)
         return;
     }
     free(c->verdicts);
-    c->verdicts = calloc(cap, sizeof *c->verdicts);
+    c->verdicts = malloc(cap * sizeof *c->verdicts); /* most of it is never touched */
     ensure(c->verdicts != NULL);
     c->verdicts_cap = cap;
 }

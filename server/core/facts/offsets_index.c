@@ -8,7 +8,7 @@
 
 /* A larger index gets so many rows with each new one. It is begun when three quarters of the places
  * are taken, and so it is complete at four fifths. One that lies outside of the processor's cache
- * gets half as many, and is begun earlier. */
+ * gets a quarter as many, and is begun earlier. */
 enum { BUILT_ROWS = 16 };
 /* Its rows land all over its places. If their memory were fresh, each of the first thousands would
  * make the kernel find a page. So each new row before that clears so many places, in order. */
@@ -118,14 +118,14 @@ void offsets_index_add(struct offsets *offsets)
     struct offsets_index *index = build(many->index, 4 * OFFSETS_SEARCHED_MAX, offsets, count);
     many->index = index;
     bool is_uncached = index->cap >= UNCACHED_PLACES;
-    uint32_t full = index->cap / 16 * (is_uncached ? 11 : 12);
+    uint32_t full = index->cap / 16 * (is_uncached ? 9 : 12);
     if (count <= full) {
         if (count > OFFSETS_FIRST_ROWS && count > full - 2 * index->cap / CLEARED_PLACES) {
             index->larger = clear(index->larger, 2 * index->cap, CLEARED_PLACES);
         }
         return;
     }
-    uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : is_uncached ? BUILT_ROWS / 2 : BUILT_ROWS;
+    uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : is_uncached ? BUILT_ROWS / 4 : BUILT_ROWS;
     if (index->larger != NULL && is_uncached) {
         expect_rows(index->larger, offsets, most);
     }

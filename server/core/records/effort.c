@@ -2,7 +2,8 @@
 
 #include "server/core/records/record.h"
 
-enum { PROPOSAL_US = 2, COPIED_PER_US = 128, SHORT_BYTES = 128 };
+/* A proposal costs the leader its reply, too. */
+enum { PROPOSAL_US = 4, COPIED_PER_US = 128, SHORT_BYTES = 128 };
 
 /* What a proposal costs that begins with a record of this type. */
 struct rate {
@@ -52,8 +53,8 @@ static struct rate rate_of(int type)
     }
 }
 
-/* A commit may have thousands of offsets, or as many bytes of metadata for one. Each offset and
- * topic counts a microsecond. */
+/* A commit may have thousands of offsets, or as many bytes of metadata for one. This counts its
+ * offsets and topics. */
 static size_t count_offsets(struct span records)
 {
     enum { NUMBERS = 4 }; /* with which the record begins, and each of its offsets */
@@ -82,7 +83,7 @@ size_t effort_us(struct span records)
 {
     int type = records.len == 0 ? 0 : records.data[0];
     if (type == RECORD_OFFSETS && records.len > SHORT_BYTES) {
-        return PROPOSAL_US + records.len / COPIED_PER_US + count_offsets(records);
+        return PROPOSAL_US + records.len / COPIED_PER_US + count_offsets(records) * 3 / 2;
     }
     struct rate rate = rate_of(type);
     return rate.least_us + records.len / rate.bytes_per_us;

@@ -30,9 +30,9 @@ static size_t effort_of_commit(int32_t topics, int32_t offsets, size_t metadata_
 
 Test(effort, a_commit_counts_by_its_offsets_and_topics)
 {
-    cr_assert_eq(effort_of_commit(1, 1, METADATA_BYTES), 2 + 2);
-    cr_assert_eq(effort_of_commit(1, MOST - 1, 0), 2 + MOST);
-    cr_assert_eq(effort_of_commit(MOST, 3, 200), 2 + 4 * MOST);
+    cr_assert_eq(effort_of_commit(1, 1, METADATA_BYTES), 4 + 3);
+    cr_assert_eq(effort_of_commit(1, MOST - 1, 0), 4 + MOST * 3 / 2);
+    cr_assert_eq(effort_of_commit(MOST, 3, 200), 4 + 6 * MOST);
 }
 
 Test(effort, a_deletion_counts_more_than_as_many_bytes_of_a_member)
@@ -49,7 +49,7 @@ Test(effort, new_topics_and_ends_count_for_the_memory_that_they_take)
     uint8_t topics[1600] = {RECORD_TOPIC_CREATED};
     uint8_t ends[4000] = {RECORD_ENDS_REPORTED};
     uint8_t sealed[4000] = {RECORD_SHARDS_SEALED};
-    cr_assert_eq(effort_us(span_of(topics, sizeof topics)), 2 + 200);
-    cr_assert_eq(effort_us(span_of(ends, sizeof ends)), 2 + 2000);
-    cr_assert_eq(effort_us(span_of(sealed, sizeof sealed)), 2 + 2000);
+    cr_assert_eq(effort_us(span_of(topics, sizeof topics)), 4 + 200);
+    cr_assert_eq(effort_us(span_of(ends, sizeof ends)), 4 + 2000);
+    cr_assert_eq(effort_us(span_of(sealed, sizeof sealed)), 4 + 2000);
 }
