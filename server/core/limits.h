@@ -108,8 +108,8 @@ enum {
     LIMIT_UPGRADE_BYTES = 32 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
     LIMIT_SHARE_RUNS = 10000,       /* of one member in such a chunk */
-    LIMIT_STEP_RUNS = 5000,         /* that one step gains or revokes (consumer/reconcile.h) */
-    LIMIT_LOST_RUNS = 20000,        /* that it frees at once, if the client has let go of them */
+    LIMIT_STEP_RUNS = 2500,         /* that one step gains or revokes (consumer/reconcile.h) */
+    LIMIT_LOST_RUNS = 5000,         /* that it frees at once, if the client has let go of them */
     LIMIT_PAGE_RUNS = 128,          /* in a page of what a member holds (facts/held_runs.h) */
     LIMIT_STEP_PAGES = 256,         /* such pages in which one step gains, and in which it loses */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
@@ -145,7 +145,7 @@ enum {
     LIMIT_SLICE_BLOCKS = 1000,   /* of memory, of the former members of a larger group, ... */
     LIMIT_SLICE_FORMER = 5000,   /* ... rows that a snapshot has replaced, ... */
     LIMIT_SLICE_OFFSETS = 1000,  /* ... offsets of deleted groups, and ... */
-    LIMIT_SLICE_OWNERS = 8000,   /* ... runs of a table of owners, by state_sweep(), ... */
+    LIMIT_SLICE_OWNERS = 4000,   /* ... runs of a table of owners, by state_sweep(), ... */
     LIMIT_SWEEP_MS = 1,          /* ... which waits so long between two slices */
     LIMIT_EXPIRE_ROWS = 1000,    /* offsets, by their expiry */
     LIMIT_RETIRING_SHARDS = 1000, /* shards, by one pass (topics/shard_pass.h) */

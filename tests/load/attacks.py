@@ -32,6 +32,7 @@ from wire import array, compact_array, compact_string, int16, int32, string, tag
 
 STRUCTS, ELEMENTS = 128 * 1024 - 16, 1024 * 1024 - 16  # just below the limits of rpc/limits.h
 LONGEST = "x" * 32_000
+STEP_RUNS = 2500  # LIMIT_STEP_RUNS
 
 Attack = collections.namedtuple("Attack", "api what run is_sliced is_long terms",
                                 defaults=(False, 0))
@@ -901,7 +902,7 @@ def _(e, measured):
 
     def gather():
         e.until(lambda: beat("m", **whole, owned=[]) == len(names), "the member gets no share")
-        for _ in range(e.width // 2 // 5000):
+        for _ in range(e.width // 2 // STEP_RUNS):
             beat("m")
         with consumers.Client("127.0.0.1", e.cluster.ports[e.cluster.wait_leader()],
                               PATIENCE_S) as client:
@@ -943,14 +944,14 @@ def _(e, measured):
         time.sleep(3)  # the group gets its target
         kept = sorted(first.assigned)[1::2]
         with measured():
-            for _ in range(len(kept) // 5000):  # a step splits no more runs than that
+            for _ in range(len(kept) // STEP_RUNS):
                 answer = client.beat(group, "m", first.epoch, owned=kept)
             client.beat(group, "m", answer.epoch, owned=kept)
             time.sleep(0.5)
         client.beat(group, "m", consumers.LEAVE)
     delete_topics(e, [[name]])
     if answer.epoch <= first.epoch or len(answer.assigned or []) != len(kept):
-        raise RuntimeError(f"the member does not lose them in four steps: error {answer.error}")
+        raise RuntimeError(f"the member does not lose them in time: error {answer.error}")
 
 
 def split_all(e, topic, count):
@@ -1000,6 +1001,20 @@ def _(e, measured):
         with measured():
             await_share(e, group, names, lambda has: len(has) == len(names) * 2 * parents)
         delete_groups(e, [group, holder])
+        delete_topics(e, [names])
+
+
+@attack("ConsumerGroupHeartbeat", "one member gets 700,000 named shards", is_long=True)
+def _(e, measured):
+    names, group = [e.new_name() for _ in range(7)], e.new_name()
+    with room_for_partitions(e):
+        for name in names:
+            ask_admin(e, "POST", f"/v1/topics/{name}/shards", [
+                {"create": [f"s{i}" for i in range(at, at + 5000)]}
+                for at in range(0, e.width, 5000)])
+        with measured():
+            await_share(e, group, names, lambda has: len(has) == len(names) * e.width)
+        delete_groups(e, [group])
         delete_topics(e, [names])
 
 

@@ -53,16 +53,8 @@ static bool is_there(struct giving *giving, uint64_t topic, int32_t at, int32_t 
     if (!outline.exists || end > outline.partitions_count) {
         return false;
     }
-    if (outline.is_plain) {
-        return true;
-    }
-    const struct topic *facts = state_topic_in_order(state, topic, &giving->place);
-    for (; facts->labels != NULL && at < end; at++) {
-        if (shard_names_phase(facts, at) != SHARD_LIVE) {
-            return false;
-        }
-    }
-    return true;
+    return outline.is_plain ||
+           shard_names_live_end(state_topic_in_order(state, topic, &giving->place), at, end) == end;
 }
 
 static int32_t least(int32_t a, int32_t b)

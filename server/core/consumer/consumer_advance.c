@@ -31,6 +31,7 @@ struct view {
     int32_t pattern_place;
     int32_t named_place;
     struct consumer_owners_place owners_place;
+    int32_t deleted_met; /* shards of the target; each counts like a run of another member */
 };
 
 static struct view view_of(const struct coordinator *c,
@@ -49,23 +50,25 @@ static struct view view_of(const struct coordinator *c,
 static bool is_free(void *ctx, uint64_t id, int32_t partition, int32_t *end)
 {
     struct view *view = ctx;
-    if (view->owners_place.met >= LIMIT_STEP_OWNERS) {
-        *end = INT32_MAX;
+    if (view->owners_place.met + view->deleted_met >= LIMIT_STEP_OWNERS) {
         return false;
     }
     struct consumer_owners_stretch owner =
         consumer_owners_from(view->group->consumer->owners, id, partition, &view->owners_place);
+    *end = owner.end < *end ? owner.end : *end;
     if (owner.member != 0 ? owner.member != view->member->id : id > view->lost_topic) {
-        *end = owner.end;
         return false;
     }
     if (state_outline(view->c->state, id, &view->place).is_plain) {
-        *end = owner.end;
         return true;
     }
-    /* The target may be older than the shard's deletion. */
-    return shard_names_phase(state_topic_in_order(view->c->state, id, &view->place), partition) ==
-           SHARD_LIVE;
+    /* The target may be older than a shard's deletion. */
+    const struct topic *topic = state_topic_in_order(view->c->state, id, &view->place);
+    int32_t live_end = shard_names_live_end(topic, partition, *end);
+    bool is_live = live_end > partition;
+    view->deleted_met += !is_live;
+    *end = is_live ? live_end : partition + 1;
+    return is_live;
 }
 
 /* How many partitions the topic has; -1: it does not exist, or the member does not subscribe to it.

@@ -29,10 +29,8 @@ static struct run_set take_free(const struct reconcile_input *input, struct aren
         const struct run *run = &wanted.runs[i];
         for (int32_t at = run->first, last = at + run->count, end; at < last && taken.count < most;
              at = end) {
-            end = at + 1;
-            bool is_free = input->is_free(input->ctx, run->topic, at, &end);
-            end = end < last ? end : last;
-            if (is_free) {
+            end = last;
+            if (input->is_free(input->ctx, run->topic, at, &end)) {
                 run_set_push(&taken, arena, (struct run){run->topic, at, end - at});
             }
         }

@@ -35,8 +35,8 @@
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/run_set.h"
 
-/* Whether no other member holds the partition. [*end] is the next partition; the function may raise
- * it, if the answer is the same for all before it. */
+/* Whether no other member holds the partition. The answer holds up to [*end], which is the end
+ * of a run that the member wants. The function may lower it, down to the next partition. */
 typedef bool reconcile_is_free_fn(void *ctx, uint64_t topic, int32_t partition, int32_t *end);
 
 /* The target counts only for topics that exist and that the member subscribes to. */

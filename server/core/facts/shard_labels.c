@@ -7,6 +7,7 @@
 #include "server/core/store/key.h"
 
 _Static_assert(LIMIT_SHARD_NAME_BYTES <= UINT8_MAX, "packed_label.len holds a name's length");
+_Static_assert(PAGE_LABELS == 64, "label_place.live has a bit for each label");
 
 static size_t size_of(int32_t pages_count)
 {
@@ -124,6 +125,8 @@ uint64_t shard_labels_set(struct editions *editions,
     packed->weight = label->weight;
     packed->from_ms = label->from_ms;
     place->rested_ms = find_rested_ms(place->page);
+    uint64_t bit = UINT64_C(1) << partition % PAGE_LABELS;
+    place->live = label->phase == SHARD_LIVE ? place->live | bit : place->live & ~bit;
     count(labels, topic, partition, 1);
     return labels->hash - hash_before;
 }
@@ -158,6 +161,7 @@ void shard_labels_check(const struct topic *topic)
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct shard_label label = shard_names_label(topic, i);
         count(&sums, topic, i, 1);
+        ensure((shard_names_live_end(topic, i, i + 1) > i) == (label.phase == SHARD_LIVE));
         ensure(shard_names_find(topic, label.name) == (label.phase == SHARD_VACANT ? -1 : i));
     }
     for (int32_t i = 0; i < labels->pages_count; i++) {

@@ -34,6 +34,7 @@ struct shard_labels {
     struct label_place {
         struct label_page *page;
         int64_t rested_ms; /* the lowest from_ms of its vacant labels */
+        uint64_t live;     /* a bit for each of its labels that is live */
     } pages[];
 };
 

@@ -20,6 +20,21 @@ enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition)
     return (enum shard_phase)page_of(topic, partition)->labels[partition % PAGE_LABELS].phase;
 }
 
+int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t end)
+{
+    if (topic->labels == NULL) {
+        return end;
+    }
+    for (int32_t at = first; at < end; at += PAGE_LABELS - at % PAGE_LABELS) {
+        uint64_t others = ~topic->labels->pages[at / PAGE_LABELS].live >> at % PAGE_LABELS;
+        if (others != 0) {
+            at += __builtin_ctzll(others);
+            return at < end ? at : end;
+        }
+    }
+    return end;
+}
+
 struct shard_label shard_names_label(const struct topic *topic, int32_t partition)
 {
     if (topic->labels == NULL) {

@@ -70,6 +70,9 @@ int32_t shard_names_find(const struct topic *topic, struct span name);
 
 /* All partitions of a numbered topic are live. */
 enum shard_phase shard_names_phase(const struct topic *topic, int32_t partition);
+/* The first partition from [first] on that is not live; [end] if all before that one are. It looks
+ * at 64 in one step. */
+int32_t shard_names_live_end(const struct topic *topic, int32_t first, int32_t end);
 struct shard_label shard_names_label(const struct topic *topic, int32_t partition);
 struct shard_counts shard_names_counts(const struct topic *topic);
 

@@ -66,7 +66,7 @@ static struct run_set take_free(const struct beat *beat,
                 p = held.end - 1;
             } else if (!lineage_is_withheld(beat->group, topic, p)) {
                 run_set_push(&taken, beat->scratch, (struct run){run->topic, p, 1});
-                most--;
+                most = taken.count < LIMIT_STEP_RUNS ? most - 1 : 0;
             }
         }
     }
@@ -110,8 +110,8 @@ void beat_step(struct beat *beat, struct record_worker_beat *record)
     warn_if_cut(beat, kept + lacking);
     if (revoking.count - size_of(&released) >= LIMIT_BEAT_SHARDS) {
         revoked.count = 0; /* one answer could not ask for more */
-    } else if (revoked.count > LIMIT_BEAT_SHARDS) {
-        revoked.count = LIMIT_BEAT_SHARDS;
+    } else if (revoked.count > LIMIT_STEP_RUNS) {
+        revoked.count = LIMIT_STEP_RUNS;
     }
 
     record->lacks_some = size_of(&gained) < lacking || difference.lacks_more || difference.has_more;

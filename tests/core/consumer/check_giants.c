@@ -595,12 +595,13 @@ static void check_slow_seating(void)
 /* A classic client names so many topics in a server-assigned group, and gets them all. */
 static void check_classic_giant(void)
 {
-    begin(TOPICS);
+    begin(LIMIT_STEP_RUNS);
     lead();
     beat(first_beat(0));
     struct buf bytes = BUF_EMPTY;
     struct consumer_protocol_subscription subscription = {
-        .topics = first_beat(TOPICS)->subscribed_topic_names, .topics_count = TOPICS};
+        .topics = first_beat(LIMIT_STEP_RUNS)->subscribed_topic_names,
+        .topics_count = LIMIT_STEP_RUNS};
     buf_put_be16(&bytes, 0);
     codec_encode(consumer_protocol_subscription_schema(), 0, &subscription, &bytes);
     const struct join_group_response *joined =
@@ -612,7 +613,7 @@ static void check_classic_giant(void)
     const struct sync_group_response *synced = ask(API_SyncGroup, 3, &sync);
     struct consumer_protocol_assignment assignment;
     ensure(consumer_protocol_read_assignment(synced->assignment, &arena, &assignment));
-    ensure(chores == 1 && assignment.assigned_partitions_count == TOPICS);
+    ensure(chores == 1 && assignment.assigned_partitions_count == LIMIT_STEP_RUNS);
     buf_close(&bytes);
     end();
 }

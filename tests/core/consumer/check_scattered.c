@@ -487,6 +487,38 @@ static void check_splits(int runs, int freed)
     end();
 }
 
+/* The target has a whole topic of named shards, so many of which have been deleted since. They lie
+ * before all others, and a step stops when it has met too many. */
+static void check_deleted(int deleted, int gained)
+{
+    enum { SHARDS = LIMIT_STEP_OWNERS + 100 };
+    struct span *shards = arena_alloc(&arena, SHARDS * sizeof *shards);
+    for (int i = 0; i < SHARDS; i++) {
+        shards[i] = name_of("s", i);
+    }
+    begin(0);
+    apply(RECORD_SHARDS_NAMED, &(struct record_shards_named){.topic = names[0],
+                                                             .uuid = {{1}},
+                                                             .growth = SHARDS,
+                                                             .weight = -1,
+                                                             .names = shards,
+                                                             .names_count = SHARDS});
+    add_group("g", false);
+    struct record_consumer_member joining = member_of("g", 0);
+    joining.topics = &names[0];
+    apply(RECORD_CONSUMER_MEMBER, &joining);
+    struct record_run all = {state_topic(coordinator_state(core), names[0])->id, 0, SHARDS};
+    aim(0, &all, 1);
+    apply(RECORD_SHARDS_DELETED, &(struct record_shards_deleted){all.topic, shards, deleted});
+    lead();
+    live_of(core, state_group(core->state, SPAN_LITERAL("g")));
+    struct reconcile_outcome outcome = consumer_advance_look(
+        core, group("g"), NULL, group("g")->members[0], &(struct consumer_report){0});
+    ensure(runs_partitions(outcome.gained.runs, outcome.gained.count) == gained);
+    ensure(gained == 0 || outcome.gained.runs->first == deleted);
+    end();
+}
+
 int main(void)
 {
     begin_all();
@@ -504,7 +536,7 @@ int main(void)
     check_revocation(LIMIT_STEP_RUNS + 1, 2);
     check_loss_and_gain(LIMIT_STEP_RUNS - 1, true, 1);
     check_loss_and_gain(LIMIT_STEP_RUNS, true, 2);
-    check_loss_and_gain(3 * LIMIT_STEP_RUNS, true, 2);
+    check_loss_and_gain(LIMIT_STEP_RUNS + 1, true, 2);
     check_loss_and_gain(LIMIT_LOST_RUNS, true, 2);
     check_loss_and_gain(LIMIT_LOST_RUNS + 1, true, 3);
     check_loss_and_gain(LIMIT_STEP_RUNS, false, 2);
@@ -513,6 +545,8 @@ int main(void)
     check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
+    check_deleted(LIMIT_STEP_OWNERS - 1, 101);
+    check_deleted(LIMIT_STEP_OWNERS, 0);
     ensure(memory_to_revoke(50000) == memory_to_revoke(25000));
     check_no_names(-1, false);
     check_no_names(0, true);

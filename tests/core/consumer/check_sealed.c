@@ -530,7 +530,9 @@ static void add_worker(int runs)
     worker->delta = true;
     worker->wait_ms = 0;
     for (int got = 0; got < runs;) {
-        got += work()->shards_count;
+        int told = work()->shards_count;
+        ensure(told <= LIMIT_STEP_RUNS);
+        got += told;
     }
 }
 

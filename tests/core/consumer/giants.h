@@ -17,7 +17,7 @@
 #include "server/core/records/record.h"
 #include "tests/core/limits.h"
 
-enum { HELD = 8, TOPICS = 2 * LIMIT_TARGET_SHARES + 2, NAMES = LIMIT_STEP_RUNS + 1, TEXT = 16 };
+enum { HELD = 8, TOPICS = 2 * LIMIT_TARGET_SHARES + 2, NAMES = LIMIT_UPGRADE_RUNS + 1, TEXT = 16 };
 
 static struct coordinator *core;
 static struct arena arena;

@@ -37,7 +37,7 @@ static struct run_set set_of(const char *text)
 static bool is_free(void *ctx, uint64_t topic, int32_t partition, int32_t *end)
 {
     (void)ctx;
-    (void)end;
+    *end = partition + 1;
     for (const char *at = held_by_others; *at != 0; at++) {
         bool is_it = isdigit(*at) ? topic == 1 && *at - '0' == partition
                                   : topic == 2 && *at - 'a' == partition;
