@@ -79,12 +79,12 @@ static struct run_set runs_of(struct exchange *exchange,
 static struct span copy_names(struct arena *arena, const struct consumer_member *consumer)
 {
     size_t len = 0;
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        len += 2 + consumer->topics[i].len;
+    for (int32_t i = 0; i < consumer->subscription->topics_count; i++) {
+        len += 2 + consumer->subscription->topics[i].len;
     }
     uint8_t *at = arena_alloc_raw(arena, len);
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        struct span name = consumer->topics[i];
+    for (int32_t i = 0; i < consumer->subscription->topics_count; i++) {
+        struct span name = consumer->subscription->topics[i];
         *at++ = (uint8_t)(name.len >> 8);
         *at++ = (uint8_t)name.len;
         at = mempcpy(at, name.data, name.len);
@@ -107,10 +107,10 @@ static void copy_consumer(struct arena *arena,
     copy->is_classic = consumer->is_classic;
     copy->epoch = consumer->epoch;
     copy->state = consumer->is_away ? "away" : states[consumer->state];
-    copy->capacity = consumer->worker.capacity;
-    copy->rack = arena_copy(arena, consumer->rack_id);
-    copy->regex = arena_copy(arena, consumer->regex);
-    copy->address = arena_copy(arena, consumer->worker.address);
+    copy->capacity = consumer_worker_of(member)->capacity;
+    copy->rack = arena_copy(arena, consumer->subscription->rack_id);
+    copy->regex = arena_copy(arena, consumer->subscription->regex);
+    copy->address = arena_copy(arena, consumer_worker_of(member)->address);
     copy->names = copy_names(arena, consumer);
     copy->is_long =
         consumer_count_runs(member) + consumer_target_of(group, member).count > RUNS_AT_ONCE;

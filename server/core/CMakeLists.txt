@@ -121,6 +121,7 @@ add_library(core STATIC
     facts/consumer_owners.c
     facts/consumer_patterns.c
     facts/consumer_protocol.c
+    facts/consumer_subscription.c
     facts/group.c
     facts/group_edit.c
     facts/group_index.c

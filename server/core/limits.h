@@ -113,7 +113,6 @@ enum {
     LIMIT_PAGE_RUNS = 128,          /* in a page of what a member holds (facts/held_runs.h) */
     LIMIT_STEP_PAGES = 256,         /* such pages in which one step gains, and in which it loses */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
-    LIMIT_OWN_NAMES = 16,           /* topics of a member; its copies share a longer list */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_HANDED_SHARDS = 2000,     /* children that one decision hands out to a group */
     LIMIT_PASSED_SHARDS = 5000,     /* that it looks at for a group with start=latest */

@@ -28,7 +28,7 @@ bool owner_write(struct buf *out,
                       (int64_t)consumer_held_run(group, id.topic->id, id.partition)->position);
     writer_set_text(out, "member", MEMBER_ID(member));
     writer_set_text(out, "name", member_instance_id(member));
-    writer_set_text(out, "address", member->consumer->worker.address);
+    writer_set_text(out, "address", consumer_worker_of(member)->address);
     writer_end_object(out);
     return true;
 }

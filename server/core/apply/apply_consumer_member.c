@@ -18,21 +18,17 @@ static bool ids_are_fine(const struct group *group,
            (by_member_id == old && span_equal(member_instance_id(old), record->instance_id));
 }
 
-static struct consumer_member subscription_of(struct arena *arena,
-                                              const struct record_consumer_member *record)
+static struct consumer_subscription subscription_of(struct arena *arena,
+                                                    const struct record_consumer_member *record)
 {
-    struct consumer_member consumer = {
-        .is_classic = record->is_classic,
+    struct consumer_subscription subscription = {
         .rack_id = record->rack_id,
         .regex = span_is_empty(record->regex) ? SPAN_NULL : record->regex,
         .server_assignor = record->server_assignor,
         .topics_count = record->topics_count,
-        .worker = {.address = record->address,
-                   .capacity = record->capacity,
-                   .starts_latest = record->starts_latest},
     };
-    consumer.topics = names_sort(arena, record->topics, &consumer.topics_count);
-    return consumer;
+    subscription.topics = names_sort(arena, record->topics, &subscription.topics_count);
+    return subscription;
 }
 
 static struct member_facts facts_of(const struct record_consumer_member *record)
@@ -56,7 +52,13 @@ static void put(struct apply *apply,
 {
     struct state *state = apply->state;
     struct editions *editions = &state->editions;
-    struct consumer_member consumer = subscription_of(&state->arena, record);
+    struct consumer_subscription subscription = subscription_of(&state->arena, record);
+    struct consumer_worker worker = {.address = record->address,
+                                     .capacity = record->capacity,
+                                     .starts_latest = record->starts_latest};
+    struct consumer_member consumer = {.subscription = &subscription,
+                                       .worker = record->capacity > 0 ? &worker : NULL,
+                                       .is_classic = record->is_classic};
     struct member_facts facts = facts_of(record);
     facts.consumer = &consumer;
     facts.id = old == NULL || record->is_reborn ? state->next_id++ : old->id;

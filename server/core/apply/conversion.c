@@ -63,12 +63,12 @@ static bool convert_member(struct state *state,
         return false;
     }
     int32_t epoch = next->consumer->assignment_epoch;
-    struct consumer_member consumer = {
-        .is_classic = true,
+    struct consumer_subscription wanted = {
         .rack_id = span_is_empty(subscription.rack_id) ? SPAN_NULL : subscription.rack_id,
         .topics_count = subscription.topics_count,
     };
-    consumer.topics = names_sort(arena, subscription.topics, &consumer.topics_count);
+    wanted.topics = names_sort(arena, subscription.topics, &wanted.topics_count);
+    struct consumer_member consumer = {.subscription = &wanted, .is_classic = true};
     struct member_facts facts = MEMBER_FACTS(old);
     facts.late_ms = 0;
     facts.assignment = SPAN_NULL;

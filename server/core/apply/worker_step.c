@@ -56,7 +56,7 @@ static uint64_t next_version(struct apply *apply, struct group *group, const str
 {
     uint64_t index = apply->state->totals.index;
     uint64_t last = group->consumer->last_position;
-    if (apply->position != last || member->consumer->worker.version >= last) {
+    if (apply->position != last || member->consumer->worker->version >= last) {
         apply->position = index > last ? index : last + 1;
     }
     group->consumer->last_position = apply->position;
@@ -82,7 +82,7 @@ void worker_step_take(struct apply *apply,
     struct arena *arena = &state->arena;
     struct group *group = state_edit_group(state, slot);
     int32_t epoch = group->consumer->assignment_epoch;
-    uint64_t version = member->consumer->worker.version;
+    uint64_t version = member->consumer->worker->version;
     struct held_lists lists = consumer_lists(member);
     bool is_away = step->back_ms > 0;
     int32_t changed = step->released.count + step->revoked.count + step->sought.count +

@@ -103,9 +103,10 @@ static bool has_new_combination(const struct group *group,
     }
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
-    struct consumer_member member = {.regex = record->regex, .topics_count = record->topics_count};
-    member.topics = names_sort(&arena, record->topics, &member.topics_count);
-    bool is_new = combinations_is_new(&group->consumer->combinations, &member);
+    struct consumer_subscription wanted = {.regex = record->regex,
+                                           .topics_count = record->topics_count};
+    wanted.topics = names_sort(&arena, record->topics, &wanted.topics_count);
+    bool is_new = combinations_is_new(&group->consumer->combinations, &wanted);
     arena_close(&arena);
     return is_new;
 }
@@ -300,7 +301,8 @@ static void seat_put(struct coordinator *c,
     if (seat->member != member->id && seat->removal == CAUSE_REJOIN) {
         seat_unflag(seat); /* its join has given up everything in time; only the record was late */
     }
-    c->live.named += member->consumer->topics_count; /* this input has just stored these names */
+    c->live.named +=
+        member->consumer->subscription->topics_count; /* this input has just stored these names */
     bearer_set(c, seat, claim->bearer);
     seat->member = member->id;
     seat->share->born = c->next_sequence;
@@ -322,7 +324,7 @@ static void applied(struct coordinator *c, struct live_group *live, const struct
     for (int32_t i = 0; i < own->batch.seats_count; i++) {
         struct seat *seat = own->batch.seats[i];
         const struct member *member = group_member_by_id(live->slot->facts, seat->member);
-        if (member != NULL && member->consumer->worker.back_ms > 0) {
+        if (member != NULL && consumer_worker_of(member)->back_ms > 0) {
             consumer_seat_touch(c, seat, member);
             deadline_clear(&c->deadlines, &seat->share->revoke_due);
         } else if (member != NULL) {

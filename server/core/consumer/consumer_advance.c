@@ -38,7 +38,7 @@ static struct view view_of(const struct coordinator *c,
                            const struct group *group,
                            const struct member *member)
 {
-    struct span regex = member->consumer->regex;
+    struct span regex = member->consumer->subscription->regex;
     return (struct view){
         .c = c,
         .group = group,
@@ -86,7 +86,7 @@ static inline __attribute__((always_inline)) int32_t subscribed(struct view *vie
         ids_pass(pattern->topics, pattern->topics_count, &view->pattern_place, id)) {
         return topic.partitions_count;
     }
-    if (view->member->consumer->topics_count == 0) {
+    if (view->member->consumer->subscription->topics_count == 0) {
         return -1;
     }
     bool is_named =

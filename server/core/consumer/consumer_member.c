@@ -35,7 +35,7 @@ static struct span regex_of(const struct call *call, const struct member *member
         return request->subscribed_topic_regex.len == 0 ? SPAN_NULL
                                                         : request->subscribed_topic_regex;
     }
-    return member == NULL ? SPAN_NULL : member->consumer->regex;
+    return member == NULL ? SPAN_NULL : member->consumer->subscription->regex;
 }
 
 struct record_consumer_member consumer_member_record(struct coordinator *c,
@@ -44,7 +44,8 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
                                                      const struct member *member)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    const struct consumer_member *consumer = member == NULL ? NULL : member->consumer;
+    const struct consumer_subscription *had =
+        member == NULL ? NULL : member->consumer->subscription;
     struct record_consumer_member record = {
         .group = group->id,
         .member = member == NULL ? 0 : member->id,
@@ -64,18 +65,18 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
         record.topics = call->study->names;
         record.topics_count = call->study->names_count;
     }
-    if (consumer != NULL && request->subscribed_topic_names_count < 0) {
-        record.topics = consumer->topics;
-        record.topics_count = consumer->topics_count;
+    if (had != NULL && request->subscribed_topic_names_count < 0) {
+        record.topics = had->topics;
+        record.topics_count = had->topics_count;
     }
     if (record.topics_count < 0) {
         record.topics_count = 0;
     }
-    if (consumer != NULL && span_is_null(request->rack_id)) {
-        record.rack_id = consumer->rack_id;
+    if (had != NULL && span_is_null(request->rack_id)) {
+        record.rack_id = had->rack_id;
     }
-    if (consumer != NULL && span_is_null(request->server_assignor)) {
-        record.server_assignor = consumer->server_assignor;
+    if (had != NULL && span_is_null(request->server_assignor)) {
+        record.server_assignor = had->server_assignor;
     }
     if (record.rebalance_timeout_ms < 0) {
         record.rebalance_timeout_ms = member == NULL ? 0 : member->rebalance_timeout_ms;
@@ -83,14 +84,14 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
     return record;
 }
 
-static bool has_same_names(const struct consumer_member *member,
+static bool has_same_names(const struct consumer_subscription *had,
                            const struct record_consumer_member *record)
 {
-    if (member->topics_count != record->topics_count) {
+    if (had->topics_count != record->topics_count) {
         return false;
     }
-    for (int32_t i = 0; i < member->topics_count; i++) {
-        if (span_compare(member->topics[i], record->topics[i]) != 0) {
+    for (int32_t i = 0; i < had->topics_count; i++) {
+        if (span_compare(had->topics[i], record->topics[i]) != 0) {
             return false;
         }
     }
@@ -100,15 +101,15 @@ static bool has_same_names(const struct consumer_member *member,
 /* Whether another regular expression changes what the member subscribes to. One that has not been
  * looked at matches nothing yet; the group epoch rises when it has been. */
 static bool regex_matters(const struct group *group,
-                          const struct consumer_member *member,
+                          const struct consumer_subscription *had,
                           const struct record_consumer_member *record)
 {
-    if (span_equal(member->regex, record->regex)) {
+    if (span_equal(had->regex, record->regex)) {
         return false;
     }
     const struct consumer_pattern *pattern =
         span_is_null(record->regex) ? NULL : consumer_pattern(group, record->regex);
-    return !span_is_null(member->regex) || (pattern != NULL && pattern->is_resolved);
+    return !span_is_null(had->regex) || (pattern != NULL && pattern->is_resolved);
 }
 
 enum consumer_member_change consumer_member_compare(struct call *call,
@@ -116,21 +117,21 @@ enum consumer_member_change consumer_member_compare(struct call *call,
                                                     const struct member *member,
                                                     struct record_consumer_member *record)
 {
-    const struct consumer_member *consumer = member->consumer;
-    if (record->topics != consumer->topics) {
+    const struct consumer_subscription *had = member->consumer->subscription;
+    if (record->topics != had->topics) {
         if (call->study == NULL || record->topics != call->study->names) {
             record->topics = names_sort(call->arena, record->topics, &record->topics_count);
         }
-        if (!has_same_names(consumer, record)) {
+        if (!has_same_names(had, record)) {
             return MEMBER_SUBSCRIBES;
         }
     }
-    if (regex_matters(group, consumer, record) ||
-        !span_equal(consumer->server_assignor, record->server_assignor)) {
+    if (regex_matters(group, had, record) ||
+        !span_equal(had->server_assignor, record->server_assignor)) {
         return MEMBER_SUBSCRIBES;
     }
-    bool is_same = span_equal(consumer->regex, record->regex) &&
-                   span_equal(consumer->rack_id, record->rack_id) &&
+    bool is_same = span_equal(had->regex, record->regex) &&
+                   span_equal(had->rack_id, record->rack_id) &&
                    span_compare(member_client_id(member), record->client_id) == 0 &&
                    span_compare(member_client_host(member), record->client_host) == 0 &&
                    member->rebalance_timeout_ms == record->rebalance_timeout_ms;
@@ -156,7 +157,7 @@ bool consumer_member_is_too_heavy(struct coordinator *c,
     const struct group *group = live->slot->facts;
     int64_t more = bytes_of(record->topics, record->topics_count, record->regex);
     if (member != NULL) {
-        const struct consumer_member *had = member->consumer;
+        const struct consumer_subscription *had = member->consumer->subscription;
         more -= bytes_of(had->topics, had->topics_count, had->regex);
     }
     int64_t gathered = (int64_t)live->consumer->batch.records.len;

@@ -27,7 +27,7 @@ int16_t consumer_seat_identify(struct coordinator *c,
     }
     bool is_one = *member != NULL && (*member)->consumer->is_classic == is_classic &&
                   (*member)->consumer->state != CONSUMER_DISMISSED &&
-                  (*member)->consumer->worker.capacity == 0;
+                  (*member)->consumer->worker == NULL;
     return is_one ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 
@@ -48,7 +48,7 @@ int32_t consumer_seat_valid_ms(const struct coordinator *c, const struct member 
 static int32_t worker_session_ms(const struct coordinator *c, const struct member *member)
 {
     if (member->consumer->is_away) {
-        return member->consumer->worker.back_ms;
+        return member->consumer->worker->back_ms;
     }
     int32_t least = consumer_seat_valid_ms(c, member) + consumer_seat_unaware_ms(c);
     return least > member->session_timeout_ms ? least : member->session_timeout_ms;
@@ -56,7 +56,7 @@ static int32_t worker_session_ms(const struct coordinator *c, const struct membe
 
 static int32_t session_ms(const struct coordinator *c, const struct member *member)
 {
-    if (member->consumer->worker.capacity > 0) {
+    if (member->consumer->worker != NULL) {
         return worker_session_ms(c, member);
     }
     return member->consumer->is_classic ? member->session_timeout_ms

@@ -47,7 +47,7 @@ void hold_begin(struct coordinator *c, struct seat *seat, struct hold *hold, int
     ensure(seat->share->worker->hold == NULL);
     seat->share->worker->hold = hold;
     hold->seat = seat;
-    hold->version = seat_member(seat)->consumer->worker.version;
+    hold->version = seat_member(seat)->consumer->worker->version;
     deadline_init(&hold->due, due);
     deadline_set(&c->deadlines, &hold->due, due_ms);
     call_list_push(&seat->live->consumer->held, hold->call);
@@ -99,7 +99,7 @@ void hold_turn(struct coordinator *c, struct live_group *live)
         next = call->next;
         const struct member *member = seat_member(call->hold->seat);
         if (!consumer_is_settled(group, member) ||
-            member->consumer->worker.version != call->hold->version) {
+            consumer_worker_of(member)->version != call->hold->version) {
             hold_end(c, call->hold->seat);
         }
     }

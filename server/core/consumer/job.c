@@ -128,7 +128,7 @@ struct job *job_new_target(const struct state *state,
 
 int32_t job_capacity(const struct member *member)
 {
-    return consumer_is_worker(member) ? member->consumer->worker.capacity : 1;
+    return consumer_is_worker(member) ? member->consumer->worker->capacity : 1;
 }
 
 bool job_add_members(struct job *job, const struct group *group, int32_t most)

@@ -50,17 +50,17 @@ struct survey {
 enum { COMPARED_NAMES = 16, LOOKUP_WORK = 8, MEMBER_WORK = 4 };
 
 /* Members may move to other memory between two calls, so the survey remembers their places. */
-static const struct consumer_member *member_at(const struct survey *survey, int32_t place)
+static const struct consumer_subscription *member_at(const struct survey *survey, int32_t place)
 {
-    return survey->group->members[place]->consumer;
+    return survey->group->members[place]->consumer->subscription;
 }
 
 /* ---- Wishes ---- */
 
-/* A member's names stand one after the other in their allocation (facts/member.c), so they are
- * compared as one text, beside their lengths. Ten thousand members with fifty names each have half
- * a million names. */
-static struct span names_of(const struct consumer_member *member)
+/* A member's names stand one after the other in their allocation (facts/consumer_subscription.h),
+ * so they are compared as one text, beside their lengths. Ten thousand members with fifty names
+ * each have half a million names. */
+static struct span names_of(const struct consumer_subscription *member)
 {
     if (member->topics_count == 0) {
         return SPAN_EMPTY;
@@ -70,8 +70,12 @@ static struct span names_of(const struct consumer_member *member)
                    (size_t)(last->data - member->topics[0].data) + last->len);
 }
 
-static bool is_same_wish(const struct consumer_member *a, const struct consumer_member *b)
+static bool is_same_wish(const struct consumer_subscription *a,
+                         const struct consumer_subscription *b)
 {
+    if (a == b) {
+        return true;
+    }
     if (a->topics_count != b->topics_count || !span_equal(a->regex, b->regex)) {
         return false;
     }
@@ -90,7 +94,7 @@ static bool has_wish(const void *item, const void *key)
     return is_same_wish(member_at(survey, wish->member), member_at(survey, survey->member));
 }
 
-static uint64_t hash_of_wish(const struct consumer_member *member)
+static uint64_t hash_of_wish(const struct consumer_subscription *member)
 {
     return key_hash_pair(key_hash(member->regex), key_hash(names_of(member)));
 }
@@ -100,9 +104,9 @@ static uint64_t hash_of_wish(const struct consumer_member *member)
 /* Finds topic.id for each of the member's names, or 0. Returns false if a later call has to go on.
  * Names are in order, and different wishes often have most names in common. So they are compared
  * with those of the wish before, which is much quicker than to look them up. */
-static bool look_up(struct survey *survey, const struct consumer_member *member)
+static bool look_up(struct survey *survey, const struct consumer_subscription *member)
 {
-    const struct consumer_member *last =
+    const struct consumer_subscription *last =
         survey->last_ids == NULL ? NULL : member_at(survey, survey->last);
     for (; survey->named < member->topics_count; survey->named++) {
         if (survey->work >= survey->most) {
@@ -132,7 +136,7 @@ static bool look_up(struct survey *survey, const struct consumer_member *member)
 
 /* The topics that the member names or its regular expression matches, as far as they exist. Its
  * names have been looked up. */
-static struct class topics_of(struct survey *survey, const struct consumer_member *member)
+static struct class topics_of(struct survey *survey, const struct consumer_subscription *member)
 {
     const struct consumer_pattern *pattern =
         span_is_null(member->regex) ? NULL : consumer_pattern(survey->group, member->regex);
@@ -194,7 +198,7 @@ static int32_t class_with(struct survey *survey, struct class topics)
 
 /* The class of a wish that has been seen before; -1: it is a new one. */
 static int32_t known_class(struct survey *survey,
-                           const struct consumer_member *member,
+                           const struct consumer_subscription *member,
                            const int32_t *classes)
 {
     int32_t at = survey->member;
@@ -207,7 +211,7 @@ static int32_t known_class(struct survey *survey,
     return wish == NULL ? -1 : wish->class;
 }
 
-static int32_t add_wish(struct survey *survey, const struct consumer_member *member)
+static int32_t add_wish(struct survey *survey, const struct consumer_subscription *member)
 {
     struct wish *wish = arena_alloc(survey->arena, sizeof *wish);
     *wish = (struct wish){survey->member, class_with(survey, topics_of(survey, member))};
@@ -272,7 +276,7 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
 
 static void add_member(struct job_subscriptions *subscriptions, struct survey *survey)
 {
-    const struct consumer_member *member = member_at(survey, survey->member);
+    const struct consumer_subscription *member = member_at(survey, survey->member);
     int32_t *classes = subscriptions->class_of;
     if (survey->ids == NULL) {
         enum assignor_kind kind;

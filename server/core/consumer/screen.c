@@ -21,7 +21,7 @@ static bool may_describe(const struct coordinator *c,
 bool screen_hear(struct coordinator *c, struct call *call, const struct member *member)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    if (span_is_null(member->consumer->regex) || !access_is_on(&c->access) ||
+    if (span_is_null(member->consumer->subscription->regex) || !access_is_on(&c->access) ||
         call->principal == NULL) {
         return false;
     }
@@ -29,7 +29,8 @@ bool screen_hear(struct coordinator *c, struct call *call, const struct member *
     struct seat *seat = seat_of(live, member);
     const struct consumer_live *own = live->consumer;
     if (seat->share->principal == NULL || !is_same(seat->share->principal, call->principal)) {
-        const struct job_pattern *last = job_pattern_of(own->patterns, member->consumer->regex);
+        const struct job_pattern *last =
+            job_pattern_of(own->patterns, member->consumer->subscription->regex);
         seat_forget_principal(seat);
         seat->share->principal = principal_hold(call->principal);
         live->witness_changes += last == NULL || !last->has_member;
@@ -105,7 +106,7 @@ static void add_members(struct live_group *live, struct job *job, bool are_witne
         }
         const struct member *member = seat_member(seat);
         struct job_pattern *pattern =
-            member == NULL ? NULL : job_pattern_of(job, member->consumer->regex);
+            member == NULL ? NULL : job_pattern_of(job, member->consumer->subscription->regex);
         if (pattern != NULL && (are_witnesses || !pattern->has_member)) {
             share->is_witness = pattern->has_member = true;
             add_witness(pattern, share->principal);

@@ -105,14 +105,15 @@ static const void *look_up_names(struct coordinator *c, struct call *call)
 {
     struct study *study = call->study;
     const struct member *member = find_member(c, study);
-    int32_t names = member == NULL ? 0 : member->consumer->topics_count;
+    int32_t names = member == NULL ? 0 : member->consumer->subscription->topics_count;
     struct study_topics *found = &study->topics;
     *found = (struct study_topics){
         .ids = arena_alloc_raw(call->arena, (size_t)names * sizeof *found->ids),
         .unborn = state_next_id(c->state),
     };
     for (int32_t i = 0; i < names && member != NULL; i++) {
-        const struct topic *topic = state_topic(c->state, member->consumer->topics[i]);
+        const struct topic *topic =
+            state_topic(c->state, member->consumer->subscription->topics[i]);
         if (topic != NULL) {
             found->ids[found->count++] = topic->id;
         }

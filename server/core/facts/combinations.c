@@ -4,7 +4,7 @@
 
 #include "rpc/buf.h"
 #include "rpc/ensure.h"
-#include "server/core/facts/consumer_group.h"
+#include "server/core/facts/consumer_subscription.h"
 #include "server/core/store/editions.h"
 
 struct combination {
@@ -12,9 +12,9 @@ struct combination {
     int32_t users;
 };
 
-static bool has_combination(const struct consumer_member *member)
+static bool has_combination(const struct consumer_subscription *subscription)
 {
-    return member->regex.len > 0 && member->topics_count > 0;
+    return subscription->regex.len > 0 && subscription->topics_count > 0;
 }
 
 static void put_text(struct buf *key, struct span text)
@@ -23,20 +23,20 @@ static void put_text(struct buf *key, struct span text)
     buf_append(key, text.data, text.len);
 }
 
-static struct buf key_of(const struct consumer_member *member)
+static struct buf key_of(const struct consumer_subscription *subscription)
 {
     struct buf key = BUF_EMPTY;
-    put_text(&key, member->regex);
-    for (int32_t i = 0; i < member->topics_count; i++) {
-        put_text(&key, member->topics[i]);
+    put_text(&key, subscription->regex);
+    for (int32_t i = 0; i < subscription->topics_count; i++) {
+        put_text(&key, subscription->topics[i]);
     }
     return key;
 }
 
 static struct combination *find(const struct combinations *combinations,
-                                const struct consumer_member *member)
+                                const struct consumer_subscription *subscription)
 {
-    struct buf key = key_of(member);
+    struct buf key = key_of(subscription);
     struct combination *found = NULL;
     for (int32_t i = 0; i < combinations->count && found == NULL; i++) {
         if (span_equal(buf_span(&combinations->at[i].key), buf_span(&key))) {
@@ -56,26 +56,28 @@ void combinations_close(struct combinations *combinations)
     *combinations = (struct combinations){0};
 }
 
-void combinations_use(struct combinations *combinations, const struct consumer_member *member)
+void combinations_use(struct combinations *combinations,
+                      const struct consumer_subscription *subscription)
 {
-    if (!has_combination(member)) {
+    if (!has_combination(subscription)) {
         return;
     }
-    struct combination *found = find(combinations, member);
+    struct combination *found = find(combinations, subscription);
     if (found != NULL) {
         found->users++;
         return;
     }
     combinations->at = memory_grow(combinations->at, combinations->count, sizeof *found);
-    combinations->at[combinations->count++] = (struct combination){key_of(member), 1};
+    combinations->at[combinations->count++] = (struct combination){key_of(subscription), 1};
 }
 
-void combinations_leave(struct combinations *combinations, const struct consumer_member *member)
+void combinations_leave(struct combinations *combinations,
+                        const struct consumer_subscription *subscription)
 {
-    if (!has_combination(member)) {
+    if (!has_combination(subscription)) {
         return;
     }
-    struct combination *found = find(combinations, member);
+    struct combination *found = find(combinations, subscription);
     ensure(found != NULL);
     if (--found->users == 0) {
         buf_close(&found->key);
@@ -84,7 +86,7 @@ void combinations_leave(struct combinations *combinations, const struct consumer
 }
 
 bool combinations_is_new(const struct combinations *combinations,
-                         const struct consumer_member *member)
+                         const struct consumer_subscription *subscription)
 {
-    return has_combination(member) && find(combinations, member) == NULL;
+    return has_combination(subscription) && find(combinations, subscription) == NULL;
 }

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct consumer_member;
+struct consumer_subscription;
 
 struct combinations {
     struct combination *at;
@@ -20,11 +20,13 @@ struct combinations {
 void combinations_close(struct combinations *combinations);
 
 /* A member starts or stops using its subscription. Nothing happens unless that is a combination. */
-void combinations_use(struct combinations *combinations, const struct consumer_member *member);
-void combinations_leave(struct combinations *combinations, const struct consumer_member *member);
+void combinations_use(struct combinations *combinations,
+                      const struct consumer_subscription *subscription);
+void combinations_leave(struct combinations *combinations,
+                        const struct consumer_subscription *subscription);
 
 /* Whether the subscription is a combination that no member uses yet. */
 bool combinations_is_new(const struct combinations *combinations,
-                         const struct consumer_member *member);
+                         const struct consumer_subscription *subscription);
 
 #endif

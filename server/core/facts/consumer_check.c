@@ -22,11 +22,13 @@ struct found {
 static void check_subscription(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
-    for (int32_t i = 1; i < consumer->topics_count; i++) {
-        ensure(span_compare(consumer->topics[i - 1], consumer->topics[i]) < 0);
+    for (int32_t i = 1; i < consumer->subscription->topics_count; i++) {
+        ensure(span_compare(consumer->subscription->topics[i - 1],
+                            consumer->subscription->topics[i]) < 0);
     }
-    ensure(span_is_null(consumer->regex) || consumer->regex.len > 0);
-    ensure(span_is_null(consumer->regex) || consumer_pattern(group, consumer->regex) != NULL);
+    ensure(span_is_null(consumer->subscription->regex) || consumer->subscription->regex.len > 0);
+    ensure(span_is_null(consumer->subscription->regex) ||
+           consumer_pattern(group, consumer->subscription->regex) != NULL);
     ensure(consumer->is_classic || member_protocols(member)->count == 0);
     ensure(span_is_null(member_assignment(member)));
 }
@@ -99,7 +101,7 @@ static void check_member(const struct group *group,
     found->classic += consumer->is_classic;
     found->workers += consumer_is_worker(member);
     found->untouched += consumer_is_untouched(group, member);
-    found->users += !span_is_null(consumer->regex);
+    found->users += !span_is_null(consumer->subscription->regex);
 }
 
 static void check_patterns(const struct group *group, int32_t users)
@@ -133,7 +135,7 @@ void consumer_check(const struct group *group)
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         check_member(group, member, &found);
-        ensure(!combinations_is_new(&consumer->combinations, member->consumer));
+        ensure(!combinations_is_new(&consumer->combinations, member->consumer->subscription));
         held += held_lists_partitions(consumer_lists(member));
     }
     ensure(held == consumer_owners_count(consumer->owners));

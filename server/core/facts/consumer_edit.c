@@ -165,11 +165,24 @@ static struct member *edit_member(struct editions *editions,
     return copy;
 }
 
+/* Once the staged target is in force, nobody needs the one before it. */
+static void forget_old_target(struct editions *editions,
+                              const struct group *group,
+                              struct member *edited)
+{
+    struct consumer_member *consumer = edited->consumer;
+    if (consumer->staged != NULL && !consumer_is_staged(group, edited)) {
+        drop_target(editions, consumer->target);
+        consumer->target = consumer->staged;
+        consumer->staged = NULL;
+    }
+}
+
 void consumer_add_member(struct editions *editions, struct group *group, struct member *member)
 {
     group_add_member(group, member);
-    combinations_use(&group->consumer->combinations, member->consumer);
-    consumer_use_pattern(editions, group, member->consumer->regex);
+    combinations_use(&group->consumer->combinations, member->consumer->subscription);
+    consumer_use_pattern(editions, group, member->consumer->subscription->regex);
     ensure(member->consumer->holding == NULL);
     account(group, member, 1);
 }
@@ -209,10 +222,10 @@ void consumer_replace_member(struct editions *editions,
     whole.consumer = &next;
     whole.place = old->place;
     struct member *member = member_new(editions, group, &whole);
-    consumer_use_pattern(editions, group, member->consumer->regex);
-    consumer_leave_pattern(editions, group, old->consumer->regex);
-    combinations_use(&group->consumer->combinations, member->consumer);
-    combinations_leave(&group->consumer->combinations, old->consumer);
+    consumer_use_pattern(editions, group, member->consumer->subscription->regex);
+    consumer_leave_pattern(editions, group, old->consumer->subscription->regex);
+    combinations_use(&group->consumer->combinations, member->consumer->subscription);
+    combinations_leave(&group->consumer->combinations, old->consumer->subscription);
     group_replace_member(editions, group, old, member);
     account(group, member, 1);
     if (is_reborn && !is_same) {
@@ -227,8 +240,9 @@ void consumer_dismiss_member(struct editions *editions,
     struct member_facts facts = MEMBER_FACTS(old);
     facts.instance_id = SPAN_NULL;
     facts.protocols_count = 0;
-    facts.consumer =
-        &(struct consumer_member){.state = CONSUMER_DISMISSED, .worker = old->consumer->worker};
+    static const struct consumer_subscription nothing;
+    facts.consumer = &(struct consumer_member){
+        .subscription = &nothing, .worker = old->consumer->worker, .state = CONSUMER_DISMISSED};
     consumer_replace_member(editions, group, old, &facts, true);
 }
 
@@ -250,8 +264,8 @@ int32_t consumer_remove_members(struct editions *editions,
         owners_change_note(group, consumer_lists(member), (struct held_lists){0});
         account(group, member, -1);
         bequeath(group, member, member->id, NULL);
-        consumer_leave_pattern(editions, group, member->consumer->regex);
-        combinations_leave(&group->consumer->combinations, member->consumer);
+        consumer_leave_pattern(editions, group, member->consumer->subscription->regex);
+        combinations_leave(&group->consumer->combinations, member->consumer->subscription);
         drop_parts(editions, member);
     }
     int32_t removed = group_remove_members(editions, group, sorted, count);
@@ -276,10 +290,13 @@ void consumer_step_member(struct editions *editions,
     edited->consumer->previous_epoch = step->previous_epoch;
     edited->consumer->state = step->state;
     edited->consumer->is_away = step->is_away;
-    struct consumer_worker *worker = &edited->consumer->worker;
-    worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
-    worker->version = step->version;
-    worker->back_ms = step->back_ms;
+    struct consumer_worker *worker = edited->consumer->worker;
+    if (worker != NULL) {
+        worker->first_version = worker->first_version == 0 ? step->version : worker->first_version;
+        worker->version = step->version;
+        worker->back_ms = step->back_ms;
+    }
+    forget_old_target(editions, group, edited);
     change.has = step->part == NULL ? holding_new(editions, lists_of(step), step->is_summed)
                                     : holding_patch(editions, old, *step->part, lists_of(step));
     edited->consumer->holding = change.has;
@@ -327,12 +344,8 @@ void consumer_stage(struct editions *editions,
     *target = (struct consumer_target){.epoch = epoch};
     add_runs(editions, target, (struct runs){runs, count});
     account(group, edited, -1);
-    if (consumer->staged != NULL && !consumer_is_staged(group, edited)) {
-        drop_target(editions, consumer->target);
-        consumer->target = consumer->staged;
-    } else {
-        drop_target(editions, consumer->staged);
-    }
+    forget_old_target(editions, group, edited);
+    drop_target(editions, consumer->staged);
     consumer->staged = target;
     account(group, edited, 1);
 }

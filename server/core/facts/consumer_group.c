@@ -70,7 +70,7 @@ bool consumer_is_settled(const struct group *group, const struct member *member)
 {
     const struct consumer_member *consumer = member->consumer;
     int32_t epoch = group->consumer->assignment_epoch;
-    if (consumer->worker.capacity > 0) {
+    if (consumer->worker != NULL) {
         const struct consumer_target *target = target_of(group, member);
         epoch = target == NULL ? 1 : target->epoch;
     }
@@ -79,7 +79,13 @@ bool consumer_is_settled(const struct group *group, const struct member *member)
 
 bool consumer_is_worker(const struct member *member)
 {
-    return member->consumer != NULL && member->consumer->worker.capacity > 0;
+    return member->consumer != NULL && member->consumer->worker != NULL;
+}
+
+const struct consumer_worker *consumer_worker_of(const struct member *member)
+{
+    static const struct consumer_worker none;
+    return member->consumer->worker == NULL ? &none : member->consumer->worker;
 }
 
 bool consumer_has_only_workers(const struct group *group)
@@ -92,10 +98,10 @@ bool consumer_names(const struct member *member, struct span name)
 {
     const struct consumer_member *consumer = member->consumer;
     int32_t low = 0;
-    int32_t high = consumer->topics_count;
+    int32_t high = consumer->subscription->topics_count;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        int order = span_compare(consumer->topics[middle], name);
+        int order = span_compare(consumer->subscription->topics[middle], name);
         if (order == 0) {
             return true;
         }
@@ -114,7 +120,9 @@ bool consumer_subscribes(const struct group *group,
         return true;
     }
     const struct consumer_pattern *pattern =
-        span_is_null(consumer->regex) ? NULL : consumer_pattern(group, consumer->regex);
+        span_is_null(consumer->subscription->regex)
+            ? NULL
+            : consumer_pattern(group, consumer->subscription->regex);
     return pattern != NULL && ids_find(pattern->topics, pattern->topics_count, topic->id) >= 0;
 }
 

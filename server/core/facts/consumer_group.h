@@ -25,6 +25,7 @@
 
 #include "rpc/span.h"
 #include "server/core/facts/combinations.h"
+#include "server/core/facts/consumer_subscription.h"
 #include "server/core/facts/run_set.h"
 #include "server/core/facts/runs.h"
 
@@ -66,8 +67,8 @@ struct consumer_target {
     struct run runs[];        /* in order; their marks follow (target_marks.h) */
 };
 
-/* What only a worker has (docs/WORKERS.md); all is 0 for other members. Its name is its instance
- * id. A worker without topics is leaving. One that is away holds nothing, but keeps its target. */
+/* What only a worker has (docs/WORKERS.md). Its name is its instance id. A worker without topics is
+ * leaving. One that is away holds nothing, but keeps its target. */
 struct consumer_worker {
     struct span address; /* null: none */
     int32_t capacity;    /* at least 1 */
@@ -78,23 +79,18 @@ struct consumer_worker {
     uint64_t version; /* 0: it has taken no step yet */
 };
 
-/* This stands in the member's allocation, and so do its texts, but for a long list of topics. */
+/* This stands in the member's allocation, and so does the worker's part with its address. */
 struct consumer_member {
     /* What the member has asked for: records 32 and 33. */
-    bool is_classic;     /* it speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
-    struct span rack_id; /* null: none */
-    struct span regex;   /* null: none; never empty */
-    struct span server_assignor; /* null: none */
-    struct span *topics;         /* names, ascending, each once */
-    int32_t topics_count;
+    const struct consumer_subscription *subscription;
+    struct consumer_worker *worker; /* NULL: it is none */
+    bool is_classic; /* it speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
 
     /* How far the member is: record 37. */
+    bool is_away; /* a static member that left for a while (epoch -2) and keeps its partitions */
     int32_t epoch;          /* 0: it was restarted and has not been given anything yet */
     int32_t previous_epoch; /* its epoch before that one, R13 (lost replies); 0: none */
     enum consumer_state state;
-    bool is_away; /* a static member that left for a while (epoch -2) and keeps its partitions */
-
-    struct consumer_worker worker;
 
     /* Use the functions below to read these. */
     const struct consumer_holding *holding; /* NULL: nothing */
@@ -176,6 +172,8 @@ bool consumer_is_settled(const struct group *group, const struct member *member)
 
 /* Whether the member, of either kind of group, is a worker. */
 bool consumer_is_worker(const struct member *member);
+/* The worker's part of a member of a server-assigned group; all is 0 if it is no worker. */
+const struct consumer_worker *consumer_worker_of(const struct member *member);
 /* Whether the group, of either kind, has members, and all of them are workers. */
 bool consumer_has_only_workers(const struct group *group);
 /* Whether the member, of either kind of group, is CONSUMER_DISMISSED. */

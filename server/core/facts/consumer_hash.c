@@ -84,9 +84,9 @@ uint64_t consumer_step_part(const struct group *group, const struct member *memb
     hash = hash_word(hash, (uint64_t)consumer->state << 1 | consumer->is_away);
     hash = hash_word(hash, consumer->holding == NULL ? 0 : consumer->holding->hash);
     if (consumer_is_worker(member)) {
-        hash = hash_word(hash, consumer->worker.first_version);
-        hash = hash_word(hash, consumer->worker.version);
-        hash = hash_word(hash, (uint32_t)consumer->worker.back_ms);
+        hash = hash_word(hash, consumer->worker->first_version);
+        hash = hash_word(hash, consumer->worker->version);
+        hash = hash_word(hash, (uint32_t)consumer->worker->back_ms);
     }
     return hash_end(hash);
 }

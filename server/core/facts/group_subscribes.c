@@ -97,8 +97,8 @@ static void strike_named(const struct group *group, struct table *unnamed)
     for (int32_t i = 0; i < group->members_count && unnamed->count > 0; i++) {
         const struct consumer_member *consumer = group->members[i]->consumer;
         if (consumer != NULL) {
-            for (int32_t k = 0; k < consumer->topics_count; k++) {
-                strike_topic(unnamed, consumer->topics[k]);
+            for (int32_t k = 0; k < consumer->subscription->topics_count; k++) {
+                strike_topic(unnamed, consumer->subscription->topics[k]);
             }
             continue;
         }

@@ -2,7 +2,6 @@
  * snapshots). */
 #include "rpc/ensure.h"
 #include "server/core/facts/state_internal.h"
-#include "server/core/limits.h"
 #include "server/core/store/deadline.h"
 #include "server/core/store/hash.h"
 
@@ -39,18 +38,19 @@ struct member_facts member_facts_in(const struct member *member, struct member_i
  * (consumer_edit.c). */
 static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consumer)
 {
+    const struct consumer_subscription *subscription = consumer->subscription;
+    const struct consumer_worker *worker = consumer->worker;
     hash = hash_word(hash, consumer->is_classic);
-    hash = hash_span(hash, consumer->rack_id);
-    hash = hash_span(hash, consumer->regex);
-    hash = hash_span(hash, consumer->server_assignor);
-    hash = hash_word(hash, (uint64_t)consumer->topics_count);
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        hash = hash_span(hash, consumer->topics[i]);
+    hash = hash_span(hash, subscription->rack_id);
+    hash = hash_span(hash, subscription->regex);
+    hash = hash_span(hash, subscription->server_assignor);
+    hash = hash_word(hash, (uint64_t)subscription->topics_count);
+    for (int32_t i = 0; i < subscription->topics_count; i++) {
+        hash = hash_span(hash, subscription->topics[i]);
     }
-    if (consumer->worker.capacity > 0) {
-        hash = hash_word(hash,
-                         (uint64_t)consumer->worker.capacity << 1 | consumer->worker.starts_latest);
-        hash = hash_span(hash, consumer->worker.address);
+    if (worker != NULL) {
+        hash = hash_word(hash, (uint64_t)worker->capacity << 1 | worker->starts_latest);
+        hash = hash_span(hash, worker->address);
     }
     return hash;
 }
@@ -110,76 +110,32 @@ uint64_t member_hash_anew(const struct member *member, uint64_t group)
 
 /* ---- Life ---- */
 
-/* More than LIMIT_OWN_NAMES names stand apart from the member, so that its copies share them. */
-struct many_names {
-    struct shared shared;
-    size_t bytes;
-    struct span at[]; /* the texts follow */
-};
-
-static struct many_names *many_names_of(const struct consumer_member *consumer)
+static size_t address_len(const struct consumer_member *consumer)
 {
-    return consumer == NULL || consumer->topics_count <= LIMIT_OWN_NAMES
-               ? NULL
-               : container_of(consumer->topics, struct many_names, at);
+    return consumer->worker == NULL ? 0 : consumer->worker->address.len;
 }
 
-static size_t names_bytes(const struct consumer_member *consumer)
+/* What the part for server-assigned groups takes of the member's allocation. */
+static size_t consumer_size(const struct consumer_member *consumer)
 {
-    size_t size = (size_t)consumer->topics_count * sizeof *consumer->topics;
-    for (int32_t i = 0; i < consumer->topics_count; i++) {
-        size += consumer->topics[i].len;
-    }
-    return size;
+    return sizeof *consumer + (consumer->worker == NULL ? 0 : sizeof *consumer->worker) +
+           address_len(consumer);
 }
 
-/* Returns where the texts end. */
-static uint8_t *put_names(struct span *names, const struct consumer_member *from)
-{
-    uint8_t *at = (uint8_t *)(names + from->topics_count);
-    for (int32_t i = 0; i < from->topics_count; i++) {
-        names[i] = memory_put(&at, from->topics[i]);
-    }
-    return at;
-}
-
-/* NULL: the member has few. */
-static struct many_names *many_names_new(const struct editions *editions,
-                                         const struct consumer_member *from)
-{
-    if (from == NULL || from->topics_count <= LIMIT_OWN_NAMES) {
-        return NULL;
-    }
-    size_t bytes = names_bytes(from);
-    struct many_names *names = memory_resize(NULL, sizeof *names + bytes);
-    *names = (struct many_names){{.users = 1, .made = editions->current}, bytes};
-    put_names(names->at, from);
-    return names;
-}
-
-static size_t consumer_bytes(const struct consumer_member *consumer, const struct many_names *many)
-{
-    if (consumer == NULL) {
-        return 0;
-    }
-    return sizeof *consumer + (many != NULL ? many->bytes : names_bytes(consumer)) +
-           consumer->rack_id.len + consumer->regex.len + consumer->server_assignor.len +
-           consumer->worker.address.len;
-}
-
-/* Copies the part for server-assigned groups to [at]. */
+/* Copies that part to [at]. */
 static struct consumer_member *put_consumer(uint8_t *at,
                                             const struct consumer_member *from,
-                                            struct many_names *many)
+                                            const struct consumer_subscription *subscription)
 {
     struct consumer_member *consumer = (struct consumer_member *)(void *)at;
     *consumer = *from;
-    consumer->topics = many != NULL ? many->at : (struct span *)(void *)(consumer + 1);
-    at = many != NULL ? (uint8_t *)(consumer + 1) : put_names(consumer->topics, from);
-    consumer->rack_id = memory_put(&at, from->rack_id);
-    consumer->regex = memory_put(&at, from->regex);
-    consumer->server_assignor = memory_put(&at, from->server_assignor);
-    consumer->worker.address = memory_put(&at, from->worker.address);
+    consumer->subscription = subscription;
+    if (from->worker != NULL) {
+        consumer->worker = (struct consumer_worker *)(void *)(consumer + 1);
+        *consumer->worker = *from->worker;
+        at = (uint8_t *)(consumer->worker + 1);
+        consumer->worker->address = memory_put(&at, from->worker->address);
+    }
     return consumer;
 }
 
@@ -219,20 +175,23 @@ static bool pack_id(const struct member_facts *facts, uint8_t uuid[UUID_PACKED_B
            uuid_text_read(id.data + id.len - UUID_TEXT_BYTES, uuid);
 }
 
+/* The member takes over [subscription], which is NULL in a classic group. */
 static struct member *make(struct editions *editions,
                            const struct group *group,
                            const struct member_facts *from,
-                           struct many_names *many)
+                           const struct consumer_subscription *subscription)
 {
     enum { ALIGN = _Alignof(struct consumer_member) };
     uint8_t uuid[UUID_PACKED_BYTES];
     bool is_packed = pack_id(from, uuid);
     struct span id_end = is_packed ? span_of(uuid, sizeof uuid) : from->member_id;
     size_t id_bytes = (id_end.len + ALIGN - 1) / ALIGN * ALIGN;
-    size_t more = consumer_bytes(from->consumer, many);
+    const struct consumer_member *consumer = from->consumer;
+    size_t more =
+        consumer == NULL ? 0 : MEMBER_CONSUMER_BYTES + subscription->bytes + address_len(consumer);
     int32_t count = group->members_count;
     const struct member *neighbour = count == 0 ? NULL : group->members[count - 1];
-    size_t own = more - (many == NULL ? 0 : many->bytes);
+    size_t own = consumer == NULL ? 0 : consumer_size(consumer);
     struct member *member = memory_resize(NULL, sizeof *member + id_bytes + own);
     *member = (struct member){
         .id = from->id,
@@ -246,7 +205,7 @@ static struct member *make(struct editions *editions,
     uint8_t *at = member->id_end;
     memory_put(&at, id_end);
     at = member->id_end + id_bytes;
-    member->consumer = from->consumer == NULL ? NULL : put_consumer(at, from->consumer, many);
+    member->consumer = consumer == NULL ? NULL : put_consumer(at, consumer, subscription);
     return member;
 }
 
@@ -254,7 +213,10 @@ struct member *member_new(struct editions *editions,
                           const struct group *group,
                           const struct member_facts *from)
 {
-    struct member *member = make(editions, group, from, many_names_new(editions, from->consumer));
+    const struct consumer_subscription *subscription =
+        from->consumer == NULL ? NULL
+                               : consumer_subscription_hold(editions, from->consumer->subscription);
+    struct member *member = make(editions, group, from, subscription);
     member->hashed = awaits_assignment(member) ? hash_head(member, group->id)
                                                : member_hash_anew(member, group->id);
     return member;
@@ -265,11 +227,12 @@ struct member *member_clone(struct editions *editions,
                             const struct member *member)
 {
     struct member_facts facts = MEMBER_FACTS(member);
-    struct many_names *many = many_names_of(member->consumer);
-    if (many != NULL) {
-        many->shared.users++;
+    const struct consumer_subscription *subscription =
+        member->consumer == NULL ? NULL : member->consumer->subscription;
+    if (subscription != NULL) {
+        shared_hold(&subscription->shared);
     }
-    struct member *copy = make(editions, group, &facts, many);
+    struct member *copy = make(editions, group, &facts, subscription);
     copy->hashed = member->hashed;
     return copy;
 }
@@ -277,9 +240,8 @@ struct member *member_clone(struct editions *editions,
 void member_drop(struct editions *editions, struct member *member)
 {
     if (member != NULL) {
-        const struct many_names *many = many_names_of(member->consumer);
-        if (many != NULL) {
-            shared_release(editions, &many->shared);
+        if (member->consumer != NULL) {
+            shared_release(editions, &member->consumer->subscription->shared);
         }
         member_profile_release(editions, member->profile);
         release_assignment(editions, member->assigned);

@@ -1,6 +1,6 @@
 /* A member of a group, as the facts have it. There may be hundreds of thousands, so it is small.
  * It has only its numbers and the end of its id for itself. Members that are alike share their
- * profile, and those with equal assignments share these, also across groups (store/shared.h).
+ * profile, and equal assignments and subscriptions are shared, also across groups (store/shared.h).
  * Members that stand next to each other share their protocols if these are equal. */
 #ifndef SERVER_CORE_FACTS_MEMBER_H
 #define SERVER_CORE_FACTS_MEMBER_H
@@ -14,9 +14,10 @@
 #include "server/core/store/shared.h"
 #include "server/core/store/uuid_text.h"
 
-/* What a member counts for in member_bytes(), beside its texts, protocols and subscription. Limits
- * depend on it, so it does not follow the size of the struct. */
-enum { MEMBER_BYTES = 152 };
+/* What a member counts for in member_bytes(), beside its texts, protocols and subscription, and
+ * what its consumer's part adds. Limits depend on these, so they do not follow the sizes of the
+ * structs. */
+enum { MEMBER_BYTES = 152, MEMBER_CONSUMER_BYTES = 160 };
 
 /* One allocation with its texts. Only [users] ever changes. */
 struct member_protocols {

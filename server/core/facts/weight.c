@@ -21,7 +21,7 @@ int64_t weight_of_holding(const struct consumer_holding *holding)
 /* What a member weighs beyond member.bytes, which has its structs and texts. */
 static int64_t surplus(bool is_consumer)
 {
-    size_t structs = MEMBER_BYTES + (is_consumer ? sizeof(struct consumer_member) : 0);
+    size_t structs = MEMBER_BYTES + (is_consumer ? MEMBER_CONSUMER_BYTES : 0);
     return WEIGHT_MEMBER - (int64_t)structs;
 }
 

@@ -117,23 +117,25 @@ static void fill_member(struct reading *reading,
     int32_t target_count = consumer_target_of(group, member).count;
     out->member_id = reading_copy(reading, MEMBER_ID(member));
     out->instance_id = reading_copy(reading, member_instance_id(member));
-    out->rack_id = reading_copy(reading, consumer->rack_id);
+    out->rack_id = reading_copy(reading, consumer->subscription->rack_id);
     out->member_epoch = consumer->is_away               ? -2
                         : consumer_is_dismissed(member) ? -1
                                                         : consumer->epoch;
     out->client_id = reading_copy(reading, member_client_id(member));
     out->client_host = reading_copy(reading, member_client_host(member));
     out->subscribed_topic_names =
-        arena_alloc_raw(arena, (size_t)consumer->topics_count * sizeof *consumer->topics);
-    out->subscribed_topic_names_count = consumer->topics_count;
-    out->subscribed_topic_regex =
-        span_is_null(consumer->regex) ? SPAN_EMPTY : reading_copy(reading, consumer->regex);
+        arena_alloc_raw(arena, (size_t)consumer->subscription->topics_count *
+                                   sizeof *consumer->subscription->topics);
+    out->subscribed_topic_names_count = consumer->subscription->topics_count;
+    out->subscribed_topic_regex = span_is_null(consumer->subscription->regex)
+                                      ? SPAN_EMPTY
+                                      : reading_copy(reading, consumer->subscription->regex);
     out->member_type = consumer->is_classic ? MEMBER_CLASSIC : MEMBER_CONSUMER;
     const struct group_slot *slot;
     for (int32_t i = 0;
          i < out->subscribed_topic_names_count && (slot = reading_step(reading, 1)) != NULL; i++) {
         out->subscribed_topic_names[i] =
-            reading_copy(reading, slot->facts->members[at]->consumer->topics[i]);
+            reading_copy(reading, slot->facts->members[at]->consumer->subscription->topics[i]);
     }
     struct run_set has = held_by(reading, at, held_count);
     fill_assignment(reading, &has, &out->assignment);

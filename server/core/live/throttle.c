@@ -10,6 +10,7 @@
 
 /* What takes one step. */
 enum { SUBSCRIPTION_BYTES = 32, COPIED_BYTES = 256, PARTITIONS = 8 };
+enum { UNREAD_BYTES = 48 }; /* of member_bytes(), which no step goes over */
 
 /* A group has this from when a call of it waits, until its turn finds none. So a client that tries
  * again does not lose its place. The lanes of all groups form a ring. */
@@ -217,7 +218,7 @@ int64_t throttle_steps_of_member(const struct group *group, const struct member 
     }
     struct runs target = consumer_target_of(group, member);
     int64_t partitions = consumer_partitions_of(group, member);
-    size_t bytes = member_bytes(member) - sizeof member->consumer->worker;
+    size_t bytes = member_bytes(member) - UNREAD_BYTES;
     return (int64_t)bytes / SUBSCRIPTION_BYTES + partitions / PARTITIONS + target.count +
            consumer_count_runs(member);
 }

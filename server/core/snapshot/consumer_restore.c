@@ -163,18 +163,20 @@ bool consumer_restore_member(struct state *state,
         target == NULL || staged == NULL || !read_step(state, group, row, &step)) {
         return false;
     }
-    struct consumer_member consumer = {
-        .is_classic = row->is_classic,
+    struct consumer_subscription subscription = {
         .rack_id = row->rack_id,
         .regex = row->regex,
         .server_assignor = row->server_assignor,
         .topics = row->topics,
         .topics_count = row->topics_count,
-        .worker = {.address = row->address,
-                   .capacity = row->capacity,
-                   .starts_latest = row->starts_latest,
-                   .first_version = row->first_version},
     };
+    struct consumer_worker worker = {.address = row->address,
+                                     .capacity = row->capacity,
+                                     .starts_latest = row->starts_latest,
+                                     .first_version = row->first_version};
+    struct consumer_member consumer = {.subscription = &subscription,
+                                       .worker = row->capacity > 0 ? &worker : NULL,
+                                       .is_classic = row->is_classic};
     struct member_facts whole = MEMBER_FACTS(facts);
     whole.consumer = &consumer;
     struct member *member = member_new(editions, group, &whole);

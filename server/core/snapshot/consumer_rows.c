@@ -49,6 +49,7 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
                                                     struct arena *arena)
 {
     const struct consumer_member *consumer = member->consumer;
+    const struct consumer_worker *worker = consumer_worker_of(member);
     bool is_staged = consumer_is_staged(group, member);
     const struct consumer_target *in_force =
         consumer->staged == NULL || is_staged ? consumer->target : consumer->staged;
@@ -61,11 +62,11 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
     }
     return (struct snapshot_consumer_member){
         .is_classic = consumer->is_classic,
-        .rack_id = consumer->rack_id,
-        .regex = consumer->regex,
-        .server_assignor = consumer->server_assignor,
-        .topics = consumer->topics,
-        .topics_count = consumer->topics_count,
+        .rack_id = consumer->subscription->rack_id,
+        .regex = consumer->subscription->regex,
+        .server_assignor = consumer->subscription->server_assignor,
+        .topics = consumer->subscription->topics,
+        .topics_count = consumer->subscription->topics_count,
         .epoch = consumer->epoch,
         .previous_epoch = consumer->previous_epoch,
         .state = (int8_t)consumer->state,
@@ -80,14 +81,14 @@ struct snapshot_consumer_member consumer_member_row(const struct group *group,
         .has_staged = is_staged,
         .staged = runs_write(arena, staged.at, staged.count),
         .staged_count = staged.count,
-        .capacity = consumer->worker.capacity,
-        .address = consumer->worker.address,
-        .starts_latest = consumer->worker.starts_latest,
-        .first_version = consumer->worker.first_version,
-        .version = consumer->worker.version,
+        .capacity = worker->capacity,
+        .address = worker->address,
+        .starts_latest = worker->starts_latest,
+        .first_version = worker->first_version,
+        .version = worker->version,
         .is_summed = consumer->holding != NULL && consumer->holding->is_summed,
         .is_target_summed = in_force != NULL && in_force->is_summed,
         .is_staged_summed = is_staged && consumer->staged->is_summed,
-        .back_ms = consumer->worker.back_ms,
+        .back_ms = worker->back_ms,
     };
 }

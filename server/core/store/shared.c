@@ -38,6 +38,11 @@ void shared_add(struct editions *editions,
     *place = shared;
 }
 
+void shared_hold(const struct shared *held)
+{
+    ((struct shared *)(uintptr_t)held)->users++;
+}
+
 void shared_release(struct editions *editions, const struct shared *held)
 {
     struct shared *shared = (struct shared *)(uintptr_t)held;

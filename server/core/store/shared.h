@@ -8,7 +8,7 @@
 
 #include "server/core/store/editions.h"
 
-enum shared_kind { SHARED_PROFILE, SHARED_ASSIGNMENT, SHARED_KINDS };
+enum shared_kind { SHARED_PROFILE, SHARED_ASSIGNMENT, SHARED_SUBSCRIPTION, SHARED_KINDS };
 
 /* The first field of such a thing, which malloc() has made. */
 struct shared {
@@ -26,6 +26,8 @@ void shared_add(struct editions *editions,
                 enum shared_kind kind,
                 uint64_t hash,
                 struct shared *shared);
+/* The thing has one more user. */
+void shared_hold(const struct shared *held);
 /* The thing has one user less. It is dropped with its last one. */
 void shared_release(struct editions *editions, const struct shared *held);
 /* Frees the table. The things stay. */

@@ -14,7 +14,7 @@ enum { SHARDS_AT_ONCE = 16, RUNS_PER_STEP = 16, RANGES = 1024 };
  * an earlier member with this id, whose shards are not this one's. */
 static uint64_t since_of(const struct beat *beat)
 {
-    const struct consumer_worker *worker = &beat->member->consumer->worker;
+    const struct consumer_worker *worker = beat->member->consumer->worker;
     uint64_t known = (uint64_t)beat->request->version;
     return beat->request->delta && known >= worker->first_version && known <= worker->version
                ? known
@@ -57,7 +57,7 @@ static void narrow(struct held_runs owned, struct beat_news *news, uint64_t *las
  * always fit, so the client advances with each answer. */
 struct beat_news beat_answer_news(const struct beat *beat)
 {
-    const struct consumer_worker *worker = &beat->member->consumer->worker;
+    const struct consumer_worker *worker = beat->member->consumer->worker;
     uint64_t last = worker->version;
     if (last == (uint64_t)beat->request->version) {
         return (struct beat_news){last, 0};
@@ -96,7 +96,7 @@ static size_t tell_owned(const struct beat *beat, struct shard_id id, int64_t ow
     const struct offset_row *row = offsets_find(&beat->group->offsets, id.topic->id, id.partition);
     struct worker_position told = position_of_row(row);
     int64_t end = lineage_shard(id.topic, id.partition)->end;
-    if (row == NULL && beat->member->consumer->worker.starts_latest && end > 0 &&
+    if (row == NULL && beat->member->consumer->worker->starts_latest && end > 0 &&
         !lineage_continues(beat->group, id.topic, id.partition)) {
         told.offset = end;
     }
@@ -191,7 +191,7 @@ static void log_refused(const struct beat *beat)
 void beat_answer(struct beat *beat, struct beat_news news)
 {
     struct worker_beat_response *response = beat->response;
-    if (!beat->request->delta && news.version != beat->member->consumer->worker.version) {
+    if (!beat->request->delta && news.version != beat->member->consumer->worker->version) {
         beat_refuse(beat,
                     reply_refusal(
                         beat->call, KAFKA_INVALID_REQUEST,

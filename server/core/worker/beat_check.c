@@ -119,8 +119,10 @@ bool beat_is_denied(struct beat *beat, const struct member *member)
         return false;
     }
     bool is_worker = member != NULL && consumer_is_worker(member);
-    const struct span *topics = is_worker ? member->consumer->topics : beat->request->topics;
-    int32_t count = is_worker ? member->consumer->topics_count : beat->request->topics_count;
+    const struct span *topics =
+        is_worker ? member->consumer->subscription->topics : beat->request->topics;
+    int32_t count =
+        is_worker ? member->consumer->subscription->topics_count : beat->request->topics_count;
     /* A join with more is refused for their number. */
     for (int32_t i = 0; i < count && i < LIMIT_WORKER_TOPICS; i++) {
         if (permit_refuses(beat->c, beat->call, ACL_READ, ACL_TOPIC, topics[i])) {

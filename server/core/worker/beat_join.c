@@ -143,7 +143,7 @@ void beat_join_undo(struct beat *beat)
         .cause = CAUSE_LEAVE,
         .member_id = MEMBER_ID(member),
         .instance_id = member_instance_id(member),
-        .rack_id = member->consumer->rack_id,
+        .rack_id = member->consumer->subscription->rack_id,
         .client_id = member_client_id(member),
         .client_host = member_client_host(member),
         .session_timeout_ms = member->session_timeout_ms,

@@ -33,6 +33,6 @@ bool departed_has(const struct coordinator *c, struct span group_id, struct span
 
 bool departed_by_restore(const struct coordinator *c, const struct member *member)
 {
-    return consumer_is_dismissed(member) && fence_restores(member->consumer->worker.version) <
+    return consumer_is_dismissed(member) && fence_restores(consumer_worker_of(member)->version) <
                                                 fence_restores(state_totals(c->state)->index);
 }

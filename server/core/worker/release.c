@@ -8,7 +8,7 @@
 void release_await(struct coordinator *c, struct seat *seat, const struct member *member)
 {
     struct worker_seat *worker = seat->share->worker;
-    if (worker->awaited_version == member->consumer->worker.version) {
+    if (worker->awaited_version == member->consumer->worker->version) {
         return;
     }
     struct arena *arena = &c->effects.arena;
@@ -26,5 +26,5 @@ void release_await(struct coordinator *c, struct seat *seat, const struct member
     free(worker->awaited.runs);
     worker->awaited.runs = memory_copy_array(left.runs, left.count, sizeof *left.runs);
     worker->awaited.count = left.count;
-    worker->awaited_version = member->consumer->worker.version;
+    worker->awaited_version = member->consumer->worker->version;
 }

@@ -72,7 +72,7 @@ static void hear(struct beat *beat)
 
 static bool has_news(const struct beat *beat)
 {
-    return beat->member->consumer->worker.version != (uint64_t)beat->request->version;
+    return beat->member->consumer->worker->version != (uint64_t)beat->request->version;
 }
 
 static bool is_throttled(const struct beat *beat)
@@ -153,7 +153,7 @@ static bool awaits_earlier_beat(const struct beat *beat)
 static void decide(struct beat *beat)
 {
     hear(beat);
-    if (beat->request->leaving && beat->member->consumer->topics_count > 0) {
+    if (beat->request->leaving && beat->member->consumer->subscription->topics_count > 0) {
         beat_join_undo(beat);
     } else if (awaits_target(beat)) {
         hold_begin(beat->c, beat->seat, &beat->hold, beat_pace_idle_ms(beat));

@@ -155,13 +155,38 @@ Test(consumer_member, keeps_its_facts)
     const struct consumer_member *consumer = member->consumer;
     cr_assert(span_equal(member_instance_id(member), text("i")));
     cr_assert_eq(member->session_timeout_ms, 45000);
-    cr_assert(span_equal(consumer->rack_id, text("r")));
-    cr_assert(span_equal(consumer->regex, text("x.*")));
-    cr_assert(span_equal(consumer->server_assignor, text("range")));
-    cr_assert_eq(consumer->topics_count, 3, "sorted, each once");
-    cr_assert(span_equal(consumer->topics[0], text("")));
-    cr_assert(span_equal(consumer->topics[1], text("a")));
-    cr_assert(span_equal(consumer->topics[2], text("b")));
+    cr_assert(span_equal(consumer->subscription->rack_id, text("r")));
+    cr_assert(span_equal(consumer->subscription->regex, text("x.*")));
+    cr_assert(span_equal(consumer->subscription->server_assignor, text("range")));
+    cr_assert_eq(consumer->subscription->topics_count, 3, "sorted, each once");
+    cr_assert(span_equal(consumer->subscription->topics[0], text("")));
+    cr_assert(span_equal(consumer->subscription->topics[1], text("a")));
+    cr_assert(span_equal(consumer->subscription->topics[2], text("b")));
+}
+
+/* The names differ in one place that the hash of a long list leaves out. */
+Test(consumer_member, only_equal_subscriptions_are_shared)
+{
+    enum { NAMES = 40 };
+    char texts[NAMES][4];
+    struct span names[NAMES];
+    for (int i = 0; i < NAMES; i++) {
+        snprintf(texts[i], sizeof texts[i], "%02da", i);
+        names[i] = text(texts[i]);
+    }
+    uint64_t g = trial_group(&t, "g");
+    cr_assert_eq(begun(g, 1).error, 0);
+    const struct consumer_subscription *found[3];
+    for (int i = 0; i < 3; i++) {
+        struct record_consumer_member record = consumers_facts(g, 2 + i, texts[10 + i]);
+        texts[1][2] = i < 2 ? 'a' : 'b';
+        record.topics = names;
+        record.topics_count = NAMES;
+        found[i] = consumers_member(&t, g, put(&record).id)->subscription;
+    }
+    cr_assert_eq(found[0], found[1]);
+    cr_assert(span_equal(found[1]->topics[1], text("01a")));
+    cr_assert(span_equal(found[2]->topics[1], text("01b")));
 }
 
 Test(consumer_member, two_members_cannot_share_an_id)
@@ -201,7 +226,7 @@ Test(consumer_member, a_change_keeps_what_it_holds)
     cr_assert_eq(verdict.error, 0, "a change need not raise the epoch");
     cr_assert_eq(verdict.id, id);
     const struct consumer_member *consumer = consumers_member(&t, g, id);
-    cr_assert(span_equal(consumer->rack_id, text("r")));
+    cr_assert(span_equal(consumer->subscription->rack_id, text("r")));
     cr_assert_eq(consumer->epoch, 2);
     cr_assert_eq(consumers_owner(&t, g, topic, 3), id);
     cr_assert_eq(consumer_target_of(trial_facts(&t, g), trial_member(&t, g, "a")).count, 1);

@@ -241,32 +241,15 @@ Test(consumer_target, a_share_goes_on_only_behind_its_own_beginning)
 
 /* ---- Members that a snapshot has ---- */
 
-/* Whether a chunk gives a member with so many topics a copy of their names. */
-static bool copies_names(int32_t count)
+Test(consumer_target, copies_of_a_member_share_its_subscription)
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyz";
-    struct span names[LIMIT_OWN_NAMES + 1];
-    for (int32_t i = 0; i < count; i++) {
-        names[i] = span_of(&letters[i], 1);
-    }
-    struct record_consumer_member record = consumers_facts(g, 3, "a");
-    record.member = a;
-    record.topics = names;
-    record.topics_count = count;
-    cr_assert_eq(trial_put(&t, RECORD_CONSUMER_MEMBER, &record).error, 0);
-    const struct span *old = trial_member(&t, g, "a")->consumer->topics;
+    const struct member *old = trial_member(&t, g, "a");
     void *frozen = state_freeze(t.state);
     consumers_stage(&t, g, 3, a, (struct part){topic, 0, 2});
-    bool is_copy = trial_member(&t, g, "a")->consumer->topics != old;
+    cr_assert_neq(trial_member(&t, g, "a"), old);
+    cr_assert_eq(consumers_member(&t, g, a)->subscription, old->consumer->subscription);
     state_release(t.state, frozen);
     consumers_check_snapshot(&t);
-    return is_copy;
-}
-
-Test(consumer_target, copies_of_a_member_share_a_long_list_of_names)
-{
-    cr_assert(copies_names(LIMIT_OWN_NAMES));
-    cr_assert_not(copies_names(LIMIT_OWN_NAMES + 1));
 }
 
 /* ---- 38 ---- */
@@ -317,7 +300,7 @@ Test(consumer_target, patterns_live_as_long_as_a_member_has_them)
     record.regex = text("");
     cr_assert_eq(trial_put(&t, RECORD_CONSUMER_MEMBER, &record).error, 0);
     cr_assert_null(consumer_pattern(trial_facts(&t, g), text("x.*")), "gone with the last");
-    cr_assert(span_is_null(consumers_member(&t, g, d)->regex));
+    cr_assert(span_is_null(consumers_member(&t, g, d)->subscription->regex));
     record.regex = text("x.*");
     trial_put(&t, RECORD_CONSUMER_MEMBER, &record);
     cr_assert_not(consumer_pattern(trial_facts(&t, g), text("x.*"))->is_resolved, "a new one");

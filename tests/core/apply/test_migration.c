@@ -155,10 +155,11 @@ Test(migration, members_keep_what_they_had)
     cr_assert_eq(member_protocols(member)->count, 1);
     cr_assert_eq(member->consumer->epoch, 3);
     cr_assert(member->consumer->is_classic);
-    cr_assert(span_equal(member->consumer->rack_id, text("r")));
-    cr_assert(span_is_null(trial_member(&t, g, "b")->consumer->rack_id), "v1 has none");
-    cr_assert_eq(member->consumer->topics_count, 2);
-    cr_assert(span_equal(member->consumer->topics[0], text("blue")));
+    cr_assert(span_equal(member->consumer->subscription->rack_id, text("r")));
+    cr_assert(span_is_null(trial_member(&t, g, "b")->consumer->subscription->rack_id),
+              "v1 has none");
+    cr_assert_eq(member->consumer->subscription->topics_count, 2);
+    cr_assert(span_equal(member->consumer->subscription->topics[0], text("blue")));
     cr_assert_eq(consumer_owned(member).count, 3, "red 0-1, red 4, blue 2");
     cr_assert_eq(consumer_target_of(group, member).count, 3);
     cr_assert_eq(consumers_owner(&t, g, red, 4), a);

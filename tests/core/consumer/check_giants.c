@@ -742,7 +742,7 @@ int main(void)
     check_heavy_removal(LIMIT_BATCH_CALLS / 4, false);
     check_heavy_removal(LIMIT_BATCH_CALLS / 4 + 1, true);
     check_release(10, 0);
-    check_release(LIMIT_SLICE_BLOCKS, 2);
+    check_release(LIMIT_SLICE_BLOCKS, 3); /* members, profiles and subscriptions, and the group */
     check_target(NO_MISHAP, 4);
     check_target(REFUSED, 1 + 1 + 4); /* the second one removes the first */
     check_target(REPLACED, 1 + 4);

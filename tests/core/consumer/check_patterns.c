@@ -216,8 +216,9 @@ static void check_parts(void)
         buf_close(&snapshot);
         lead();
     }
-    ensure(
-        span_equal(group_find_member(group(), request.member_id)->consumer->topics[39], names[39]));
+    ensure(span_equal(
+        group_find_member(group(), request.member_id)->consumer->subscription->topics[39],
+        names[39]));
     arena_close(&arena);
 }
 

@@ -19,7 +19,7 @@ set(SLICED classic/lineup.c classic/rebalance_turn.c classic/removal.c classic/s
     mixed/downgrade.c mixed/joiner.c mixed/upgrade.c coordinator.c consumer/consumer_advance.c
     consumer/step_record.c facts/group_edit.c facts/owners_change.c consumer/batch.c live/gate.c
     consumer/handout.c consumer/consumer_shards.c consumer/supply.c consumer/census.c
-    consumer/job.c facts/member.c apply/worker_step.c live/eviction.c
+    consumer/job.c apply/worker_step.c live/eviction.c
     apply/apply_shards_group.c facts/holding.c facts/held_pages.c)
 list(TRANSFORM SLICED PREPEND ${PROJECT_SOURCE_DIR}/server/core/)
 add_executable(sim_sliced ${SLICED})
