@@ -86,6 +86,7 @@ add_library(core STATIC
     consumer/consumer_member.c
     consumer/consumer_reply.c
     consumer/consumer_report.c
+    consumer/consumer_rest.c
     consumer/consumer_seat.c
     consumer/consumer_shards.c
     consumer/dismissal.c

@@ -11,6 +11,7 @@
 #include "server/core/calls.h"
 #include "server/core/consumer/consumer_compute.h"
 #include "server/core/consumer/consumer_live.h"
+#include "server/core/consumer/consumer_rest.h"
 #include "server/core/consumer/hold.h"
 #include "server/core/gateway/wishes.h"
 #include "server/core/leadership.h"
@@ -46,8 +47,13 @@ static void group_deleted(void *ctx, struct group_slot *slot)
 static void shards_changed(void *ctx, struct group_slot *slot)
 {
     struct coordinator *c = ctx;
-    if (!c->live.is_void && slot->live != NULL && slot->live->consumer != NULL) {
+    if (c->live.is_void) {
+        return;
+    }
+    if (slot->live != NULL && slot->live->consumer != NULL) {
         consumer_live_shards_changed(c, slot->live);
+    } else if (rest_is_on(slot) && slot->facts->consumer != NULL) {
+        consumer_rest_shards_changed(c, slot);
     }
 }
 

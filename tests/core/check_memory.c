@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "rpc/api.h"
+#include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/schema.h"
 #include "server/core/call/internal.h"
@@ -13,11 +14,14 @@
 #include "server/core/facts/state.h"
 #include "server/core/facts/weight.h"
 #include "server/core/limits.h"
+#include "server/core/raise_level.h"
+#include "server/core/records/feature_level.h"
 #include "tests/core/rig.h"
 
 /* What the heap keeps from an earlier measurement moves the next one by up to 100 kB, so each needs
  * many things. */
 enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 50000 };
+enum { SHARE = 3 }; /* partitions for each member of a server-assigned group */
 
 static struct rig rig;
 static struct arena arena;
@@ -29,7 +33,7 @@ static void on_reply(struct call *call, const void *response)
     (void)response;
 }
 
-static void ask(int16_t api_key, int16_t version, const void *request)
+static void send_call(int16_t api_key, int16_t version, const void *request)
 {
     static uint64_t number;
     struct call *call = arena_alloc(&arena, sizeof *call);
@@ -47,7 +51,21 @@ static void ask(int16_t api_key, int16_t version, const void *request)
     }
     memcpy(call->entropy, &number, sizeof number);
     rig_request(&rig, call);
+}
+
+static void ask(int16_t api_key, int16_t version, const void *request)
+{
+    send_call(api_key, version, request);
     rig_commit(&rig);
+}
+
+static void wait_for_answers(void)
+{
+    rig_commit(&rig);
+    while (coordinator_parked_calls(rig.core) > 0) {
+        rig_tick(&rig, rig.now_ms + 100);
+        rig_commit(&rig);
+    }
 }
 
 static void add_offsets(struct span group, int32_t count)
@@ -81,10 +99,7 @@ static void add_members(struct span group, int32_t count)
     for (int32_t i = 0; i < count; i++) {
         ask(API_JoinGroup, 3, &request);
     }
-    while (coordinator_parked_calls(rig.core) > 0) {
-        rig_tick(&rig, rig.now_ms + 100);
-        rig_commit(&rig);
-    }
+    wait_for_answers();
 }
 
 /* The members also get this assignment, and time passes until their group is at rest. */
@@ -126,6 +141,84 @@ static void add_unlike(struct span name, int32_t count)
     are_unlike = false;
 }
 
+/* ---- Members of server-assigned groups ---- */
+
+static struct span topic_name = {(const uint8_t *)"jobs", 4};
+
+/* The consumer says that it has all that the facts give it. */
+static void beat_as_consumer(const struct group *group, const struct member *member)
+{
+    struct held_runs owned = consumer_owned(member);
+    struct consumer_group_heartbeat_request_topic *topic = arena_alloc(&arena, sizeof *topic);
+    topic->topic_id = state_topic(coordinator_state(rig.core), topic_name)->uuid;
+    topic->partitions = arena_alloc(&arena, (size_t)held_runs_partitions(owned) * sizeof(int32_t));
+    for (; owned.count > 0; held_runs_next(&owned)) {
+        for (int32_t i = 0; i < owned.at->count; i++) {
+            topic->partitions[topic->partitions_count++] = owned.at->first + i;
+        }
+    }
+    struct consumer_group_heartbeat_request *request =
+        codec_new(&arena, consumer_group_heartbeat_request_schema(), 1);
+    request->group_id = group->name;
+    request->member_id = member_id_copy(member, &arena);
+    request->member_epoch = member->consumer->epoch;
+    request->topic_partitions = topic;
+    request->topic_partitions_count = 1;
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+}
+
+static void join_as_consumer(struct span group, struct span id)
+{
+    struct consumer_group_heartbeat_request *request =
+        codec_new(&arena, consumer_group_heartbeat_request_schema(), 1);
+    request->group_id = group;
+    request->member_id =
+        span_of(id.data + id.len - 22, 22); /* as long as Kafka's clients make it */
+    request->rebalance_timeout_ms = 1800000;
+    request->subscribed_topic_names = &topic_name;
+    request->subscribed_topic_names_count = 1;
+    request->topic_partitions_count = 0;
+    send_call(API_ConsumerGroupHeartbeat, 1, request);
+}
+
+/* The members join, and beat until each has its share and has said so. Then some time passes. */
+static void add_settled(struct span name,
+                        int32_t count,
+                        void (*join)(struct span, struct span),
+                        void (*beat)(const struct group *, const struct member *))
+{
+    static unsigned number;
+    if (state_totals(coordinator_state(rig.core))->feature_level == FEATURE_LEVEL_FIRST) {
+        rig.core->limits.consumer_session_timeout_ms = 1800000;
+        rig.core->limits.consumer_assignment_interval_ms = 100;
+        ask(CALL_RAISE_LEVEL, 0, &(struct raise_level_request){.level = FEATURE_LEVEL_HIGHEST});
+    }
+    for (int32_t i = 0; i < count; i++) {
+        char id[40];
+        snprintf(id, sizeof id, "00000000-0000-0000-0000-%012u", number++);
+        join(name, arena_copy(&arena, span_from_cstr(id)));
+    }
+    wait_for_answers();
+    const struct group *group = state_group(coordinator_state(rig.core), name)->facts;
+    for (bool is_settled = false; !is_settled;) {
+        is_settled = consumer_phase(group) == CONSUMER_SETTLED;
+        for (int32_t i = 0; i < count; i++) {
+            beat(group, group->members[i]);
+        }
+        wait_for_answers();
+        rig_tick(&rig, rig.now_ms + count);
+        rig_commit(&rig);
+    }
+    ensure(consumer_owners_count(group->consumer->owners) == SHARE * count);
+}
+
+static void add_consumers(struct span name, int32_t count)
+{
+    add_settled(name, count, join_as_consumer, beat_as_consumer);
+}
+
+/* ---- Measurements ---- */
+
 static int64_t heap_bytes(void)
 {
     struct mallinfo2 heap = mallinfo2();
@@ -138,8 +231,9 @@ static bool measure(const char *what,
                     int32_t per_group,
                     int64_t most)
 {
-    struct create_topics_request_topic topic = {
-        .name = SPAN_LITERAL("jobs"), .num_partitions = GROUP_MAX, .replication_factor = -1};
+    struct create_topics_request_topic topic = {.name = SPAN_LITERAL("jobs"),
+                                                .num_partitions = SHARE * per_group,
+                                                .replication_factor = -1};
     rig_init(&rig, on_reply);
     arena_init(&arena, SIZE_MAX);
     ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
@@ -363,6 +457,8 @@ int main(void)
     is_good &= measure("members at rest with an assignment", add_assigned, MEMBERS, 10, 152);
     is_good &= measure("members at rest that share little", add_unlike, MEMBERS, 10, 305);
     is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 160);
+    is_good &= measure("consumers at rest", add_consumers, MEMBERS, 10, 550);
+    is_good &= measure("consumers at rest", add_consumers, MEMBERS, GROUP_MAX, 490);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);

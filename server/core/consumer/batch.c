@@ -305,8 +305,8 @@ static void seat_put(struct coordinator *c,
         member->consumer->subscription->topics_count; /* this input has just stored these names */
     bearer_set(c, seat, claim->bearer);
     seat->member = member->id;
-    seat->share->born = c->next_sequence;
-    seat->share->acknowledged = 0;
+    seat->share->notes.born = c->next_sequence;
+    seat->share->notes.acknowledged = 0;
     seat->share->doubted_epoch = 0;
     seat->has_synced = true;
     consumer_seat_arm(c, seat, member);

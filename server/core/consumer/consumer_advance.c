@@ -326,12 +326,12 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
     }
     if (seat != NULL && surplus->count + input.revoking.count > 0) {
         input.unacknowledged =
-            consumer_report_unacknowledged(c->state, seat, member, surplus, arena);
+            consumer_report_unacknowledged(c->state, &seat->share->notes, member, surplus, arena);
         input.is_let_go = input.is_let_go || has_heard(seat, member, &input);
     }
     if (seat != NULL && input.revoking.count > 0 && input.epoch > 0 && !input.is_let_go) {
-        input.certain =
-            consumer_report_certain(c->state, seat, input.revoking, LIMIT_LOST_RUNS + 1, arena);
+        input.certain = consumer_report_certain(c->state, &seat->share->notes, input.revoking,
+                                                LIMIT_LOST_RUNS + 1, arena);
     }
     return reconcile(&input, arena);
 }
@@ -342,7 +342,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
  * they have changed, and if the client may not know of them (R13, lost replies): not every client
  * asks again after a heartbeat that was not answered in time. */
 static bool shows_assignment(struct coordinator *c,
-                             struct seat *seat,
+                             struct client_notes *notes,
                              const struct member *member,
                              struct call *call)
 {
@@ -353,7 +353,7 @@ static bool shows_assignment(struct coordinator *c,
         request->rebalance_timeout_ms != -1 && names_topics && request->topic_partitions_count >= 0;
     return request->member_epoch == 0 || is_full || (call->done & STEP_ASSIGNED) != 0 ||
            member->consumer->state == CONSUMER_UNREVOKED ||
-           consumer_report_is_told_again(c, seat, member);
+           consumer_report_is_told_again(c, notes, member);
 }
 
 /* The client has waited for this answer, so its session starts anew. */
@@ -363,7 +363,16 @@ static void answer(struct coordinator *c,
                    struct call *call)
 {
     consumer_seat_touch(c, seat, member);
-    consumer_reply(c, call, member, shows_assignment(c, seat, member, call));
+    consumer_reply(c, call, member, shows_assignment(c, &seat->share->notes, member, call));
+}
+
+void consumer_advance_settled(struct coordinator *c,
+                              struct client_notes *notes,
+                              const struct member *member,
+                              struct call *call)
+{
+    consumer_report_hear(c, notes, member, call);
+    consumer_reply(c, call, member, shows_assignment(c, notes, member, call));
 }
 
 void consumer_advance(struct coordinator *c,
@@ -375,7 +384,7 @@ void consumer_advance(struct coordinator *c,
     const struct group *group = live->slot->facts;
     bool has_advanced = (call->done & STEP_ADVANCED) != 0 && member->consumer->epoch != 0;
     bool is_settled = consumer_is_settled(group, member) && (call->done & STEP_CHANGED) == 0;
-    consumer_report_hear(c, seat, member, call);
+    consumer_report_hear(c, &seat->share->notes, member, call);
     if (has_advanced || is_settled) {
         answer(c, seat, member, call);
         return;

@@ -12,6 +12,11 @@ void consumer_advance(struct coordinator *c,
                       struct seat *seat,
                       const struct member *member,
                       struct call *call);
+/* The same for a settled member without a seat (live/rest.h). The caller renews its session. */
+void consumer_advance_settled(struct coordinator *c,
+                              struct client_notes *notes,
+                              const struct member *member,
+                              struct call *call);
 
 /* Each set has at most so many runs, which lie in at most LIMIT_STEP_PAGES of the member's pages.
  * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. */

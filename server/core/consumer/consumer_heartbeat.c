@@ -10,6 +10,7 @@
 #include "server/core/consumer/consumer_member.h"
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_report.h"
+#include "server/core/consumer/consumer_rest.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/dismissal.h"
 #include "server/core/consumer/step_record.h"
@@ -60,12 +61,12 @@ static void refuse_epoch(struct coordinator *c, const struct member *member, str
 /* ---- What it costs ---- */
 
 /* [member] may be NULL. */
-static int64_t steps_of(const struct live_group *live,
+static int64_t steps_of(const struct group *group,
                         const struct member *member,
                         const struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    int64_t steps = throttle_steps_of_member(live->slot->facts, member);
+    int64_t steps = throttle_steps_of_member(group, member);
     steps += request->subscribed_topic_names_count > 0 ? request->subscribed_topic_names_count : 0;
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
         steps += 1 + request->topic_partitions[i].partitions_count / 8;
@@ -91,8 +92,8 @@ static bool is_throttled(struct coordinator *c,
     bool is_quiet = is_current && call->done == 0 && request->subscribed_topic_names_count < 0 &&
                     request->topic_partitions_count < 0 &&
                     consumer_is_settled(seat->live->slot->facts, member);
-    int64_t steps =
-        is_quiet ? consumer_report_count_open(seat, member) : steps_of(seat->live, member, call);
+    int64_t steps = is_quiet ? consumer_report_count_open(&seat->share->notes, member)
+                             : steps_of(seat->live->slot->facts, member, call);
     if (!throttle_holds(c, seat->live, call, steps)) {
         return false;
     }
@@ -165,7 +166,7 @@ static void change(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    if (throttle_holds(c, live, call, steps_of(live, seat_member(seat), call))) {
+    if (throttle_holds(c, live, call, steps_of(live->slot->facts, seat_member(seat), call))) {
         return;
     }
     record->epoch = raises ? batch_next_epoch(live) : batch_epoch(live);
@@ -188,7 +189,7 @@ static bool is_overtaken(const struct seat *seat,
                          const struct member *member,
                          const struct call *call)
 {
-    return call->sequence < seat->share->heard && (call->done & STEP_ADVANCED) == 0 &&
+    return call->sequence < seat->share->notes.heard && (call->done & STEP_ADVANCED) == 0 &&
            member->consumer->epoch != 0;
 }
 
@@ -211,7 +212,7 @@ static void beat(struct coordinator *c,
     }
     if (is_undecided) {
         consumer_seat_hear(c, seat, member);
-        seat->share->heard = call->sequence;
+        seat->share->notes.heard = call->sequence;
     }
     if ((call->done & STEP_CHANGED) == 0) {
         struct record_consumer_member record =
@@ -254,7 +255,7 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
     struct seat *seat = seat_of(live, member);
     if (seat->removal != CAUSE_NONE) {
         gate_wait(c, live, call); /* R6 (removal in flight) */
-    } else if (request->member_epoch < 0 && call->sequence < seat->share->joined) {
+    } else if (request->member_epoch < 0 && call->sequence < seat->share->notes.joined) {
         consumer_reply_left(c, call); /* the client has joined again since, and keeps its place */
     } else if (is_throttled(c, seat, member, call)) {
         return;
@@ -267,9 +268,50 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
     }
 }
 
+/* ---- At rest ---- */
+
+/* The member, if the heartbeat is cheap, nothing is wrong with it, and it changes nothing. */
+static const struct member *find_unchanged(struct coordinator *c,
+                                           const struct group *group,
+                                           struct call *call)
+{
+    const struct consumer_group_heartbeat_request *request = call->request;
+    const struct member *member = group_find_member(group, request->member_id);
+    if (member == NULL || request->member_epoch != member->consumer->epoch || call->done != 0 ||
+        steps_of(group, member, call) > LIMIT_CHEAP_STEPS ||
+        (!span_is_null(request->instance_id) &&
+         !span_equal(request->instance_id, member_instance_id(member)))) {
+        return NULL;
+    }
+    struct record_consumer_member record = consumer_member_record(c, call, group, member);
+    return consumer_member_compare(call, group, member, &record) == MEMBER_SAME ? member : NULL;
+}
+
+/* False: the heartbeat needs the live group. */
+static bool beat_at_rest(struct coordinator *c, const struct group_slot *slot, struct call *call)
+{
+    const struct member *member = find_unchanged(c, slot->facts, call);
+    if (member == NULL) {
+        return false;
+    }
+    int32_t at = group_position(slot->facts, member);
+    struct client_notes *notes = &rest_assigned(c, slot)->notes[at];
+    if (call->sequence < notes->heard) {
+        return false; /* it is overtaken */
+    }
+    notes->heard = call->sequence;
+    rest_renew(c, slot, at, c->limits.consumer_session_timeout_ms);
+    consumer_rest_look(c, slot);
+    consumer_advance_settled(c, notes, member, call);
+    return true;
+}
+
 void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
+    if (rest_is_on(slot) && beat_at_rest(c, slot, call)) {
+        return;
+    }
     consumer_live_look(c, live_of(c, slot));
     const struct member *named =
         request->member_epoch > 0 ? NULL : group_find_member(slot->facts, consumer_member_id(call));
@@ -282,7 +324,7 @@ void consumer_heartbeat(struct coordinator *c, struct group_slot *slot, struct c
         as_member(c, slot, call);
     } else {
         named = named != NULL ? named : group_member_by_instance(slot->facts, request->instance_id);
-        if (!throttle_holds(c, slot->live, call, steps_of(slot->live, named, call))) {
+        if (!throttle_holds(c, slot->live, call, steps_of(slot->facts, named, call))) {
             consumer_join(c, slot, call);
         }
     }

@@ -172,7 +172,7 @@ static void join_again(struct coordinator *c,
  * partition. Its member would hold partitions for a session, and nobody would work on them. */
 static bool is_abandoned(const struct seat *seat, const struct call *call)
 {
-    return call->gone && seat->share->is_unanswered && call->sequence >= seat->share->joined;
+    return call->gone && seat->share->is_unanswered && call->sequence >= seat->share->notes.joined;
 }
 
 static void abandon(struct coordinator *c, struct seat *seat, struct call *call)
@@ -226,8 +226,8 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
     struct seat *seat = old == NULL ? NULL : seat_of(live, old);
     if (seat != NULL && member_has_id(old, record.member_id)) {
         consumer_seat_hear(c, seat, old);
-        if (call->sequence > seat->share->joined) {
-            seat->share->joined = call->sequence;
+        if (call->sequence > seat->share->notes.joined) {
+            seat->share->notes.joined = call->sequence;
         }
     }
     if (seat != NULL && seat->removal != CAUSE_NONE) {
@@ -236,7 +236,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct call *
         consumer_reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE, SPAN_NULL);
     } else if (old == NULL) {
         consumer_join_as_new(c, live, call, &record);
-    } else if (old->consumer->epoch != 0 && call->sequence < seat->share->born &&
+    } else if (old->consumer->epoch != 0 && call->sequence < seat->share->notes.born &&
                member_has_id(old, record.member_id) &&
                consumer_member_compare(call, slot->facts, old, &record) == MEMBER_SAME) {
         /* The client has sent this join before the present incarnation was a fact, and a newer one

@@ -84,29 +84,28 @@ uint64_t consumer_report_newest(const struct member *member, struct runs reporte
 /* Partitions count whatever the member epoch is by now: a client names a new epoch while it is
  * still busy with what the last one brought. Partitions of deleted topics do not count. */
 static bool is_unacknowledged(const struct state *state,
-                              const struct seat *seat,
+                              const struct client_notes *notes,
                               const struct held_run *run,
                               size_t *place)
 {
-    return run->position > seat->share->acknowledged &&
-           state_outline(state, run->topic, place).exists;
+    return run->position > notes->acknowledged && state_outline(state, run->topic, place).exists;
 }
 
 /* Drops the runs with which [held] begins, as long as they are unacknowledged, or are not. */
 static void pass_while(const struct state *state,
-                       const struct seat *seat,
+                       const struct client_notes *notes,
                        struct held_runs *held,
                        bool is_open,
                        size_t *place)
 {
-    uint64_t acknowledged = seat->share->acknowledged;
+    uint64_t acknowledged = notes->acknowledged;
     while (held->count > 0) {
         const struct held_page *page = held_runs_page(held);
         if (page != NULL && (is_open ? page->oldest > acknowledged && page->topic != 0 &&
                                            state_outline(state, page->topic, place).exists
                                      : page->newest <= acknowledged)) {
             held_runs_step(held, page->count);
-        } else if (is_unacknowledged(state, seat, held->at, place) == is_open) {
+        } else if (is_unacknowledged(state, notes, held->at, place) == is_open) {
             held_runs_next(held);
         } else {
             return;
@@ -115,7 +114,7 @@ static void pass_while(const struct state *state,
 }
 
 struct held_runs consumer_report_certain(const struct state *state,
-                                         const struct seat *seat,
+                                         const struct client_notes *notes,
                                          struct held_runs held,
                                          int32_t most,
                                          struct arena *arena)
@@ -124,7 +123,7 @@ struct held_runs consumer_report_certain(const struct state *state,
     struct held_run *runs = arena_alloc_raw(arena, (size_t)most * sizeof *runs);
     int32_t count = 0;
     size_t place = 0;
-    while (count < most && (pass_while(state, seat, &held, true, &place), held.count > 0)) {
+    while (count < most && (pass_while(state, notes, &held, true, &place), held.count > 0)) {
         runs[count++] = *held.at;
         held_runs_next(&held);
     }
@@ -132,7 +131,7 @@ struct held_runs consumer_report_certain(const struct state *state,
 }
 
 struct run_set consumer_report_unacknowledged(const struct state *state,
-                                              const struct seat *seat,
+                                              const struct client_notes *notes,
                                               const struct member *member,
                                               const struct run_set *surplus,
                                               struct arena *arena)
@@ -142,7 +141,7 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
     size_t place = 0;
     for (int32_t i = 0; i < surplus->count; i++) {
         for (const struct held_run *run; (run = held_runs_take(&rest, surplus->runs[i])) != NULL;) {
-            if (is_unacknowledged(state, seat, run, &place)) {
+            if (is_unacknowledged(state, notes, run, &place)) {
                 run_set_push(&owned, arena, held_run_plain(run));
             }
         }
@@ -150,14 +149,16 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
     return owned;
 }
 
-static bool is_open(const struct state *state, const struct seat *seat, struct held_runs held)
+static bool is_open(const struct state *state,
+                    const struct client_notes *notes,
+                    struct held_runs held)
 {
     size_t place = 0;
-    pass_while(state, seat, &held, false, &place);
+    pass_while(state, notes, &held, false, &place);
     return held.count > 0;
 }
 
-int32_t consumer_report_count_open(const struct seat *seat, const struct member *member)
+int32_t consumer_report_count_open(const struct client_notes *notes, const struct member *member)
 {
     struct held_runs owned = consumer_owned(member);
     if (owned.count > LIMIT_CHEAP_STEPS * RUNS_PER_STEP) {
@@ -165,7 +166,7 @@ int32_t consumer_report_count_open(const struct seat *seat, const struct member 
     }
     int32_t count = 0;
     for (; owned.count > 0; held_runs_next(&owned)) {
-        count += owned.at->position > seat->share->acknowledged;
+        count += owned.at->position > notes->acknowledged;
     }
     return count;
 }
@@ -173,19 +174,19 @@ int32_t consumer_report_count_open(const struct seat *seat, const struct member 
 /* A client takes over all partitions of an answer at once. So if it has one of them, it has got the
  * others of the same ownership epoch, too. */
 void consumer_report_hear(struct coordinator *c,
-                          struct seat *seat,
+                          struct client_notes *notes,
                           const struct member *member,
                           struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
-    uint64_t *acknowledged = &seat->share->acknowledged;
+    uint64_t *acknowledged = &notes->acknowledged;
     const struct study *study = call->study;
     if (study != NULL && study->reporter == member->id) {
         *acknowledged = study->newest > *acknowledged ? study->newest : *acknowledged;
     } else if (request->topic_partitions_count > 0 &&
                (consumer_count_runs(member) > LIMIT_CHEAP_STEPS ||
-                is_open(c->state, seat, consumer_owned(member)) ||
-                is_open(c->state, seat, consumer_revoking(member)))) {
+                is_open(c->state, notes, consumer_owned(member)) ||
+                is_open(c->state, notes, consumer_revoking(member)))) {
         struct run_set reported = consumer_report_of(c, call);
         *acknowledged = consumer_report_newest(member, (struct runs){reported.runs, reported.count},
                                                *acknowledged);
@@ -193,17 +194,16 @@ void consumer_report_hear(struct coordinator *c,
 }
 
 bool consumer_report_is_told_again(struct coordinator *c,
-                                   struct seat *seat,
+                                   struct client_notes *notes,
                                    const struct member *member)
 {
     struct held_runs owned = consumer_owned(member);
     uint64_t newest = 0;
     while (owned.count > 0) {
         const struct held_page *page = held_runs_page(&owned);
-        bool is_whole =
-            page != NULL && (page->topic != 0 || page->newest <= seat->share->acknowledged);
+        bool is_whole = page != NULL && (page->topic != 0 || page->newest <= notes->acknowledged);
         uint64_t position = is_whole ? page->newest : owned.at->position;
-        if (position > seat->share->acknowledged && position > newest &&
+        if (position > notes->acknowledged && position > newest &&
             state_topic_by_id(c->state, is_whole ? page->topic : owned.at->topic) != NULL) {
             newest = position;
         }
@@ -212,14 +212,14 @@ bool consumer_report_is_told_again(struct coordinator *c,
     if (newest == 0) {
         return false;
     }
-    if (newest != seat->share->unacknowledged) {
-        seat->share->unacknowledged = newest;
-        seat->share->unacknowledged_beats = 0;
+    if (newest != notes->unacknowledged) {
+        notes->unacknowledged = newest;
+        notes->unacknowledged_beats = 0;
     }
-    uint32_t beats = seat->share->unacknowledged_beats + 1;
+    uint32_t beats = notes->unacknowledged_beats + 1;
     bool is_due = (beats & (beats - 1)) == 0;
     if (!is_due || !confirm_is_due(c)) { /* else this heartbeat is decided once more */
-        seat->share->unacknowledged_beats = beats;
+        notes->unacknowledged_beats = beats;
     }
     return is_due;
 }

@@ -2,7 +2,7 @@
  *
  * A client takes over all partitions of an answer at once, but the answer may be lost (R13, lost
  * replies). So the leader remembers the highest ownership epoch that the client has acknowledged,
- * by naming a partition that came with it (struct share_report in live/seat.h). */
+ * by naming a partition that came with it (struct client_notes in live/seat.h). */
 #ifndef SERVER_CORE_CONSUMER_REPORT_H
 #define SERVER_CORE_CONSUMER_REPORT_H
 
@@ -39,19 +39,19 @@ struct run_set consumer_report_of(struct coordinator *c, struct call *call);
 uint64_t consumer_report_newest(const struct member *member, struct runs reported, uint64_t newest);
 /* A heartbeat has come: remembers what it acknowledges. */
 void consumer_report_hear(struct coordinator *c,
-                          struct seat *seat,
+                          struct client_notes *notes,
                           const struct member *member,
                           struct call *call);
 /* Copies the first [most] runs of [held] that the client cannot be about to take over: it has
  * acknowledged them, or their topic is gone. */
 struct held_runs consumer_report_certain(const struct state *state,
-                                         const struct seat *seat,
+                                         const struct client_notes *notes,
                                          struct held_runs held,
                                          int32_t most,
                                          struct arena *arena);
 /* The other runs, of those that have a partition of the member's [surplus]. */
 struct run_set consumer_report_unacknowledged(const struct state *state,
-                                              const struct seat *seat,
+                                              const struct client_notes *notes,
                                               const struct member *member,
                                               const struct run_set *surplus,
                                               struct arena *arena);
@@ -59,9 +59,9 @@ struct run_set consumer_report_unacknowledged(const struct state *state,
  * acknowledged it. A silent client may or may not have received it, so the leader repeats it at the
  * 1st, 2nd, 4th, 8th heartbeat, and so on. */
 bool consumer_report_is_told_again(struct coordinator *c,
-                                   struct seat *seat,
+                                   struct client_notes *notes,
                                    const struct member *member);
 /* The steps that this takes (live/throttle.h): one for each run that is not acknowledged. */
-int32_t consumer_report_count_open(const struct seat *seat, const struct member *member);
+int32_t consumer_report_count_open(const struct client_notes *notes, const struct member *member);
 
 #endif

@@ -19,7 +19,7 @@ bool dismissal_is_needed(const struct seat *seat)
 void dismissal_begin(struct coordinator *c, struct seat *seat)
 {
     seat_unflag(seat);
-    seat->share->born = c->next_sequence;
+    seat->share->notes.born = c->next_sequence;
     deadline_clear(&c->deadlines, &seat->share->revoke_due);
     if (!deadline_is_set(&seat->session)) { /* it has ended while the seat was flagged */
         deadline_set(&c->deadlines, &seat->session, c->now_ms);
@@ -36,7 +36,7 @@ void dismissal_hear(struct coordinator *c, struct seat *seat, struct call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     /* A join from before the dismissal may be a copy of one that was answered with partitions. */
-    if (request->member_epoch == 0 && call->sequence < seat->share->born) {
+    if (request->member_epoch == 0 && call->sequence < seat->share->notes.born) {
         consumer_reply_error(c, call, KAFKA_UNKNOWN_MEMBER_ID,
                              SPAN_LITERAL("An operator has removed the member."));
         return;

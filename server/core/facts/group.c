@@ -18,6 +18,22 @@ enum group_phase group_phase(const struct group *group)
     return group->has_assignment ? GROUP_STABLE : GROUP_COMPLETING;
 }
 
+int32_t group_position(const struct group *group, const struct member *member)
+{
+    int32_t low = 0;
+    int32_t high = group->members_count - 1;
+    while (low < high) {
+        int32_t middle = low + (high - low) / 2;
+        if (group->members[middle]->place < member->place) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    ensure(group->members[low] == member);
+    return low;
+}
+
 bool group_member_supports(const struct member *member, struct span protocol_name)
 {
     for (int32_t i = 0; !span_is_null(protocol_name) && i < member_protocols(member)->count; i++) {

@@ -128,6 +128,9 @@ const struct member *group_member_by_id(const struct group *group, uint64_t id);
 const struct member *group_member_by_instance(const struct group *group, struct span instance_id);
 const struct pending_member *group_pending(const struct group *group, struct span member_id);
 
+/* The index of a member in members. O(log n). */
+int32_t group_position(const struct group *group, const struct member *member);
+
 /* Whether the member has a protocol of this name. */
 bool group_member_supports(const struct member *member, struct span protocol_name);
 /* The metadata that the member gave for the group's protocol; empty if it did not name that

@@ -49,22 +49,6 @@ static void forget_member(struct editions *editions, struct group *group, struct
     member_drop(editions, member);
 }
 
-int32_t group_position(const struct group *group, const struct member *member)
-{
-    int32_t low = 0;
-    int32_t high = group->members_count - 1;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (group->members[middle]->place < member->place) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    ensure(group->members[low] == member);
-    return low;
-}
-
 void group_replace_member(struct editions *editions,
                           struct group *group,
                           const struct member *old,

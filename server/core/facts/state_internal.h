@@ -197,8 +197,6 @@ int32_t group_remove_members(struct editions *editions,
                              const uint64_t *ids,
                              int32_t count);
 void group_clear_members(struct editions *editions, struct group *group);
-/* The index of a member in members. O(log n). */
-int32_t group_position(const struct group *group, const struct member *member);
 void group_add_pending(struct editions *editions,
                        struct group *group,
                        struct span member_id,

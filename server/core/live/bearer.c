@@ -93,14 +93,14 @@ static bool is_barred(const struct coordinator *c,
     return bearer != NULL && !access_allows(&c->access, *bearer, ACL_READ, ACL_TOPIC, topic->name);
 }
 
-struct seat *bearer_find_barred(const struct coordinator *c,
+struct seat *bearer_find_barred(struct coordinator *c,
                                 const struct group_slot *slot,
                                 const struct member *member,
                                 const struct topic *topic,
                                 int64_t *steps)
 {
-    return slot->live != NULL && is_barred(c, slot, member, topic, steps)
-               ? seat_of(slot->live, member)
+    return is_barred(c, slot, member, topic, steps)
+               ? seat_of(live_of(c, state_group_by_id(c->state, slot->facts->id)), member)
                : NULL;
 }
 

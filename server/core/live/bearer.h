@@ -21,8 +21,9 @@ void bearer_set(const struct coordinator *c, struct seat *seat, struct principal
 
 /* These three add their work to [*steps] (rpc/pace.h). */
 
-/* The seat of a server-assigned group's member if that is barred from the topic, or else NULL. */
-struct seat *bearer_find_barred(const struct coordinator *c,
+/* The seat of a server-assigned group's member if that is barred from the topic, or else NULL. A
+ * barred member ends the group's rest. */
+struct seat *bearer_find_barred(struct coordinator *c,
                                 const struct group_slot *slot,
                                 const struct member *member,
                                 const struct topic *topic,

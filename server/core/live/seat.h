@@ -28,27 +28,32 @@ struct worker_seat {
     uint64_t awaited_version; /* the worker's version when that was looked at */
 };
 
-/* What the leader has heard from a member about its share of the partitions. Only server-assigned
- * groups use it (consumer/, mixed/). */
-struct share_report {
-    struct seat *seat;
-    struct worker_seat *worker;    /* owned; NULL: no beat has come */
-    struct principal *principal;   /* held, for consumer/screen.h; NULL: none is known */
-    bool is_witness;               /* the same */
-    struct deadline revoke_due;    /* until then the client may give up what the member revokes */
-    uint64_t batch;                /* the last batch of the group with a record of this member */
+/* What the calls of a member's client have shown. It outlasts a rest (rest.h). */
+struct client_notes {
     uint64_t acknowledged;         /* highest ownership epoch that the client has said it owns */
     uint64_t unacknowledged;       /* highest ownership epoch not acknowledged yet; 0: unknown */
     uint32_t unacknowledged_beats; /* heartbeats since it was told */
-    int32_t doubted_epoch;         /* the member's epoch, if what it revokes at that epoch may never
-                                    * have reached the client; 0: no such doubt */
     int32_t named_epoch; /* the last one that a client of the classic protocol has named */
-    bool is_put_off;     /* the brake has moved revoke_due, which it does only once */
-    bool is_unanswered;  /* no call of this member id has been answered, so nothing was promised */
     uint64_t joined;     /* call->sequence of the newest join */
     uint64_t born;       /* call->sequence when this incarnation became a fact */
     uint64_t heard;      /* call->sequence of the newest heartbeat that is no join; of a
                           * client of the classic protocol: of the newest JoinGroup */
+};
+
+/* What the leader has heard from a member about its share of the partitions. Only server-assigned
+ * groups use it (consumer/, mixed/). */
+struct share_report {
+    struct seat *seat;
+    struct client_notes notes;
+    struct worker_seat *worker;  /* owned; NULL: no beat has come */
+    struct deadline revoke_due;  /* until then the client may give up what the member revokes */
+    uint64_t batch;              /* the last batch of the group with a record of this member */
+    struct principal *principal; /* held, for consumer/screen.h; NULL: none is known */
+    bool is_witness;             /* the same */
+    bool is_put_off;             /* the brake has moved revoke_due, which it does only once */
+    bool is_unanswered; /* no call of this member id has been answered, so nothing was promised */
+    int32_t doubted_epoch; /* the member's epoch, if what it revokes at that epoch may never have
+                            * reached the client; 0: no such doubt */
 };
 
 struct seat {

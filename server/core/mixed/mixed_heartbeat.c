@@ -68,7 +68,7 @@ void mixed_heartbeat(struct coordinator *c, struct group_slot *slot, struct call
         return;
     }
     consumer_seat_touch(c, seat, member);
-    seat->share->named_epoch = member->consumer->epoch;
+    seat->share->notes.named_epoch = member->consumer->epoch;
     if (member->consumer->state == CONSUMER_UNRELEASED &&
         throttle_holds(c, live, call, throttle_steps_of_member(group, member))) {
         return;

@@ -89,10 +89,10 @@ static void advance(struct coordinator *c,
  * what the client has now. */
 static bool is_overtaken(struct seat *seat, const struct call *call)
 {
-    if (call->sequence < seat->share->heard) {
+    if (call->sequence < seat->share->notes.heard) {
         return true;
     }
-    seat->share->heard = call->sequence;
+    seat->share->notes.heard = call->sequence;
     return false;
 }
 
@@ -126,7 +126,7 @@ static bool is_late(const struct seat *seat, const struct joiner *joiner)
 {
     int32_t generation = joiner->subscription.generation_id;
     return joiner->version >= GENERATION_SINCE && generation >= 0 &&
-           generation < seat->share->named_epoch;
+           generation < seat->share->notes.named_epoch;
 }
 
 static void rejoin(struct coordinator *c,

@@ -74,7 +74,7 @@ void mixed_sync(struct coordinator *c, struct group_slot *slot, struct call *cal
     refusal_log_sync(c, call, error);
     if (error == KAFKA_NONE || error == KAFKA_REBALANCE_IN_PROGRESS) {
         consumer_seat_touch(c, seat, member);
-        seat->share->named_epoch = member->consumer->epoch;
+        seat->share->notes.named_epoch = member->consumer->epoch;
     }
     if (error != KAFKA_NONE) {
         refuse(c, call, error);

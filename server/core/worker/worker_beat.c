@@ -61,10 +61,10 @@ static void hear(struct beat *beat)
         beat->renewed = beat->member->id;
         consumer_seat_touch(beat->c, beat->seat, beat->member);
     }
-    if (beat->call->sequence < share->heard) {
+    if (beat->call->sequence < share->notes.heard) {
         beat->call->is_hurried = true;
     } else {
-        share->heard = beat->call->sequence;
+        share->notes.heard = beat->call->sequence;
         hold_end(beat->c, beat->seat);
     }
     release_await(beat->c, beat->seat, beat->member);
