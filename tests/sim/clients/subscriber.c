@@ -193,6 +193,7 @@ static bool churn(struct subscriber *subscriber)
             return false;
         default: /* it starts again, under the same member id */
             subscriber_abandon(subscriber);
+            subscriber->sent++; /* a reply that is on its way is for its earlier life */
             subscriber->epoch = 0;
             subscriber->state = SUBSCRIBER_JOINING;
             return false;

@@ -434,8 +434,8 @@ static void scan(struct life *life, const struct group *group)
         const struct member *member = group->members[i];
         struct held_runs lists[] = {consumer_owned(member), consumer_revoking(member)};
         for (int l = 0; l < 2; l++) {
-            for (; lists[l].count > 0; held_runs_next(&lists[l])) {
-                scan_run(life, group, member, lists[l].at, l == 1);
+            for (struct held_runs rest = lists[l]; rest.count > 0; held_runs_next(&rest)) {
+                scan_run(life, group, member, rest.at, l == 1);
             }
         }
         life_trace(life, "  %.*s (%" PRIu64 ") epoch %d before %d: has %d, gives up %d%s",
