@@ -98,6 +98,12 @@ bool oracle_has_reason(const struct life *life,
                        const struct machine *machine,
                        const struct group *group,
                        const struct member *member);
+bool oracle_may_remove(struct life *life,
+                       const struct machine *machine,
+                       const struct group *group,
+                       const struct member *member,
+                       bool is_rejoin);
+/* Ends the life if it may not. */
 void oracle_check_removal(struct life *life,
                           const struct machine *machine,
                           const struct group *group,

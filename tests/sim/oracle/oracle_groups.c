@@ -330,15 +330,15 @@ void oracle_logged(struct life *life, const struct machine *machine, const char 
 
 /* A member is not in the next generation: it has left, its session was over, or it did not join
  * again in time. [is_rejoin]: the rebalance says that it did not join again. */
-void oracle_check_removal(struct life *life,
-                          const struct machine *machine,
-                          const struct group *group,
-                          const struct member *member,
-                          bool is_rejoin)
+bool oracle_may_remove(struct life *life,
+                       const struct machine *machine,
+                       const struct group *group,
+                       const struct member *member,
+                       bool is_rejoin)
 {
     if (oracle_has_reason(life, machine, group, member) ||
         (!is_rejoin && member->profile->joined_without_id)) {
-        return;
+        return true;
     }
     bool is_unheard =
         member->profile->joined_without_id &&
@@ -347,7 +347,16 @@ void oracle_check_removal(struct life *life,
         since(life, machine, group, "rebalance") + earlier_late_ms(life, machine, group, member);
     bool is_late =
         span_is_null(member_instance_id(member)) && waited_ms >= member->rebalance_timeout_ms;
-    if (!is_rejoin || (!is_late && !is_unheard) || parked_calls(life, machine, group, member) > 0) {
+    return is_rejoin && (is_late || is_unheard) && parked_calls(life, machine, group, member) <= 0;
+}
+
+void oracle_check_removal(struct life *life,
+                          const struct machine *machine,
+                          const struct group *group,
+                          const struct member *member,
+                          bool is_rejoin)
+{
+    if (!oracle_may_remove(life, machine, group, member, is_rejoin)) {
         life_fail(life, "n%d drops %.*s without a reason (%lld ms into the rebalance)",
                   machine->at + 1, (int)MEMBER_ID(member).len, (const char *)MEMBER_ID(member).data,
                   (long long)since(life, machine, group, "rebalance"));

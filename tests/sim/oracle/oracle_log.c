@@ -44,28 +44,45 @@ static bool is_named(const struct record_member *members, int32_t count, uint64_
     return false;
 }
 
-/* Members in chunks that the same machine has proposed just before, R8 (large decisions). */
+static const char *chunk_key(char key[TEXT],
+                             const struct group *group,
+                             int32_t generation,
+                             uint64_t id)
+{
+    snprintf(key, TEXT, "chunk/%llu/%d/%llu", (unsigned long long)group->id, generation,
+             (unsigned long long)id);
+    return key;
+}
+
+/* Whether the generation's last record may leave the member out. Id 0: it has had a chunk. */
+static bool is_settled(const struct life *life,
+                       const struct group *group,
+                       int32_t generation,
+                       uint64_t id)
+{
+    char key[TEXT];
+    return book_number(life->oracle->book, chunk_key(key, group, generation, id), 0) != 0;
+}
+
+/* Notes the members in chunks that the same machine has proposed just before, R8 (large decisions).
+ * The first chunk ends the rebalance, so who is late then stays late, though its join may follow.
+ */
 static void note_chunk(struct life *life,
+                       const struct machine *machine,
                        const struct group *group,
                        const struct record_members_staged *record)
 {
-    for (int32_t i = 0; i < record->members_count; i++) {
-        char key[TEXT];
-        snprintf(key, sizeof key, "chunk/%llu/%d/%llu", (unsigned long long)group->id,
-                 record->generation, (unsigned long long)record->members[i].id);
-        book_set_number(life->oracle->book, key, 1);
-    }
-}
-
-static bool is_in_chunk(const struct life *life,
-                        const struct group *group,
-                        int32_t generation,
-                        uint64_t id)
-{
+    struct book *book = life->oracle->book;
     char key[TEXT];
-    snprintf(key, sizeof key, "chunk/%llu/%d/%llu", (unsigned long long)group->id, generation,
-             (unsigned long long)id);
-    return book_number(life->oracle->book, key, 0) != 0;
+    bool is_first = !is_settled(life, group, record->generation, 0);
+    for (int32_t i = 0; is_first && i < group->members_count; i++) {
+        book_set_number(book, chunk_key(key, group, record->generation, group->members[i]->id),
+                        oracle_may_remove(life, machine, group, group->members[i], true));
+    }
+    book_set_number(book, chunk_key(key, group, record->generation, 0), 1);
+    for (int32_t i = 0; i < record->members_count; i++) {
+        book_set_number(book, chunk_key(key, group, record->generation, record->members[i].id), 1);
+    }
 }
 
 static void look_at_proposed(struct life *life, void *ctx, const struct record *record)
@@ -74,7 +91,7 @@ static void look_at_proposed(struct life *life, void *ctx, const struct record *
     const struct state *state = coordinator_state(machine->core);
     if (record->type == RECORD_MEMBERS_STAGED) {
         const struct record_members_staged *staged = record->body;
-        note_chunk(life, state_group_by_id(state, staged->group)->facts, staged);
+        note_chunk(life, machine, state_group_by_id(state, staged->group)->facts, staged);
     } else if (record->type == RECORD_MEMBERS_REMOVED) {
         const struct record_members_removed *removed = record->body;
         const struct group *group = state_group_by_id(state, removed->group)->facts;
@@ -96,7 +113,7 @@ static void look_at_proposed(struct life *life, void *ctx, const struct record *
                 continue;
             }
             if (!is_named(next->members, next->members_count, member->id) &&
-                !is_in_chunk(life, group, next->generation, member->id)) {
+                !is_settled(life, group, next->generation, member->id)) {
                 oracle_check_removal(life, machine, group, member, true);
             }
         }
