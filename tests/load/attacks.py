@@ -569,6 +569,24 @@ def _(e, measured):
         client.leave(group, [(member, None) for member in joined.members])
 
 
+@attack("JoinGroup", "9,000 members wait for their assignments, and one more comes")
+def _(e, measured):
+    def sync_all(joined, clients):
+        goal = e.count("parked") + len(clients)
+        for client in clients:
+            client.sync_begin(group, joined.generation, client.join_end().member)
+        e.until(lambda: e.count("parked") >= goal, "the members do not wait")
+        with measured(), e.connect() as late:
+            late.join_begin(group, "", instance="late", protocols=[("range", b"")])
+            if any(client.sync_end()[0] != groups.REBALANCE_IN_PROGRESS for client in clients):
+                raise RuntimeError("a member is not asked to join again")
+
+    group = e.new_name()
+    joined = e.gather(group, e.part(9000), b"", sync_all)
+    with e.connect() as client:
+        client.leave(group, [("", "late"), *((member, None) for member in joined.members)])
+
+
 @contextlib.contextmanager
 def new_topics(e):
     """Another client makes one topic after the other."""

@@ -27,6 +27,9 @@ struct backlog {
     struct bundle *first;
     struct bundle *last;
     struct deadline due;
+    struct call_list refused; /* each has its error */
+    int64_t refused_ms;       /* the last millisecond in which calls were refused at once, ... */
+    int32_t refused_at_once;  /* ... and how many */
 };
 
 /* Returns how many bytes of an assignment the answer has. */
@@ -56,7 +59,7 @@ static size_t answer_first(struct coordinator *c)
 
 bool backlog_has_calls(const struct coordinator *c)
 {
-    return c->backlog->first != NULL;
+    return c->backlog->first != NULL || c->backlog->refused.count > 0;
 }
 
 void backlog_answer_some(struct coordinator *c)
@@ -64,7 +67,12 @@ void backlog_answer_some(struct coordinator *c)
     size_t bytes = 0;
     for (int n = 0; n < LIMIT_SLICE_ANSWERS && bytes < LIMIT_SLICE_BYTES && backlog_has_calls(c);
          n++) {
-        bytes += answer_first(c);
+        struct call *call = c->backlog->first == NULL ? call_list_pop(&c->backlog->refused) : NULL;
+        if (call == NULL) {
+            bytes += answer_first(c);
+        } else {
+            reply_error(c, call, call->error);
+        }
     }
     if (backlog_has_calls(c)) {
         deadline_set(&c->deadlines, &c->backlog->due, c->now_ms + 1);
@@ -84,11 +92,12 @@ void backlog_init(struct coordinator *c)
     c->backlog = calloc(1, sizeof *c->backlog);
     ensure(c->backlog != NULL);
     deadline_init(&c->backlog->due, slice_due);
+    call_list_init(&c->backlog->refused);
 }
 
 void backlog_close(struct coordinator *c)
 {
-    ensure(c->backlog->first == NULL);
+    ensure(!backlog_has_calls(c));
     free(c->backlog);
 }
 
@@ -133,4 +142,23 @@ void backlog_add(struct coordinator *c,
 {
     struct bundle *bundle = bundle_for(c, group, leader, answer);
     bundle->waiters[bundle->count++] = (struct waiter){call, member->id};
+}
+
+void backlog_refuse(struct coordinator *c, struct call *call, int16_t error)
+{
+    struct backlog *backlog = c->backlog;
+    if (backlog->refused_ms != c->now_ms) {
+        backlog->refused_ms = c->now_ms;
+        backlog->refused_at_once = 0;
+    }
+    if (backlog->refused_at_once < LIMIT_SLICE_ANSWERS) {
+        backlog->refused_at_once++;
+        reply_error(c, call, error);
+        return;
+    }
+    if (!backlog_has_calls(c)) {
+        deadline_set(&c->deadlines, &backlog->due, c->now_ms + 1);
+    }
+    call->error = error;
+    call_list_push(&backlog->refused, call);
 }

@@ -30,6 +30,9 @@ void backlog_add(struct coordinator *c,
                  struct span leader,
                  struct call *call,
                  backlog_fn *answer);
+/* For an error that thousands of waiting calls may get at once. The first ones of a millisecond are
+ * answered now, and the others later. The call must not be parked elsewhere. */
+void backlog_refuse(struct coordinator *c, struct call *call, int16_t error);
 /* For a node that leads no more, whose deadlines do not run. */
 bool backlog_has_calls(const struct coordinator *c);
 void backlog_answer_some(struct coordinator *c);

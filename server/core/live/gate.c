@@ -3,6 +3,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/backlog.h"
 
 /* ---- Waiting ---- */
 
@@ -23,7 +24,9 @@ void gate_waiting_due(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct live_group *live = container_of(deadline, struct live_group, waiting_due);
     while (live->waiting.first != NULL && live->waiting.first->deadline_ms <= c->now_ms) {
-        reply_timed_out(c, call_list_pop(&live->waiting));
+        struct call *call = call_list_pop(&live->waiting);
+        c->counters.proposals_timed_out++;
+        backlog_refuse(c, call, call->kind->timeout);
     }
     if (live->waiting.first != NULL) {
         deadline_set(&c->deadlines, &live->waiting_due, live->waiting.first->deadline_ms);

@@ -5,6 +5,7 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "server/core/call/reply.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
 #include "server/core/live/join_request.h"
@@ -336,7 +337,7 @@ void seat_answer_sync(struct coordinator *c, struct seat *seat, int16_t error)
     struct call *sync = seat_take_sync(seat);
     if (sync != NULL) {
         touch_member(c, seat);
-        reply_error(c, sync, error);
+        backlog_refuse(c, sync, error);
     }
 }
 
@@ -345,7 +346,7 @@ void seat_answer(struct coordinator *c, struct seat *seat, int16_t error)
     struct call *join = seat_take_join(seat);
     if (join != NULL) {
         touch_member(c, seat);
-        reply_error(c, join, error);
+        backlog_refuse(c, join, error);
     }
     seat_answer_sync(c, seat, error);
 }

@@ -29,8 +29,11 @@ static void on_reply(struct call *call, const void *response)
     } else if (call->api_key == API_SyncGroup) {
         const struct sync_group_request *request = call->request;
         const struct sync_group_response *sync = response;
-        ensure(sync->error_code == KAFKA_NONE && span_equal(sync->assignment, request->member_id));
-        synced++;
+        bool is_refused = sync->error_code == KAFKA_REBALANCE_IN_PROGRESS;
+        ensure(is_refused || (sync->error_code == KAFKA_NONE &&
+                              span_equal(sync->assignment, request->member_id)));
+        refused += is_refused;
+        synced += !is_refused;
     }
 }
 
@@ -207,6 +210,18 @@ static void leave_behind_leader(void)
     await(&synced, MEMBERS - 1);
 }
 
+/* All but the leader wait for their assignments when a further client joins. */
+static void join_before_leader(void)
+{
+    refused = 0;
+    for (int32_t i = 0; i < MEMBERS - 1; i++) {
+        sync_one("joined", i);
+    }
+    join("joined");
+    ensure(refused == LIMIT_SLICE_ANSWERS);
+    await(&refused, MEMBERS - 1);
+}
+
 /* The gate cuts only what is longer than a proposal may be. Nobody applies these bytes. */
 static void check_whole_proposal(size_t bytes, size_t proposals)
 {
@@ -256,6 +271,9 @@ int main(void)
 
     make(join_all("left"), just_pause);
     leave_behind_leader();
+
+    make(join_all("joined"), just_pause);
+    join_before_leader();
 
     make(join_many("one chunk", LIMIT_CHUNK_MEMBERS, 1), just_pause);
     make(join_many("two chunks", LIMIT_CHUNK_MEMBERS + 1, 2), just_pause);
