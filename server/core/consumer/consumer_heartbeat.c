@@ -131,11 +131,6 @@ static void go_away(struct coordinator *c,
         gate_wait(c, live, call);
         return;
     }
-    if (member->consumer->epoch == 0) { /* its join has no epoch yet, which a step needs */
-        consumer_seat_log_left(c, seat, true);
-        consumer_reply_left(c, call);
-        return;
-    }
     struct reconcile_outcome outcome =
         reconcile_stop(member->consumer->epoch, consumer_revoking(member), &c->effects.arena);
     bool is_away = !outcome.is_interim;
@@ -259,8 +254,9 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
         consumer_reply_left(c, call); /* the client has joined again since, and keeps its place */
     } else if (is_throttled(c, seat, member, call)) {
         return;
-    } else if (request->member_epoch == -1) {
-        leave(c, live, seat, call);
+    } else if (request->member_epoch == -1 ||
+               (request->member_epoch == -2 && member->consumer->epoch == 0)) {
+        leave(c, live, seat, call); /* Only a step marks a member as away, and it needs an epoch. */
     } else if (request->member_epoch == -2) {
         go_away(c, live, seat, member, call);
     } else {
