@@ -103,6 +103,7 @@ add_library(core STATIC
     consumer/patterns.c
     consumer/reconcile.c
     consumer/screen.c
+    consumer/spread.c
     consumer/step_record.c
     consumer/study.c
     consumer/supply.c

@@ -8,7 +8,8 @@ import socket
 import time
 import uuid
 
-from attacks import attack, between_sealed, change_leader, delete_topics, during_backup, end_leader
+from attacks import (ask_admin, attack, between_sealed, change_leader, delete_topics, during_backup,
+                     end_leader)
 from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
@@ -71,7 +72,8 @@ def _(e, measured):
 
 
 @attack("workers", f"PUT {MEMBER}, by one that gets 400,000 shards between sealed ones, hears of "
-        "them again, releases some during a snapshot, and leaves", is_sliced=True, is_long=True)
+        "them again, releases some far apart and some during a snapshot, and leaves",
+        is_sliced=True, is_long=True)
 def _(e, measured):
     def beat(who, version, **more):
         return json.loads(ask(e, "PUT", MEMBER.format(group=group, member=who), {
@@ -87,16 +89,39 @@ def _(e, measured):
 
     group, first, second = e.new_name(), uuid.uuid4(), uuid.uuid4()
     with between_sealed(e) as names, measured():
-        told, asked, count = {"version": 0}, {}, 0
+        told, asked, far_apart, count = {"version": 0}, {}, {}, 0
         while count < len(names) * e.width // 2:
             step()
             count += len(told["shards"])
+            far_apart.update(list(told["shards"].items())[::100])
+        beat(first, told["version"], released={
+            shard: at["owner_epoch"] for shard, at in far_apart.items()})
         beat(first, 0)
         beat(second, 0)
         e.until(step, "the worker is asked for nothing")
         during_backup(e, step)
         for who in (first, second):
             ask(e, "DELETE", MEMBER.format(group=group, member=who))
+
+
+@attack("admin", "POST /v1/groups/{group}/offsets, of 500 shards that 500 workers hold")
+def _(e, measured):
+    def beat(path):
+        told = ask(e, "PUT", path, {"version": 0, "wait_ms": 0, "topics": [topic],
+                                    "session_ms": LONG_MS, "released": asked.get(path, {})})
+        asked[path] = json.loads(told).get("release", {})
+        return len(json.loads(told).get("shards", {}))
+
+    topic, group, count, asked = e.new_name(), e.new_name(), e.part(500), {}
+    e.add_topics([topic], count)
+    paths = [MEMBER.format(group=group, member=uuid.uuid4()) for _ in range(count)]
+    e.until(lambda: set(at_once(beat, paths)) == {1}, "the workers do not get a shard each")
+    with measured():
+        ask_admin(e, "POST", f"/v1/groups/{group}/offsets", [
+            {"offsets": [{"topic": topic, "partition": p, "offset": i} for p in range(count)]}
+            for i in range(AT_ONCE)])
+    at_once(lambda path: ask(e, "DELETE", path), paths)
+    delete_topics(e, [[topic]])
 
 
 @attack("workers", f"PUT {MEMBER}, with 1 MiB of tiny items", is_sliced=True)

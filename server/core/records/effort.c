@@ -34,6 +34,9 @@ static struct rate rate_of(int type)
         case RECORD_SHARDS_SEALED:
         case RECORD_ENDS_REPORTED:
             return (struct rate){PROPOSAL_US, 2};
+        /* Each offset may cause a step of another worker. */
+        case RECORD_WORKER_SEEK:
+            return (struct rate){20, 2};
         /* A part may go over LIMIT_PASSED_SHARDS, and a whole topic over a few. */
         case RECORD_SHARDS_PASSED_PART:
             return (struct rate){1000, 1};

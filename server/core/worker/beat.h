@@ -31,9 +31,10 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
-    bool is_between; /* its last record was a portion, and the next one has not had its turn */
-    int32_t passed;  /* items of its progress that earlier portions have stored or refused, ... */
-    int32_t refused; /* ... and how many of them were refused */
+    bool has_portion;  /* its last record was a portion, ... */
+    bool is_between;   /* ... and the next one has not had its turn */
+    int32_t passed;    /* items of its progress that earlier portions have stored or refused, ... */
+    int32_t refused;   /* ... and how many of them were refused */
     bool is_permitted; /* its principal may read the topics of its member */
 
     /* The lengths of the lists of its answer, and the hash of the holding that they come from. */
@@ -66,8 +67,9 @@ void beat_join_undo(struct beat *beat);
 /* Puts progress that is new into the record, and progress that does not count into the response.
  * Returns the item with which the next portion begins; 0: there is none. */
 int32_t beat_progress(struct beat *beat, struct record_worker_beat *record);
-/* Puts into the record what the worker has released, must release, and may gain. */
-void beat_step(struct beat *beat, struct record_worker_beat *record);
+/* Puts into the record what the worker has released, must release, and may gain. Returns false if
+ * the record only has a portion of the releases, because they lie far apart (consumer/spread.h). */
+bool beat_step(struct beat *beat, struct record_worker_beat *record);
 
 /* The time at which a beat without news is answered at the latest. */
 int64_t beat_pace_idle_ms(const struct beat *beat);

@@ -2,6 +2,7 @@
  * release, and each shard that it releases is free at once. */
 #include "server/core/consumer/consumer_advance.h"
 #include "server/core/consumer/lost_topic.h"
+#include "server/core/consumer/spread.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/worker/beat.h"
@@ -89,14 +90,31 @@ static void warn_if_cut(const struct beat *beat, int64_t wanted)
         (long long)wanted, LIMIT_BEAT_SHARDS);
 }
 
-void beat_step(struct beat *beat, struct record_worker_beat *record)
+/* A step that does nothing but release so many of the runs. */
+static void release_portion(const struct beat *beat,
+                            const struct run_set *released,
+                            int32_t count,
+                            struct record_worker_beat *record)
+{
+    record->is_step = true;
+    record->lacks_some = true; /* the next step finds out */
+    record->released = runs_write(beat->scratch, released->runs, count);
+    record->released_count = count;
+}
+
+bool beat_step(struct beat *beat, struct record_worker_beat *record)
 {
     const struct member *member = beat->member;
     struct arena *arena = beat->scratch;
     struct run_set released = released_of(beat);
     if (released.count == 0 &&
         (consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
-        return;
+        return true;
+    }
+    int32_t portion = spread_portion(consumer_lists(member), &released);
+    if (portion < released.count) {
+        release_portion(beat, &released, portion, record);
+        return false;
     }
     struct held_runs revoking = consumer_revoking(member);
     struct reconcile_difference difference = consumer_advance_compare(
@@ -124,4 +142,5 @@ void beat_step(struct beat *beat, struct record_worker_beat *record)
     record->revoked_count = revoked.count;
     record->gained = runs_write(arena, gained.runs, gained.count);
     record->gained_count = gained.count;
+    return true;
 }

@@ -78,7 +78,7 @@ static bool has_news(const struct beat *beat)
 static bool is_throttled(const struct beat *beat)
 {
     const struct worker_beat_request *request = beat->request;
-    if (beat->is_reported || beat->passed > 0) {
+    if (beat->is_reported || beat->has_portion) {
         return false;
     }
     int64_t steps = request->progress_count + request->released_count + request->finished_count +
@@ -115,8 +115,9 @@ static bool writes(struct beat *beat)
     if (next == 0 && !beat->is_reported) {
         hear_loads(beat);
     }
-    if (next == 0) {
-        beat_step(beat, &record);
+    bool is_last = next == 0 && beat_step(beat, &record);
+    if (next == 0 && !is_last) {
+        next = beat->request->progress_count + beat->request->finished_count;
     }
     if (!record.is_step && record.progress_count == 0) {
         beat->is_reported = true;
@@ -128,10 +129,10 @@ static bool writes(struct beat *beat)
                          &record)) {
         beat->c->counters.commits += (uint64_t)record.progress_count;
         beat->call->attempts = 0; /* this record always takes effect */
-        beat->is_between = next != 0;
-        beat->is_reported = beat->has_written = next == 0;
+        beat->is_between = beat->has_portion = !is_last;
+        beat->is_reported = beat->has_written = is_last;
         beat->passed = next;
-        beat->refused = next == 0 ? 0 : beat->response->refused_count;
+        beat->refused = is_last ? 0 : beat->response->refused_count;
     }
     return true;
 }

@@ -2,6 +2,7 @@
  * slices, and the shares between them go to the log and to workers in pieces. */
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/worker/shard_id.h"
 #include "server/core/worker/worker_calls.h"
 #include "tests/core/consumer/giants.h"
 
@@ -572,6 +573,32 @@ static void check_portions(int runs, int portions)
     end();
 }
 
+/* The worker releases a shard in each of so many pages, and reports progress with the same beat. */
+static void check_far_releases(int pages, int records)
+{
+    add_worker(300 * LIMIT_PAGE_RUNS);
+    struct worker_shard *shards = arena_alloc(&arena, (size_t)pages * sizeof *shards);
+    struct held_runs owned = consumer_owned(group("g")->members[0]);
+    for (int i = 0; i < pages; i++, held_runs_step(&owned, owned.page->count)) {
+        shards[i] =
+            (struct worker_shard){name_of("t0/", owned.at->first), (int64_t)owned.at->position};
+    }
+    struct worker_shard last = shards[pages - 1];
+    struct worker_position progress = {
+        .shard = last.shard, .owner_epoch = last.owner_epoch, .offset = 7};
+    worker->released = shards;
+    worker->released_count = pages;
+    worker->progress = &progress;
+    worker->progress_count = 1;
+    ensure(work()->refused_count == 0 && committed[RECORD_WORKER_BEAT] == records);
+    ensure(group("g")->offsets.count == 1);
+    for (int i = 0; i < pages; i++) {
+        struct shard_id id = shard_id_read(core->state, shards[i].shard);
+        ensure(shard_id_held(id, group("g")->members[0], shards[i].owner_epoch) == NULL);
+    }
+    end();
+}
+
 static void check_away(void)
 {
     add_worker(LIMIT_BEAT_SHARDS);
@@ -622,6 +649,8 @@ int main(void)
     check_pieces(LIMIT_SHARE_RUNS + 1, 0);
     check_long_target();
     check_retold();
+    check_far_releases(LIMIT_STEP_PAGES, 1);
+    check_far_releases(LIMIT_STEP_PAGES + 1, 2);
     check_portions(LIMIT_BEAT_SHARDS, 1);
     check_portions(LIMIT_BEAT_SHARDS + 1, 2);
     check_portions(3 * LIMIT_BEAT_SHARDS, 3);
