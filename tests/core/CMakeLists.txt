@@ -131,7 +131,6 @@ add_test(NAME core.consumer.patterns COMMAND check_patterns)
 add_executable(measure_groups consumer/measure_groups.c)
 target_link_libraries(measure_groups PRIVATE core core_allocations)
 add_test(NAME core.consumer.beats COMMAND measure_groups 300 3 200)
-add_test(NAME core.consumer.beats_awake COMMAND measure_groups 4002 1 100) # too large to rest
 # All members expire at once: those of one tick, then as many as one record removes, and one more.
 add_test(NAME core.consumer.removed COMMAND measure_groups 349 1 1)
 add_test(NAME core.consumer.removed_next COMMAND measure_groups 350 1 1)

@@ -16,6 +16,7 @@
 #include "server/core/limits.h"
 #include "server/core/raise_level.h"
 #include "server/core/records/feature_level.h"
+#include "server/core/worker/worker_calls.h"
 #include "tests/core/rig.h"
 
 /* What the heap keeps from an earlier measurement moves the next one by up to 100 kB, so each needs
@@ -181,6 +182,42 @@ static void join_as_consumer(struct span group, struct span id)
     send_call(API_ConsumerGroupHeartbeat, 1, request);
 }
 
+static struct worker_beat_request *new_beat(struct span group, struct span id)
+{
+    struct worker_beat_request *request = codec_new(&arena, worker_beat_request_schema(), 1);
+    request->group_id = group;
+    request->member_id = id;
+    request->topics = &topic_name;
+    request->topics_count = 1;
+    request->session_ms = 1800000;
+    request->wait_ms = 0;
+    return request;
+}
+
+/* The worker releases all that it is asked to. */
+static void beat_as_worker(const struct group *group, const struct member *member)
+{
+    struct worker_beat_request *request = new_beat(group->name, member_id_copy(member, &arena));
+    struct held_runs revoking = consumer_revoking(member);
+    request->version = (int64_t)member->consumer->worker->version;
+    request->released =
+        arena_alloc(&arena, (size_t)held_runs_partitions(revoking) * sizeof *request->released);
+    for (; revoking.count > 0; held_runs_next(&revoking)) {
+        for (int32_t i = 0; i < revoking.at->count; i++) {
+            char shard[32];
+            snprintf(shard, sizeof shard, "jobs/%d", revoking.at->first + i);
+            request->released[request->released_count++] = (struct worker_shard){
+                arena_copy(&arena, span_from_cstr(shard)), (int64_t)revoking.at->position};
+        }
+    }
+    send_call(WORKER_CALL_WorkerBeat, 0, request);
+}
+
+static void join_as_worker(struct span group, struct span id)
+{
+    send_call(WORKER_CALL_WorkerBeat, 0, new_beat(group, id));
+}
+
 /* The members join, and beat until each has its share and has said so. Then some time passes. */
 static void add_settled(struct span name,
                         int32_t count,
@@ -215,6 +252,11 @@ static void add_settled(struct span name,
 static void add_consumers(struct span name, int32_t count)
 {
     add_settled(name, count, join_as_consumer, beat_as_consumer);
+}
+
+static void add_workers(struct span name, int32_t count)
+{
+    add_settled(name, count, join_as_worker, beat_as_worker);
 }
 
 /* ---- Measurements ---- */
@@ -253,7 +295,9 @@ static bool measure(const char *what,
            (int)bytes, (int)most, (int)weight);
     rig_close(&rig);
     arena_close(&arena);
-    return bytes > 0 && bytes <= most && bytes <= weight + weight / 8;
+    /* Workers never rest, so the leader needs half as much again as they weigh. */
+    int64_t slack = add == add_workers ? weight / 2 : weight / 8;
+    return bytes > 0 && bytes <= most && bytes <= weight + slack;
 }
 
 static void add_guarded(struct span name, int32_t count)
@@ -459,6 +503,7 @@ int main(void)
     is_good &= measure("members at rest under rules", add_guarded, MEMBERS, 10, 160);
     is_good &= measure("consumers at rest", add_consumers, MEMBERS, 10, 550);
     is_good &= measure("consumers at rest", add_consumers, MEMBERS, GROUP_MAX, 490);
+    is_good &= measure("workers", add_workers, MEMBERS, 10, 1170);
     is_good &= rests_in_slices();
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
