@@ -4,6 +4,7 @@
 #include "server/core/call/reply.h"
 #include "server/core/consumer/batch.h"
 #include "server/core/consumer/consumer_live.h"
+#include "server/core/live/backlog.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
 
@@ -26,7 +27,7 @@ static void park_watched(struct coordinator *c,
                          struct call *call)
 {
     if (!wait_is_allowed(c, call, LIMIT_PROPOSAL_TIMEOUT_MS)) {
-        reply_timed_out(c, call);
+        backlog_time_out(c, call);
         return;
     }
     park(c, list, call, LIMIT_PROPOSAL_TIMEOUT_MS);
@@ -123,7 +124,7 @@ static void for_target_due(void *ctx, struct deadline *deadline)
 static int64_t expire(struct coordinator *c, struct call_list *list)
 {
     while (list->first != NULL && list->first->deadline_ms <= c->now_ms) {
-        reply_timed_out(c, call_list_pop(list));
+        backlog_time_out(c, call_list_pop(list));
     }
     return list->first != NULL ? list->first->deadline_ms : INT64_MAX;
 }

@@ -162,3 +162,9 @@ void backlog_refuse(struct coordinator *c, struct call *call, int16_t error)
     call->error = error;
     call_list_push(&backlog->refused, call);
 }
+
+void backlog_time_out(struct coordinator *c, struct call *call)
+{
+    c->counters.proposals_timed_out++;
+    backlog_refuse(c, call, call->kind->timeout);
+}

@@ -24,9 +24,7 @@ void gate_waiting_due(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct live_group *live = container_of(deadline, struct live_group, waiting_due);
     while (live->waiting.first != NULL && live->waiting.first->deadline_ms <= c->now_ms) {
-        struct call *call = call_list_pop(&live->waiting);
-        c->counters.proposals_timed_out++;
-        backlog_refuse(c, call, call->kind->timeout);
+        backlog_time_out(c, call_list_pop(&live->waiting));
     }
     if (live->waiting.first != NULL) {
         deadline_set(&c->deadlines, &live->waiting_due, live->waiting.first->deadline_ms);
