@@ -105,7 +105,7 @@ enum {
     LIMIT_PORTION_CHANGES = 500,    /* topics, groups or ACLs that a call changes at a time, ... */
     LIMIT_PORTION_BYTES = 64 << 10, /* ... and the bytes of their names */
     LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
-    LIMIT_UPGRADE_BYTES = 32 << 10, /* of the members in a chunk of an upgrade */
+    LIMIT_UPGRADE_BYTES = 16 << 10, /* of the members in a chunk of an upgrade */
     LIMIT_TARGET_SHARES = 2000,     /* members in a chunk of a target */
     LIMIT_SHARE_RUNS = 10000,       /* of one member in such a chunk */
     LIMIT_STEP_RUNS = 2500,         /* that one step gains or revokes (consumer/reconcile.h) */
