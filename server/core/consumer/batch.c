@@ -10,7 +10,6 @@
 #include "server/core/consumer/consumer_reply.h"
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/hold.h"
-#include "server/core/consumer/spread.h"
 #include "server/core/consumer/wait.h"
 #include "server/core/live/bearer.h"
 #include "server/core/live/brake.h"
@@ -221,19 +220,6 @@ static void claim_ids(struct live_group *live,
     own->batch.claims = claim;
 }
 
-/* Such a member has partitions to give up, so it is removed when its time for that is over. */
-static void refuse_tangled(struct coordinator *c, const struct live_group *live, struct call *call)
-{
-    effects_log(&c->effects, EFFECT_WARN,
-                "rejoin_refused group=%s client_id=%s host=%s reason=\"what the member owns and "
-                "what it gives up are too scattered; it can join when its rebalance timeout has "
-                "ended\"",
-                effect_text(&c->effects, live->slot->facts->name),
-                effect_text(&c->effects, call->client_id),
-                effect_text(&c->effects, call->client_host));
-    reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
-}
-
 bool batch_add_join(struct coordinator *c,
                     struct live_group *live,
                     struct call *call,
@@ -254,10 +240,6 @@ bool batch_add_join(struct coordinator *c,
     if ((old != NULL && batch_has_seat(live, old)) ||
         (has_new_id && is_claimed(live, record->member_id, record->instance_id))) {
         gate_wait(c, live, call);
-        return false;
-    }
-    if (record->is_reborn && spread_is_tangled(consumer_lists(member))) {
-        refuse_tangled(c, live, call);
         return false;
     }
     record->epoch = raises ? batch_next_epoch(live) : batch_epoch(live);

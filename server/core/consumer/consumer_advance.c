@@ -8,6 +8,7 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/consumer/reconcile.h"
+#include "server/core/consumer/spread.h"
 #include "server/core/consumer/step_record.h"
 #include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_owners.h"
@@ -317,6 +318,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .reported = report->partitions,
         .is_let_go = is_let_go(member, revoking, report->epoch),
         .certain = revoking,
+        .is_tangled = spread_is_tangled(consumer_lists(member)),
         .is_free = is_free,
         .ctx = &view,
     };

@@ -256,7 +256,7 @@ static void as_member(struct coordinator *c, struct group_slot *slot, struct cal
         return;
     } else if (request->member_epoch == -1 ||
                (request->member_epoch == -2 && member->consumer->epoch == 0)) {
-        leave(c, live, seat, call); /* Only a step marks a member as away, and it needs an epoch. */
+        leave(c, live, seat, call); /* A member without an epoch cannot be marked as away. */
     } else if (request->member_epoch == -2) {
         go_away(c, live, seat, member, call);
     } else {

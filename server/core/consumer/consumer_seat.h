@@ -34,8 +34,8 @@ void consumer_seat_arm_revoke(struct coordinator *c,
                               const struct member *member);
 /* Removes the member at [at_ms], unless its client has done by then what it was told to. */
 void consumer_seat_expect(struct coordinator *c, struct seat *seat, int64_t at_ms);
-/* The client has given up in time what the member revokes, however long the record of that takes.
- */
+/* The client has given up in time what the member revokes. This moves the deadline for that, so
+ * that the member is not removed while the record is on its way. */
 void consumer_seat_expect_record(struct coordinator *c,
                                  struct seat *seat,
                                  const struct member *member);

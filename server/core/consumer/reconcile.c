@@ -86,7 +86,7 @@ static void end_revoking(const struct reconcile_input *input,
  * revoked, too. */
 static struct reconcile_outcome wait_for_client(const struct reconcile_input *input)
 {
-    struct run_set lost = portion_of(&input->forgotten);
+    struct run_set lost = input->is_tangled ? (struct run_set){0} : portion_of(&input->forgotten);
     return (struct reconcile_outcome){
         .is_changed = lost.count > 0,
         .state = CONSUMER_UNREVOKED,
@@ -103,15 +103,16 @@ static struct reconcile_outcome revoke(const struct reconcile_input *input,
                                        struct held_runs ending,
                                        struct arena *arena)
 {
-    struct run_set lost = portion_of(&input->difference.surplus);
+    bool waits = input->is_tangled && input->unacknowledged.count > 0;
+    struct run_set lost = waits ? (struct run_set){0} : portion_of(&input->difference.surplus);
     return (struct reconcile_outcome){
-        .is_changed = true,
+        .is_changed = !waits || ending.count > 0,
         .state = CONSUMER_UNREVOKED,
         .epoch = input->epoch,
         .lost = lost,
         .asked = lost,
         .ended = run_set_of_held(arena, ending),
-        .is_next_portion = input->revoking.count >= LIMIT_STEP_PAGES,
+        .is_next_portion = !waits && input->revoking.count >= LIMIT_STEP_PAGES,
     };
 }
 

@@ -15,6 +15,9 @@
  * If more than LIMIT_LOST_RUNS revoked runs become free, the outcome frees a portion of them and
  * does nothing else. The same call then takes the next step.
  *
+ * A member whose runs are tangled is asked for no more until its client has given up what it was
+ * asked for, and has acknowledged the rest.
+ *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.
  *
@@ -61,6 +64,7 @@ struct reconcile_input {
      * the surplus, and for all revoking ones but the certain ones. */
     struct run_set unacknowledged;
     struct held_runs certain; /* it may end after LIMIT_LOST_RUNS + 1 runs */
+    bool is_tangled;          /* spread_is_tangled() */
     reconcile_is_free_fn *is_free;
     void *ctx; /* for is_free */
 };

@@ -27,14 +27,14 @@ bool spread_is_tangled(struct held_lists lists)
         return false;
     }
     for (int32_t pages = 0; lists.of[0].count > 0 && lists.of[1].count > 0; pages++) {
-        if (pages == 3 * LIMIT_STEP_PAGES) {
+        if (pages == 2 * LIMIT_STEP_PAGES) {
             return true;
         }
         int first = held_run_is_before(lists.of[1].at, lists.of[0].at);
         struct held_runs *early = &lists.of[first];
         struct held_runs *late = &lists.of[!first];
         held_runs_skip(early, late->at->topic, late->at->first);
-        if (early->count > 0) { /* The late run goes into this page, and so may the next ones. */
+        if (early->count > 0) { /* A merge copies this page, whichever other runs go into it. */
             held_runs_skip(late, early->page->last.topic, early->page->last.first);
             held_runs_step(early, early->count - early->beyond);
         }

@@ -10,8 +10,8 @@
  * at least one, unless the set is empty. */
 int32_t spread_portion(struct held_lists lists, const struct run_set *set);
 
-/* Whether the two lists lie between each other in more pages than three steps may meet. A new
- * incarnation of the member would make one list of them. */
+/* Whether the two lists lie between each other in more pages than two steps may meet. A new join
+ * or a dismissal makes one list of them, so such a member is not asked to give up more. */
 bool spread_is_tangled(struct held_lists lists);
 
 #endif

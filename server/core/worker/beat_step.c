@@ -128,6 +128,8 @@ bool beat_step(struct beat *beat, struct record_worker_beat *record)
     warn_if_cut(beat, kept + lacking);
     if (revoking.count - size_of(&released) >= LIMIT_BEAT_SHARDS) {
         revoked.count = 0; /* one answer could not ask for more */
+    } else if (spread_is_tangled(consumer_lists(member))) {
+        revoked.count = 0;
     } else if (revoked.count > LIMIT_STEP_RUNS) {
         revoked.count = LIMIT_STEP_RUNS;
     }

@@ -489,44 +489,34 @@ static void check_splits(int runs, int freed)
     end();
 }
 
-/* The member owns so many full pages of runs of a few topics, and revokes a partition in each
- * page. If it cannot join again, it is removed when its rebalance timeout of a second has ended. */
-static void check_tangled(int pages, bool is_refused)
+/* The member owns full pages of runs in a few topics, and revokes a partition in each of so many.
+ * Its target is empty, and its client has reported no partition. [reported] is for beat_of(). */
+static void check_tangled(int pages, int reported, bool is_asked_for_more)
 {
     enum { PER_TOPIC = LIMIT_STEP_PAGES * LIMIT_PAGE_RUNS };
     add_scattered(0);
-    struct record_consumer_current current = scattered(0, 0, pages * LIMIT_PAGE_RUNS);
+    for (int i = 2; i <= 4; i++) {
+        apply(RECORD_TOPIC_CREATED,
+              &(struct record_topic_created){
+                  .name = names[i], .uuid = {{(uint8_t)(i + 1)}}, .partitions = 100000});
+    }
+    struct record_consumer_current current = scattered(0, 0, 3 * PER_TOPIC);
     current.revoking = scattered(0, 1, pages).owned;
     current.revoking_count = pages;
     current.state = CONSUMER_UNREVOKED;
-    for (int i = 0; i < 4; i++) {
-        apply(RECORD_TOPIC_CREATED,
-              &(struct record_topic_created){
-                  .name = names[i + 1], .uuid = {{(uint8_t)(i + 2)}}, .partitions = 100000});
-    }
-    uint64_t first = state_topic(core->state, names[1])->id;
+    uint64_t first = state_topic(core->state, names[2])->id;
     for (int i = 0; i < current.owned_count; i++) {
         current.owned[i] = (struct record_run){first + (uint64_t)(i / PER_TOPIC),
                                                2 * (uint64_t)(i % PER_TOPIC), 1};
-        if (i % LIMIT_PAGE_RUNS == 0) {
-            current.revoking[i / LIMIT_PAGE_RUNS] = current.owned[i];
-            current.revoking[i / LIMIT_PAGE_RUNS].first++;
-        }
+    }
+    for (int i = 0; i < pages; i++) {
+        current.revoking[i] = current.owned[i * LIMIT_PAGE_RUNS];
+        current.revoking[i].first++;
     }
     apply(RECORD_CONSUMER_CURRENT, &current);
     lead();
-    struct consumer_group_heartbeat_request *request = beat_of(0, 0, -1);
-    request->member_epoch = request->topic_partitions_count = 0;
-    request->rebalance_timeout_ms = 1000;
-    request->subscribed_topic_names = names;
-    request->subscribed_topic_names_count = 1;
-    int64_t began_ms = now_ms;
-    int16_t error = beat(request)->error_code;
-    ensure(error == (is_refused ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE));
-    while (is_refused && beat(request)->error_code != KAFKA_NONE) {
-        ensure(now_ms < began_ms + 5000);
-        tick();
-    }
+    ensure(beat(beat_of(0, 0, reported))->error_code == KAFKA_NONE);
+    ensure((consumer_owned(group("g")->members[0]).count < 3 * PER_TOPIC) == is_asked_for_more);
     end();
 }
 
@@ -588,8 +578,10 @@ int main(void)
     check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
-    check_tangled(3 * LIMIT_STEP_PAGES, false);
-    check_tangled(3 * LIMIT_STEP_PAGES + 1, true);
+    for (int reported = -1; reported <= 0; reported++) {
+        check_tangled(2 * LIMIT_STEP_PAGES, reported, true);
+        check_tangled(2 * LIMIT_STEP_PAGES + 1, reported, false);
+    }
     check_deleted(LIMIT_STEP_OWNERS - 1, 101);
     check_deleted(LIMIT_STEP_OWNERS, 0);
     ensure(memory_to_revoke(50000) == memory_to_revoke(25000));
