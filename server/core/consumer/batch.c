@@ -19,6 +19,7 @@
 #include "server/core/live/live.h"
 #include "server/core/live/throttle.h"
 #include "server/core/store/editions.h"
+#include "server/core/store/key.h"
 #include "server/core/store/names.h"
 
 /* Give up on a call after its records had no effect this many times. */
@@ -29,6 +30,7 @@ struct batch_claim {
     struct batch_claim *next;
     struct seat *replaced;    /* the seat of the static member whose place it takes; NULL: none */
     struct principal *bearer; /* held; may be NULL */
+    uint64_t key;             /* key_hash() of the member id */
     size_t member_id_len;
     size_t instance_id_len; /* 0: it has none */
     uint8_t text[];         /* both ids, one behind the other */
@@ -188,10 +190,11 @@ static bool is_claimed(const struct live_group *live,
                        struct span member_id,
                        struct span instance_id)
 {
+    uint64_t key = key_hash(member_id);
     for (const struct batch_claim *claim = live->consumer->batch.claims; claim != NULL;
          claim = claim->next) {
         struct span instance = span_of(claim->text + claim->member_id_len, claim->instance_id_len);
-        if (span_equal(id_of(claim), member_id) ||
+        if ((claim->key == key && span_equal(id_of(claim), member_id)) ||
             (instance_id.len > 0 && span_equal(instance, instance_id))) {
             return true;
         }
@@ -210,6 +213,7 @@ static void claim_ids(struct live_group *live,
     ensure(claim != NULL);
     claim->replaced = replaced;
     claim->bearer = bearer == NULL ? NULL : principal_hold(bearer);
+    claim->key = key_hash(member_id);
     claim->member_id_len = member_id.len;
     claim->instance_id_len = instance_id.len;
     memcpy(claim->text, member_id.data, member_id.len);

@@ -11,9 +11,9 @@
 /* About how many bytes a share and a run take in a record. */
 enum { SHARE_BYTES = 16, RUN_BYTES = 16 };
 
-/* A chunk gets half of what a record may hold, since the turn that applies the last one also ends
- * the waits of all members. */
-enum { CHUNK_SHARES = (LIMIT_TARGET_SHARES + 1) / 2 };
+/* A chunk gets a quarter of what a record may hold. During a snapshot each of its members is
+ * copied, and the turn that applies the last chunk also ends the waits of all members. */
+enum { CHUNK_SHARES = (LIMIT_TARGET_SHARES + 3) / 4 };
 
 static bool is_same(const struct assignor_member *member, const struct assignor_share *share)
 {

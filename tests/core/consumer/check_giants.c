@@ -743,9 +743,9 @@ int main(void)
     check_heavy_removal(LIMIT_BATCH_CALLS / 4 + 1, true);
     check_release(10, 0);
     check_release(LIMIT_SLICE_BLOCKS, 3); /* members, profiles and subscriptions, and the group */
-    check_target(NO_MISHAP, 4);
-    check_target(REFUSED, 1 + 1 + 4); /* the second one removes the first */
-    check_target(REPLACED, 1 + 4);
+    check_target(NO_MISHAP, 8);
+    check_target(REFUSED, 1 + 1 + 8); /* the second one removes the first */
+    check_target(REPLACED, 1 + 8);
     check_upgrade(LIMIT_CHUNK_MEMBERS, 10, 0);
     check_upgrade(LIMIT_CHUNK_MEMBERS + 1, 10, 2 + 2 + 1);
     check_upgrade(2, LIMIT_UPGRADE_BYTES - 1, 0);

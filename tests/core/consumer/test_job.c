@@ -129,7 +129,7 @@ Test(job, most_votes_win_then_the_configuration)
     job_free(job);
 }
 
-enum { CHUNK_SHARES = LIMIT_TARGET_SHARES / 2 };
+enum { CHUNK_SHARES = LIMIT_TARGET_SHARES / 4 };
 
 /* Runs a job and applies its records. Returns the number of shares in them. */
 static int32_t run(int64_t *moved, int32_t *chunks)
