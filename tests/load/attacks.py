@@ -674,8 +674,8 @@ def _(e, measured):
         return answer
 
     group, every_second = e.new_name(), [(t, p) for t in e.wide[:2] for p in range(0, 90_000, 2)]
-    joined = e.gather(group, 18, groups.subscription([]))
-    shares = {member: groups.assignment(every_second[5000 * i:5000 * (i + 1)])
+    joined = e.gather(group, len(every_second) // STEP_RUNS, groups.subscription([]))
+    shares = {member: groups.assignment(every_second[STEP_RUNS * i:STEP_RUNS * (i + 1)])
               for i, member in enumerate(joined.members)}
     port = e.cluster.ports[e.cluster.wait_leader()]
     with e.connect() as classic, consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
@@ -683,7 +683,7 @@ def _(e, measured):
         with measured():
             answer = client.beat(group, "m", 0, rebalance_ms=LONG_MS, owned=[], names=e.wide[:2])
             for i, member in enumerate(joined.members):
-                answer = go_to(10_000 * i + 4000, answer)
+                answer = go_to(2 * STEP_RUNS * i + STEP_RUNS * 4 // 5, answer)
                 classic.leave(group, [(member, None)])
             go_to(2 * e.width, answer)
             client.beat(group, "m", consumers.LEAVE)
