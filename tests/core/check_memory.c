@@ -346,6 +346,24 @@ static bool rests_in_slices(void)
     return is_good;
 }
 
+/* Seats of server-assigned groups take longer, so their limit is lower. */
+static bool consumers_rest(int32_t count)
+{
+    struct create_topics_request_topic topic = {
+        .name = topic_name, .num_partitions = SHARE * count, .replication_factor = -1};
+    rig_init(&rig, on_reply);
+    arena_init(&arena, SIZE_MAX);
+    ask(API_CreateTopics, 5, &(struct create_topics_request){.topics = &topic, .topics_count = 1});
+    add_consumers(SPAN_LITERAL("a"), count);
+    for (int i = 0; i < 100; i++) {
+        rig_tick(&rig, rig.now_ms + 1000);
+    }
+    bool rests = is_resting("a");
+    rig_close(&rig);
+    arena_close(&arena);
+    return rests;
+}
+
 /* The tables of owners and of loads, in groups that held all partitions and keep the last one. */
 static bool measure_tables(int32_t last, int64_t most)
 {
@@ -505,6 +523,7 @@ int main(void)
     is_good &= measure("consumers at rest", add_consumers, MEMBERS, GROUP_MAX, 490);
     is_good &= measure("workers", add_workers, MEMBERS, 10, 1170);
     is_good &= rests_in_slices();
+    is_good &= consumers_rest(LIMIT_SLICE_SEATS) && !consumers_rest(LIMIT_SLICE_SEATS + 1);
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
     is_good &= maps_large_buffers();

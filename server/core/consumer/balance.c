@@ -43,12 +43,17 @@ static void calm_if_joined(const struct coordinator *c, struct live_group *live)
     }
 }
 
+bool balance_is_weighted(const struct group *group)
+{
+    return span_equal(group->consumer->assignor, WEIGHTED);
+}
+
 void balance_init(struct coordinator *c, struct live_group *live)
 {
     struct balance *balance = &live->consumer->balance;
     deadline_init(&balance->due, round_due);
     calm_if_joined(c, live);
-    if (span_equal(live->slot->facts->consumer->assignor, WEIGHTED)) {
+    if (balance_is_weighted(live->slot->facts)) {
         balance->heard_until_ms = balance->calm_until_ms;
         balance_watch(c, live);
     }

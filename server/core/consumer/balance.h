@@ -59,4 +59,7 @@ void balance_tried(struct coordinator *c, struct live_group *live, struct job *j
 /* The job's target is being proposed. */
 void balance_proposed(struct coordinator *c, struct live_group *live, const struct job *job);
 
+/* Whether the group's target was made by weights or loads. */
+bool balance_is_weighted(const struct group *group);
+
 #endif

@@ -18,16 +18,19 @@ static bool awaits_shards(const struct live_group *live)
            shards->has_held_target || shards->put_off_from != 0;
 }
 
-static bool is_balanced_by_load(const struct balance *balance)
+/* After a rest, a group with a weighted target would wait for loads as under a new leader. */
+static bool is_balanced_by_load(const struct live_group *live)
 {
-    return deadline_is_set(&balance->due) || balance_wants_trial(balance) || balance->may_move ||
-           balance->is_levelling || balance->plan != NULL || balance->loads.topics.count > 0;
+    const struct balance *balance = &live->consumer->balance;
+    return balance_is_weighted(live->slot->facts) || deadline_is_set(&balance->due) ||
+           balance_wants_trial(balance) || balance->may_move || balance->is_levelling ||
+           balance->plan != NULL || balance->loads.topics.count > 0;
 }
 
 bool consumer_rest_is_calm(const struct live_group *live)
 {
     return consumer_live_is_idle(live) && !has_jobs(live->consumer) && !awaits_shards(live) &&
-           !is_balanced_by_load(&live->consumer->balance);
+           !is_balanced_by_load(live);
 }
 
 void consumer_rest_begin(const struct live_group *live, struct rest_assigned *kept)

@@ -50,7 +50,7 @@ struct survey {
 enum { COMPARED_NAMES = 16, LOOKUP_WORK = 8, MEMBER_WORK = 4 };
 
 /* Members may move to other memory between two calls, so the survey remembers their places. */
-static const struct consumer_subscription *member_at(const struct survey *survey, int32_t place)
+static const struct consumer_subscription *names_at(const struct survey *survey, int32_t place)
 {
     return survey->group->members[place]->consumer->subscription;
 }
@@ -91,7 +91,7 @@ static bool has_wish(const void *item, const void *key)
 {
     const struct survey *survey = key;
     const struct wish *wish = item;
-    return is_same_wish(member_at(survey, wish->member), member_at(survey, survey->member));
+    return is_same_wish(names_at(survey, wish->member), names_at(survey, survey->member));
 }
 
 static uint64_t hash_of_wish(const struct consumer_subscription *member)
@@ -107,7 +107,7 @@ static uint64_t hash_of_wish(const struct consumer_subscription *member)
 static bool look_up(struct survey *survey, const struct consumer_subscription *member)
 {
     const struct consumer_subscription *last =
-        survey->last_ids == NULL ? NULL : member_at(survey, survey->last);
+        survey->last_ids == NULL ? NULL : names_at(survey, survey->last);
     for (; survey->named < member->topics_count; survey->named++) {
         if (survey->work >= survey->most) {
             return false;
@@ -204,7 +204,7 @@ static int32_t known_class(struct survey *survey,
     int32_t at = survey->member;
     survey->work += member->topics_count / COMPARED_NAMES;
     /* Most members ask for what the one before them asks for. */
-    if (at > 0 && is_same_wish(member_at(survey, at - 1), member)) {
+    if (at > 0 && is_same_wish(names_at(survey, at - 1), member)) {
         return classes[at - 1];
     }
     const struct wish *wish = table_find(&survey->wishes, hash_of_wish(member), has_wish, survey);
@@ -276,7 +276,7 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
 
 static void add_member(struct job_subscriptions *subscriptions, struct survey *survey)
 {
-    const struct consumer_subscription *member = member_at(survey, survey->member);
+    const struct consumer_subscription *member = names_at(survey, survey->member);
     int32_t *classes = subscriptions->class_of;
     if (survey->ids == NULL) {
         enum assignor_kind kind;

@@ -83,7 +83,7 @@ struct consumer_worker {
 struct consumer_member {
     /* What the member has asked for: records 32 and 33. */
     const struct consumer_subscription *subscription;
-    struct consumer_worker *worker; /* NULL: it is none */
+    struct consumer_worker *worker; /* NULL: the member is no worker */
     bool is_classic; /* it speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
 
     /* How far the member is: record 37. */

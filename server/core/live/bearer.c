@@ -99,9 +99,12 @@ struct seat *bearer_find_barred(struct coordinator *c,
                                 const struct topic *topic,
                                 int64_t *steps)
 {
-    return is_barred(c, slot, member, topic, steps)
-               ? seat_of(live_of(c, state_group_by_id(c->state, slot->facts->id)), member)
-               : NULL;
+    enum { SEAT_STEPS = 20 };
+    if (!is_barred(c, slot, member, topic, steps)) {
+        return NULL;
+    }
+    *steps += slot->live == NULL ? SEAT_STEPS * slot->facts->members_count : 0;
+    return seat_of(live_of(c, state_group_by_id(c->state, slot->facts->id)), member);
 }
 
 bool bearer_subscribes(const struct coordinator *c,

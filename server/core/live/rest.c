@@ -120,7 +120,8 @@ static void look_due(void *ctx, struct deadline *deadline)
     if (!rest->is_over && watch(c, rest)) {
         return;
     }
-    if (c->live.seated >= LIMIT_SLICE_MEMBERS) {
+    int32_t most = rest->slot->facts->consumer != NULL ? LIMIT_SLICE_SEATS : LIMIT_SLICE_MEMBERS;
+    if (c->live.seated > 0 && c->live.seated + rest->count > most) {
         deadline_set(&c->deadlines, deadline, c->now_ms + 1);
     } else {
         live_of(c, rest->slot); /* a session that is over ends within this tick */
@@ -137,15 +138,14 @@ static bool is_settled(const struct group *group)
            consumer_phase(group) == CONSUMER_SETTLED;
 }
 
-/* Whether the group is of the kind that rests. One above LIMIT_SLICE_MEMBERS would take too long to
- * get its seats back. The places of classic members must have no gaps, since they serve as their
- * positions. */
+/* Whether the group is of the kind that rests. A larger one would take too long to get its seats
+ * back. The places of classic members must have no gaps, since they serve as their positions. */
 static bool is_stable(const struct live_group *live)
 {
     const struct group *group = live->slot->facts;
     int32_t count = group->members_count;
     if (group->consumer != NULL) {
-        return is_settled(group) && count <= LIMIT_SLICE_MEMBERS;
+        return is_settled(group) && count <= LIMIT_SLICE_SEATS;
     }
     return live_phase(live->slot) == GROUP_STABLE && count <= LIMIT_SLICE_MEMBERS &&
            group->members[count - 1]->place == (uint32_t)count - 1;

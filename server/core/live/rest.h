@@ -4,9 +4,8 @@
  * groups rest.
  *
  * Commits, and heartbeats that change nothing, leave the group at rest. Everything else calls
- * live_of(), which makes the live group anew from the facts and from the rest. No client can tell
- * the difference. Members change only by decisions of a live group, so they stay as they are during
- * a rest. */
+ * live_of(), which makes the live group anew from the facts and from the rest. Members change only
+ * by decisions of a live group, so they stay as they are during a rest. */
 #ifndef SERVER_CORE_REST_H
 #define SERVER_CORE_REST_H
 

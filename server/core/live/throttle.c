@@ -10,7 +10,8 @@
 
 /* What takes one step. */
 enum { SUBSCRIPTION_BYTES = 32, COPIED_BYTES = 256, PARTITIONS = 8 };
-enum { UNREAD_BYTES = 48 }; /* of member_bytes(), which no step goes over */
+/* member_bytes() counts so many bytes for a worker's part, which no step reads. */
+enum { UNREAD_BYTES = 48 };
 
 /* A group has this from when a call of it waits, until its turn finds none. So a client that tries
  * again does not lose its place. The lanes of all groups form a ring. */
