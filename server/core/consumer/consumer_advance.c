@@ -318,7 +318,8 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .reported = report->partitions,
         .is_let_go = is_let_go(member, revoking, report->epoch),
         .certain = revoking,
-        .is_tangled = spread_is_tangled(consumer_lists(member)),
+        /* A classic client refuses a share with a topic that it has given up, so it cannot wait. */
+        .is_tangled = !member->consumer->is_classic && spread_is_tangled(consumer_lists(member)),
         .is_free = is_free,
         .ctx = &view,
     };

@@ -103,7 +103,8 @@ static struct reconcile_outcome revoke(const struct reconcile_input *input,
                                        struct held_runs ending,
                                        struct arena *arena)
 {
-    bool waits = input->is_tangled && input->unacknowledged.count > 0;
+    bool waits = input->is_tangled && input->unacknowledged.count > 0 &&
+                 ending.count < input->revoking.count;
     struct run_set lost = waits ? (struct run_set){0} : portion_of(&input->difference.surplus);
     return (struct reconcile_outcome){
         .is_changed = !waits || ending.count > 0,
@@ -112,7 +113,7 @@ static struct reconcile_outcome revoke(const struct reconcile_input *input,
         .lost = lost,
         .asked = lost,
         .ended = run_set_of_held(arena, ending),
-        .is_next_portion = !waits && input->revoking.count >= LIMIT_STEP_PAGES,
+        .is_next_portion = input->revoking.count >= LIMIT_STEP_PAGES,
     };
 }
 

@@ -11,7 +11,7 @@
 int32_t spread_portion(struct held_lists lists, const struct run_set *set);
 
 /* Whether the two lists lie between each other in more pages than two steps may meet. A new join
- * or a dismissal makes one list of them, so such a member is not asked to give up more. */
+ * or a dismissal makes one list of them, so steps avoid making it worse. */
 bool spread_is_tangled(struct held_lists lists);
 
 #endif

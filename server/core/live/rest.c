@@ -121,7 +121,7 @@ static void look_due(void *ctx, struct deadline *deadline)
         return;
     }
     int32_t most = rest->slot->facts->consumer != NULL ? LIMIT_SLICE_SEATS : LIMIT_SLICE_MEMBERS;
-    if (c->live.seated > 0 && c->live.seated + rest->count > most) {
+    if (c->live.seated >= most) {
         deadline_set(&c->deadlines, deadline, c->now_ms + 1);
     } else {
         live_of(c, rest->slot); /* a session that is over ends within this tick */

@@ -262,6 +262,25 @@ Test(reconcile, a_further_revocation_frees_nothing_that_the_client_may_take_over
     expect(step(input, "34", "4"), CONSUMER_UNREVOKED, OLD, "4", "13");
 }
 
+Test(reconcile, a_tangled_member_waits_only_while_runs_stay_in_doubt)
+{
+    struct reconcile_input input = {
+        .epoch = OLD,
+        .state = CONSUMER_UNREVOKED,
+        .revoking = held_of("17"),
+        .certain = held_of("7"),
+        .is_reported = true,
+        .reported = set_of("34"),
+        .unacknowledged = set_of("5"),
+        .is_tangled = true,
+        .target_epoch = NEW,
+        .is_free = is_free,
+    };
+    expect(step(input, "345", "4"), CONSUMER_UNREVOKED, OLD, "345", "1");
+    input.certain = input.revoking;
+    expect(step(input, "345", "4"), CONSUMER_UNREVOKED, OLD, "4", "35");
+}
+
 /* ---- R13: incarnations ---- */
 
 static struct reconcile_outcome born(const char *revoking, const char *target)
