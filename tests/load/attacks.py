@@ -572,12 +572,12 @@ def _(e, measured):
 @attack("JoinGroup", "9,000 members wait for their assignments, and one more comes")
 def _(e, measured):
     def sync_all(joined, clients):
-        goal = e.count("parked") + len(clients)
         for client in clients:
             client.sync_begin(group, joined.generation, client.join_end().member)
-        e.until(lambda: e.count("parked") >= goal, "the members do not wait")
+        e.until(lambda: e.count("parked") >= len(clients), "the members do not wait")
         with measured(), e.connect() as late:
-            late.join_begin(group, "", instance="late", protocols=[("range", b"")])
+            late.join_begin(group, "", instance="late", session_ms=LONG_MS, rebalance_ms=LONG_MS,
+                            protocols=[("range", b"")])
             if any(client.sync_end()[0] != groups.REBALANCE_IN_PROGRESS for client in clients):
                 raise RuntimeError("a member is not asked to join again")
 
