@@ -4,7 +4,9 @@
  * The decision is a fact by then, so the answer is true however late it comes. If the member or its
  * generation has gone meanwhile, the call gets REBALANCE_IN_PROGRESS, and its client joins again.
  *
- * Errors that many waiting calls of any kind of group get at once go the same way. */
+ * Errors that many waiting calls of any kind of group get at once go the same way.
+ *
+ * The groups take turns, one call at a time. So a few calls do not wait behind a crowd. */
 #ifndef SERVER_CORE_BACKLOG_H
 #define SERVER_CORE_BACKLOG_H
 
@@ -33,9 +35,12 @@ void backlog_add(struct coordinator *c,
                  backlog_fn *answer);
 /* For an error that thousands of waiting calls may get at once. The first ones of a millisecond are
  * answered now, and the others later. The call must not be parked elsewhere. */
-void backlog_refuse(struct coordinator *c, struct call *call, int16_t error);
+void backlog_refuse(struct coordinator *c,
+                    const struct group *group,
+                    struct call *call,
+                    int16_t error);
 /* The same for reply_timed_out(). */
-void backlog_time_out(struct coordinator *c, struct call *call);
+void backlog_time_out(struct coordinator *c, const struct group *group, struct call *call);
 /* For a node that leads no more, whose deadlines do not run. */
 bool backlog_has_calls(const struct coordinator *c);
 void backlog_answer_some(struct coordinator *c);

@@ -337,7 +337,7 @@ void seat_answer_sync(struct coordinator *c, struct seat *seat, int16_t error)
     struct call *sync = seat_take_sync(seat);
     if (sync != NULL) {
         touch_member(c, seat);
-        backlog_refuse(c, sync, error);
+        backlog_refuse(c, seat->live->slot->facts, sync, error);
     }
 }
 
@@ -346,7 +346,7 @@ void seat_answer(struct coordinator *c, struct seat *seat, int16_t error)
     struct call *join = seat_take_join(seat);
     if (join != NULL) {
         touch_member(c, seat);
-        backlog_refuse(c, join, error);
+        backlog_refuse(c, seat->live->slot->facts, join, error);
     }
     seat_answer_sync(c, seat, error);
 }

@@ -14,7 +14,7 @@ enum { MEMBERS = 3 * LIMIT_REMOVED_SEATS + 1 };
 static struct rig rig;
 static struct arena arena;
 static struct span ids[MEMBERS];
-static int32_t joined, listed, synced, refused, lines, pauses;
+static int32_t joined, listed, synced, refused, few_refused, lines, pauses;
 
 static void on_reply(struct call *call, const void *response)
 {
@@ -33,6 +33,7 @@ static void on_reply(struct call *call, const void *response)
         ensure(is_refused || (sync->error_code == KAFKA_NONE &&
                               span_equal(sync->assignment, request->member_id)));
         refused += is_refused;
+        few_refused += is_refused && span_equal(request->group_id, SPAN_LITERAL("few"));
         synced += !is_refused;
     }
 }
@@ -210,16 +211,28 @@ static void leave_behind_leader(void)
     await(&synced, MEMBERS - 1);
 }
 
-/* All but the leader wait for their assignments when a further client joins. */
+/* All but the leader wait for their assignments when a further client joins. The same happens to a
+ * smaller group in the same millisecond, which gets half of the next one. */
 static void join_before_leader(void)
 {
+    enum { FEW = LIMIT_SLICE_ANSWERS / 2 };
+    make(join_many("few", LIMIT_CHUNK_MEMBERS, 1), just_pause);
+    make(join_all("joined"), just_pause);
     refused = 0;
     for (int32_t i = 0; i < MEMBERS - 1; i++) {
         sync_one("joined", i);
     }
+    const struct group *few = state_group(coordinator_state(rig.core), SPAN_LITERAL("few"))->facts;
+    for (int32_t i = 0; i < FEW; i++) {
+        ids[i] = member_id_copy(few->members[1 + i], &arena);
+        sync_one("few", i);
+    }
     join("joined");
-    ensure(refused == LIMIT_SLICE_ANSWERS);
-    await(&refused, MEMBERS - 1);
+    join("few");
+    ensure(refused == LIMIT_SLICE_ANSWERS && few_refused == 0);
+    await(&refused, 2 * LIMIT_SLICE_ANSWERS);
+    ensure(few_refused == FEW);
+    await(&refused, MEMBERS - 1 + FEW);
 }
 
 /* The gate cuts only what is longer than a proposal may be. Nobody applies these bytes. */
@@ -272,7 +285,6 @@ int main(void)
     make(join_all("left"), just_pause);
     leave_behind_leader();
 
-    make(join_all("joined"), just_pause);
     join_before_leader();
 
     make(join_many("one chunk", LIMIT_CHUNK_MEMBERS, 1), just_pause);
