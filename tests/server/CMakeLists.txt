@@ -29,7 +29,7 @@ target_link_options(test_shell PRIVATE LINKER:--wrap=raftlog_propose,--wrap=raft
 add_test(NAME server.unit COMMAND test_shell)
 
 add_executable(test_dispatch stage.c test_dispatch.c)
-target_link_libraries(test_dispatch PRIVATE shell PkgConfig::CRITERION)
+target_link_libraries(test_dispatch PRIVATE http PkgConfig::CRITERION)
 target_link_options(test_dispatch PRIVATE
     LINKER:--wrap=coordinator_request,--wrap=raftlog_stats,--wrap=clock_gettime,--wrap=meter_charge)
 add_test(NAME server.dispatch COMMAND test_dispatch)

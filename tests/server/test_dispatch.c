@@ -7,13 +7,16 @@
 #include "rpc/frame.h"
 #include "server/core/call/internal.h"
 #include "server/core/coordinator.h"
-#include "server/dispatch.h"
+#include "server/core/worker/worker_calls.h"
+#include "server/http/caller.h"
+#include "server/http/exchange.h"
+#include "server/http/ration.h"
+#include "server/server.h"
 #include "tests/server/stage.h"
 
 enum { DECISION_US = 7 };
 
-static struct driver driver;
-static struct dispatch dispatch;
+static struct server server;
 static struct raftlog_stats stats;
 static int64_t now_us, billed_us;
 static char decided[16]; /* the offsets that the coordinator has got, as digits */
@@ -28,9 +31,11 @@ void __wrap_coordinator_request(struct coordinator *asked, struct call *call, in
     static const struct offset_commit_response response;
     const struct offset_commit_request *request = call->request;
     (void)asked, (void)now_ms;
-    decided[strlen(decided)] = (char)('0' + request->topics[0].partitions[0].committed_offset);
     now_us += DECISION_US;
-    conn_reply(request_of_call(call), &response);
+    if (call->api_key == API_OffsetCommit) {
+        decided[strlen(decided)] = (char)('0' + request->topics[0].partitions[0].committed_offset);
+        conn_reply(request_of_call(call), &response);
+    }
 }
 
 void __wrap_raftlog_stats(const struct raftlog *log, struct raftlog_stats *out)
@@ -64,20 +69,20 @@ static void begin(void)
     config_close(&config);
     stage_set_up();
     stage.receiver = dispatch_request;
-    stage.receiver_ctx = &dispatch;
+    stage.receiver_ctx = &server.dispatch;
     stage_begin();
-    driver_init(&driver, &stage.loop, &limits, 1, (struct driver_events){0});
-    driver.log = (struct raftlog *)(void *)&memory;
-    dispatch_init(&dispatch, &driver, "cluster", 1);
-    dispatch.turn = &stage.conns.turn;
-    dispatch.meter.percent_per_ip = 100;
+    driver_init(&server.driver, &stage.loop, &limits, 1, (struct driver_events){0});
+    server.driver.log = (struct raftlog *)(void *)&memory;
+    dispatch_init(&server.dispatch, &server.driver, "cluster", 1);
+    server.dispatch.turn = &stage.conns.turn;
+    server.dispatch.meter.percent_per_ip = 100;
 }
 
 static void end(void)
 {
-    dispatch_close(&dispatch);
-    driver.log = NULL;
-    driver_close(&driver);
+    dispatch_close(&server.dispatch);
+    server.driver.log = NULL;
+    driver_close(&server.driver);
     stage_end();
 }
 
@@ -111,14 +116,14 @@ static void commit(int fd, char group, int64_t offset)
 static void fill_batch(uint64_t queue_bytes)
 {
     stats.queue_bytes = queue_bytes;
-    dispatch.admission.batch = stats.batches_submitted + 1;
-    dispatch.admission.spent_us = ADMISSION_BATCH_US;
+    server.dispatch.admission.batch = stats.batches_submitted + 1;
+    server.dispatch.admission.spent_us = ADMISSION_BATCH_US;
 }
 
 static void next_batch(void)
 {
     stats.batches_submitted++;
-    TURN_UNTIL(dispatch.admission.waiting.count == 0);
+    TURN_UNTIL(server.dispatch.admission.waiting.count == 0);
     stage_turn();
 }
 
@@ -192,11 +197,38 @@ Test(dispatch, a_commit_is_billed_once_on_each_of_its_ways)
 /* The coordinator then decides those calls, and the new one stands behind them: call_arrive(). */
 Test(dispatch, a_commit_is_not_billed_for_calls_that_have_waited_for_the_leader)
 {
-    struct coordinator *core = driver.coordinator;
+    struct coordinator *core = server.driver.coordinator;
     struct call waiting = {0};
     core->role = ROLE_LEADING;
     call_list_push(&core->unsettled, &waiting);
     commit(stage_dial(), 'g', 1);
+    call_list_pop(&core->unsettled);
+    core->role = ROLE_FOLLOWING;
+    cr_assert_eq(billed_us, METER_REQUEST_US);
+}
+
+static void decide_beat(struct exchange *exchange)
+{
+    driver_request(&server.driver, &exchange->call);
+}
+
+Test(dispatch, an_http_request_is_not_billed_for_them_either)
+{
+    struct principal nobody = {.name = SPAN_LITERAL(PRINCIPAL_ANONYMOUS)};
+    struct exchange exchange = {.server = &server,
+                                .caller = &(struct caller){0},
+                                .route = &(struct route){.path = "/v1/beats"},
+                                .principal = &nobody,
+                                .agent = "",
+                                .call.api_key = WORKER_CALL_WorkerBeat};
+    ration_serve(&exchange, decide_beat);
+    cr_assert_eq(billed_us, METER_REQUEST_US + DECISION_US, "while no calls wait");
+    struct coordinator *core = server.driver.coordinator;
+    struct call waiting = {0};
+    billed_us = 0;
+    core->role = ROLE_LEADING;
+    call_list_push(&core->unsettled, &waiting);
+    ration_serve(&exchange, decide_beat);
     call_list_pop(&core->unsettled);
     core->role = ROLE_FOLLOWING;
     cr_assert_eq(billed_us, METER_REQUEST_US);
