@@ -201,6 +201,11 @@ static void show_committed(struct exchange *exchange, const struct offset_commit
         answer_nothing(exchange);
     } else if (error == KAFKA_UNKNOWN_MEMBER_ID) {
         refuse_for_members(exchange);
+    } else if (error == KAFKA_REBALANCE_IN_PROGRESS) {
+        exchange->retry_later = true;
+        answer_error(exchange, 503, error,
+                     "A worker with very many shards must first release those that it was asked "
+                     "for, or another seek of such a worker is under way. Try again.");
     } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         answer_error(exchange, 404, error,
                      "A topic was deleted meanwhile. The offsets of the others may have been set.");

@@ -103,7 +103,6 @@ add_library(core STATIC
     consumer/patterns.c
     consumer/reconcile.c
     consumer/screen.c
-    consumer/spread.c
     consumer/step_record.c
     consumer/study.c
     consumer/supply.c
@@ -195,6 +194,7 @@ add_library(core STATIC
     live/seat_session.c
     live/seat_view.c
     live/seating.c
+    live/spread.c
     live/throttle.c
     live/vote.c
     mixed/downgrade.c

@@ -8,7 +8,6 @@
 #include "server/core/consumer/consumer_seat.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/consumer/reconcile.h"
-#include "server/core/consumer/spread.h"
 #include "server/core/consumer/step_record.h"
 #include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_owners.h"
@@ -16,6 +15,7 @@
 #include "server/core/facts/target_marks.h"
 #include "server/core/live/gate.h"
 #include "server/core/live/live.h"
+#include "server/core/live/spread.h"
 #include "server/core/store/ids.h"
 
 /* ---- The step ---- */
@@ -238,6 +238,9 @@ static struct reconcile_difference compare(struct view *view,
     while (walk.rest.count > 0 && !surplus.has_more) {
         add_surplus(&surplus, &walk, walk_peek(&walk).count);
     }
+    int32_t gains = spread_gains(consumer_lists(view->member), &lacking.set);
+    lacking.has_more = lacking.has_more || gains < lacking.set.count;
+    lacking.set.count = gains;
     return (struct reconcile_difference){surplus.set, lacking.set, surplus.has_more,
                                          lacking.has_more};
 }
@@ -318,8 +321,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .reported = report->partitions,
         .is_let_go = is_let_go(member, revoking, report->epoch),
         .certain = revoking,
-        /* A classic client refuses a share with a topic that it has given up, so it cannot wait. */
-        .is_tangled = !member->consumer->is_classic && spread_is_tangled(consumer_lists(member)),
+        .is_tangled = spread_is_tangled(consumer_lists(member)),
         .is_free = is_free,
         .ctx = &view,
     };

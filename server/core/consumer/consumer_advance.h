@@ -19,7 +19,8 @@ void consumer_advance_settled(struct coordinator *c,
                               struct call *call);
 
 /* Each set has at most so many runs, which lie in at most LIMIT_STEP_PAGES of the member's pages.
- * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. */
+ * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. What it lacks ends where
+ * spread_gains() says. */
 struct reconcile_difference consumer_advance_compare(const struct coordinator *c,
                                                      const struct group *group,
                                                      const struct member *member,

@@ -83,16 +83,21 @@ static void end_revoking(const struct reconcile_input *input,
 /* ---- The steps ---- */
 
 /* The client still has what the member revokes. Topics that it does not subscribe to any more are
- * revoked, too. */
+ * revoked, too. A tangled member must not revoke more, so it frees them if the client has given
+ * them up. It cannot leave them for later: a classic client refuses a share with such a topic. */
 static struct reconcile_outcome wait_for_client(const struct reconcile_input *input)
 {
-    struct run_set lost = input->is_tangled ? (struct run_set){0} : portion_of(&input->forgotten);
+    struct run_set none = {0};
+    struct run_set lost = portion_of(&input->forgotten);
+    if (input->is_tangled && (input->unacknowledged.count > 0 || !has_given_up(input, &lost))) {
+        lost = none;
+    }
     return (struct reconcile_outcome){
         .is_changed = lost.count > 0,
         .state = CONSUMER_UNREVOKED,
         .epoch = input->epoch,
         .lost = lost,
-        .asked = lost,
+        .asked = input->is_tangled ? none : lost,
     };
 }
 

@@ -15,9 +15,10 @@
  * If more than LIMIT_LOST_RUNS revoked runs become free, the outcome frees a portion of them and
  * does nothing else. The same call then takes the next step.
  *
- * What a large member revokes may lie all over what it owns (spread.h). It then gets no further
- * portion to give up that would stay revoked beside the earlier ones. So its client must first give
- * those up, or acknowledge the next portion. If it does neither, its rebalance timeout removes it.
+ * What a large member revokes may lie all over what it owns (live/spread.h). It then gets no
+ * further portion to give up that would stay revoked beside the earlier ones. So its client must
+ * first give those up, or acknowledge the next portion. If it does neither, its rebalance timeout
+ * removes it.
  *
  * The client must have answered from the member's present epoch (R13, lost replies). Then it has
  * given up what it does not report.

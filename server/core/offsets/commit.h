@@ -5,6 +5,7 @@
 
 #include "server/core/call/internal.h"
 #include "server/core/call/room.h"
+#include "server/core/records/record.h"
 
 /* This struct is in the call's arena. */
 struct commit {
@@ -14,6 +15,7 @@ struct commit {
     uint64_t group;        /* the group's id; 0: the commit creates the group */
     uint64_t member;       /* the member's id; 0: the commit names none */
     size_t metadata_bytes; /* of the offsets that are to be written */
+    bool seeks_giant;      /* it takes shards from a worker with very many runs */
     bool is_full[ROOM_METADATA + 1]; /* the state has had no room for this use */
 };
 
@@ -25,6 +27,12 @@ int16_t commit_check_group(struct coordinator *c,
                            const struct member **member);
 /* Does the same for a group that does not exist. The commit may create it. */
 int16_t commit_check_missing_group(struct coordinator *c, const struct call *call);
+/* Does the same for a seek among workers, and sets commit->seeks_giant. REBALANCE_IN_PROGRESS: one
+ * of them is tangled (live/spread.h). */
+int16_t commit_check_seek(struct coordinator *c,
+                          const struct group *group,
+                          const struct record_worker_seek *seek,
+                          struct commit *commit);
 /* Logs that a commit is refused because of a limit; [limit] is its key in the configuration. */
 void commit_check_log(struct coordinator *c, const struct call *call, const char *limit);
 /* Counts and logs a commit of a client that is no member any more, or not up to date. */

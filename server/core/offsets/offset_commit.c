@@ -159,7 +159,26 @@ static void commit_done(struct coordinator *c,
     reply_items(c, call, commit->response);
 }
 
+/* Only its address differs, by which is_giant_sought() knows the proposal. */
+static void giant_seek_done(struct coordinator *c,
+                            struct proposal *proposal,
+                            const struct verdict *verdicts,
+                            int count)
+{
+    commit_done(c, proposal, verdicts, count);
+}
+
 /* ---- The request ---- */
+
+/* A seek that is on its way may tangle its worker, which the facts do not show yet. */
+static bool is_giant_sought(const struct coordinator *c)
+{
+    const struct proposal *proposal = c->proposals.first;
+    while (proposal != NULL && proposal->done != giant_seek_done) {
+        proposal = proposal->next;
+    }
+    return proposal != NULL;
+}
 
 static void refuse_commit(struct coordinator *c,
                           struct call *call,
@@ -221,12 +240,16 @@ void offset_commit_handle(struct coordinator *c, struct call *call)
     if (error == KAFKA_NONE) {
         error = commit_records_put(c, call, slot == NULL ? NULL : slot->facts, commit, &records);
     }
+    if (error == KAFKA_NONE && commit->seeks_giant && is_giant_sought(c)) {
+        error = KAFKA_REBALANCE_IN_PROGRESS;
+    }
     if (error != KAFKA_NONE || records.len == 0) {
         buf_close(&records);
         refuse_commit(c, call, commit->response, error);
         return;
     }
-    proposal_make(c, call, &records, commit_done)->data = commit;
+    proposal_fn *done = commit->seeks_giant ? giant_seek_done : commit_done;
+    proposal_make(c, call, &records, done)->data = commit;
 }
 
 void *offset_commit_error(struct call *call, int16_t error)

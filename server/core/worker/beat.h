@@ -68,7 +68,7 @@ void beat_join_undo(struct beat *beat);
  * Returns the item with which the next portion begins; 0: there is none. */
 int32_t beat_progress(struct beat *beat, struct record_worker_beat *record);
 /* Puts into the record what the worker has released, must release, and may gain. Returns false if
- * the record only has a portion of the releases, because they lie far apart (consumer/spread.h). */
+ * the record only has a portion of the releases, because they lie far apart (live/spread.h). */
 bool beat_step(struct beat *beat, struct record_worker_beat *record);
 
 /* The time at which a beat without news is answered at the latest. */

@@ -2,9 +2,9 @@
  * release, and each shard that it releases is free at once. */
 #include "server/core/consumer/consumer_advance.h"
 #include "server/core/consumer/lost_topic.h"
-#include "server/core/consumer/spread.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/lineage.h"
+#include "server/core/live/spread.h"
 #include "server/core/worker/beat.h"
 #include "server/core/worker/shard_id.h"
 
@@ -111,7 +111,7 @@ bool beat_step(struct beat *beat, struct record_worker_beat *record)
         (consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
         return true;
     }
-    int32_t portion = spread_portion(consumer_lists(member), &released);
+    int32_t portion = spread_losses(consumer_lists(member), &released);
     if (portion < released.count) {
         release_portion(beat, &released, portion, record);
         return false;
@@ -126,6 +126,7 @@ bool beat_step(struct beat *beat, struct record_worker_beat *record)
     struct run_set gained =
         take_free(beat, &difference.lacking, LIMIT_BEAT_SHARDS - (beat->request->delta ? 0 : kept));
     warn_if_cut(beat, kept + lacking);
+    int32_t unwanted = revoked.count;
     if (revoking.count - size_of(&released) >= LIMIT_BEAT_SHARDS) {
         revoked.count = 0; /* one answer could not ask for more */
     } else if (spread_is_tangled(consumer_lists(member))) {
@@ -134,7 +135,8 @@ bool beat_step(struct beat *beat, struct record_worker_beat *record)
         revoked.count = LIMIT_STEP_RUNS;
     }
 
-    record->lacks_some = size_of(&gained) < lacking || difference.lacks_more || difference.has_more;
+    bool keeps_surplus = revoked.count < unwanted || difference.has_more;
+    record->lacks_some = size_of(&gained) < lacking || difference.lacks_more || keeps_surplus;
     bool settles = !record->lacks_some && revoking.count == 0;
     record->is_step = released.count + revoked.count + gained.count > 0 || settles ||
                       member->consumer->state == CONSUMER_STABLE;

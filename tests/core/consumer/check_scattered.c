@@ -3,81 +3,7 @@
 #include "server/core/consumer/consumer_advance.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state_internal.h"
-#include "tests/core/consumer/giants.h"
-
-/* The record that gives a member every second partition of topic 0, from [first] on. */
-static struct record_consumer_current scattered(int member, int first, int runs)
-{
-    const struct member *facts = group_find_member(group("g"), names[member]);
-    struct record_run *owned = arena_alloc(&arena, (size_t)runs * sizeof *owned);
-    for (int i = 0; i < runs; i++) {
-        owned[i] = (struct record_run){state_topic(coordinator_state(core), names[0])->id,
-                                       (uint64_t)(first + 2 * i), 1};
-    }
-    return (struct record_consumer_current){.group = group("g")->id,
-                                            .member = facts->id,
-                                            .epoch = group("g")->generation,
-                                            .owned = owned,
-                                            .owned_count = runs};
-}
-
-static void aim(int member, struct record_run *runs, int count)
-{
-    struct record_share share = {group_find_member(group("g"), names[member])->id, runs, count};
-    struct record_consumer_patterns raise = {.group = group("g")->id,
-                                             .seen_epoch = group("g")->generation,
-                                             .epoch = group("g")->generation + 1};
-    apply(RECORD_CONSUMER_PATTERNS, &raise);
-    apply(RECORD_CONSUMER_TARGET,
-          &(struct record_consumer_target){
-              .group = raise.group,
-              .epoch = raise.epoch,
-              .topics_version = state_totals(coordinator_state(core))->topics_version,
-              .shares = &share,
-              .shares_count = 1});
-}
-
-/* Member 0 owns so many even partitions, and has them in its target. Member 1 has nothing. */
-static void add_scattered(int runs)
-{
-    begin(0);
-    apply(RECORD_TOPIC_CREATED,
-          &(struct record_topic_created){.name = names[0], .uuid = {{1}}, .partitions = 100000});
-    add_group("g", false);
-    for (int i = 0; i < 2; i++) {
-        struct record_consumer_member member = member_of("g", i);
-        member.topics = &names[0];
-        member.rebalance_timeout_ms = 1000;
-        member.client_id = SPAN_LITERAL("c");
-        member.client_host = SPAN_LITERAL("/h");
-        apply(RECORD_CONSUMER_MEMBER, &member);
-    }
-    aim(0, scattered(0, 0, runs).owned, runs);
-    struct record_consumer_current current = scattered(0, 0, runs);
-    apply(RECORD_CONSUMER_CURRENT, &current);
-}
-
-/* The client of the member reports [count] even partitions from [first] on; -1: nothing new. */
-static struct consumer_group_heartbeat_request *beat_of(int member, int first, int count)
-{
-    struct consumer_group_heartbeat_request *request =
-        codec_new(&arena, consumer_group_heartbeat_request_schema(), 1);
-    request->group_id = SPAN_LITERAL("g");
-    request->member_id = names[member];
-    request->member_epoch = group_find_member(group("g"), names[member])->consumer->epoch;
-    if (count >= 0) {
-        struct consumer_group_heartbeat_request_topic *topic = arena_alloc(&arena, sizeof *topic);
-        topic->topic_id = (struct uuid){{1}};
-        topic->partitions = arena_alloc(&arena, (size_t)count * sizeof *topic->partitions);
-        while (topic->partitions_count < count) {
-            topic->partitions[topic->partitions_count] = first + 2 * topic->partitions_count;
-            topic->partitions_count++;
-        }
-        request->topic_partitions = topic;
-        request->topic_partitions_count = 1;
-    }
-    return request;
-}
+#include "tests/core/consumer/scattered.h"
 
 enum loss { LEAVES, IS_REBORN, DROPS_ALL };
 
@@ -335,16 +261,6 @@ static void check_collision(void)
     end();
 }
 
-static void join_again(void)
-{
-    struct record_consumer_member reborn = member_of("g", 0);
-    reborn.member = scattered(0, 0, 0).member;
-    reborn.is_reborn = true;
-    reborn.topics = &names[0];
-    reborn.rebalance_timeout_ms = 1000;
-    apply(RECORD_CONSUMER_MEMBER, &reborn);
-}
-
 /* The member joins again during a snapshot, and takes back one portion. It revokes the rest. */
 static void add_rejoined(int rest)
 {
@@ -489,37 +405,6 @@ static void check_splits(int runs, int freed)
     end();
 }
 
-/* The member owns full pages of runs in a few topics, and revokes a partition in each of so many.
- * Its target is empty, and its client has reported no partition. [reported] is for beat_of(). */
-static void check_tangled(int pages, int reported, bool is_asked_for_more)
-{
-    enum { PER_TOPIC = LIMIT_STEP_PAGES * LIMIT_PAGE_RUNS };
-    add_scattered(0);
-    for (int i = 2; i <= 4; i++) {
-        apply(RECORD_TOPIC_CREATED,
-              &(struct record_topic_created){
-                  .name = names[i], .uuid = {{(uint8_t)(i + 1)}}, .partitions = 100000});
-    }
-    struct record_consumer_current current = scattered(0, 0, 3 * PER_TOPIC);
-    current.revoking = scattered(0, 1, pages).owned;
-    current.revoking_count = pages;
-    current.state = CONSUMER_UNREVOKED;
-    uint64_t first = state_topic(core->state, names[2])->id;
-    for (int i = 0; i < current.owned_count; i++) {
-        current.owned[i] = (struct record_run){first + (uint64_t)(i / PER_TOPIC),
-                                               2 * (uint64_t)(i % PER_TOPIC), 1};
-    }
-    for (int i = 0; i < pages; i++) {
-        current.revoking[i] = current.owned[i * LIMIT_PAGE_RUNS];
-        current.revoking[i].first++;
-    }
-    apply(RECORD_CONSUMER_CURRENT, &current);
-    lead();
-    ensure(beat(beat_of(0, 0, reported))->error_code == KAFKA_NONE);
-    ensure((consumer_owned(group("g")->members[0]).count < 3 * PER_TOPIC) == is_asked_for_more);
-    end();
-}
-
 /* The target has a whole topic of named shards, so many of which have been deleted since. They lie
  * before all others, and a step stops when it has met too many. */
 static void check_deleted(int deleted, int gained)
@@ -578,10 +463,6 @@ int main(void)
     check_crowded_step(LIMIT_STEP_RUNS + 1, 0, LIMIT_STEP_RUNS);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2 - 1, 1);
     check_crowded_step(LIMIT_STEP_OWNERS / 2, LIMIT_STEP_OWNERS / 2, 0);
-    for (int reported = -1; reported <= 0; reported++) {
-        check_tangled(2 * LIMIT_STEP_PAGES, reported, true);
-        check_tangled(2 * LIMIT_STEP_PAGES + 1, reported, false);
-    }
     check_deleted(LIMIT_STEP_OWNERS - 1, 101);
     check_deleted(LIMIT_STEP_OWNERS, 0);
     ensure(memory_to_revoke(50000) == memory_to_revoke(25000));

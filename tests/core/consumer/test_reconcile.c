@@ -281,6 +281,27 @@ Test(reconcile, a_tangled_member_waits_only_while_runs_stay_in_doubt)
     expect(step(input, "345", "4"), CONSUMER_UNREVOKED, OLD, "4", "35");
 }
 
+Test(reconcile, a_tangled_member_frees_other_topics_only_if_the_client_cannot_have_them)
+{
+    struct reconcile_input input = {
+        .epoch = OLD,
+        .state = CONSUMER_UNREVOKED,
+        .revoking = held_of("1"),
+        .forgotten = set_of("ab"),
+        .is_reported = true,
+        .reported = set_of("12"),
+        .is_tangled = true,
+        .target_epoch = NEW,
+        .is_free = is_free,
+    };
+    expect(step(input, "2ab", "2"), CONSUMER_UNREVOKED, OLD, "2", "1");
+    input.unacknowledged = set_of("b");
+    cr_assert(!step(input, "2ab", "2").is_changed);
+    input.unacknowledged = set_of("");
+    input.reported = set_of("12a");
+    cr_assert(!step(input, "2ab", "2").is_changed);
+}
+
 /* ---- R13: incarnations ---- */
 
 static struct reconcile_outcome born(const char *revoking, const char *target)
