@@ -20,7 +20,7 @@ set(SLICED classic/lineup.c classic/rebalance_turn.c classic/removal.c classic/s
     consumer/step_record.c facts/group_edit.c facts/owners_change.c consumer/batch.c live/gate.c
     consumer/handout.c consumer/consumer_shards.c consumer/supply.c consumer/census.c
     consumer/job.c apply/worker_step.c live/eviction.c
-    apply/apply_shards_group.c facts/holding.c facts/held_pages.c)
+    apply/apply_shards_group.c facts/holding.c facts/held_pages.c live/spread.c)
 list(TRANSFORM SLICED PREPEND ${PROJECT_SOURCE_DIR}/server/core/)
 add_executable(sim_sliced ${SLICED})
 target_compile_options(sim_sliced PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/small_limits.h)
