@@ -6,6 +6,7 @@
 #include "rpc/codec.h"
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
+#include "server/core/call/internal.h"
 #include "server/core/facts/acls.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/feature_level.h"
@@ -182,6 +183,30 @@ static void check_offsets(void)
         ensure(found->partitions[found->partitions_count - i].partition_index == PARTITIONS - i);
     }
     commit(PARTITIONS, 0);
+}
+
+static void count_pause(struct pace *pace)
+{
+    pauses++;
+    pace->pause_at = pace->steps + 2 * ACCESS_STEPS;
+}
+
+/* Each group has a question about itself, and one about its topic. */
+static void check_questions_count(void)
+{
+    enum { GROUPS = 100 };
+    struct offset_fetch_request_topic asked = {.name = topic};
+    struct offset_fetch_request_group groups[GROUPS];
+    for (int i = 0; i < GROUPS; i++) {
+        groups[i] = (struct offset_fetch_request_group){
+            .group_id = classic, .topics = &asked, .topics_count = 1};
+    }
+    const struct access_policy *policy = rig.core->access.policy;
+    rig.core->access.policy = &(struct access_policy){.is_on = true};
+    ask(API_OffsetFetch, 8,
+        &(struct offset_fetch_request){.groups = groups, .groups_count = GROUPS}, count_pause);
+    ensure(pauses >= GROUPS);
+    rig.core->access.policy = policy;
 }
 
 static void check_groups(void)
@@ -460,6 +485,7 @@ int main(void)
     apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = classic});
     apply(RECORD_GROUP_CREATED, &(struct record_group_created){.name = consumer});
     check_offsets();
+    check_questions_count();
     add_members();
     check_groups();
     check_churn();

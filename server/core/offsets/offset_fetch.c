@@ -51,6 +51,14 @@ static void *new_elements(struct fetch *fetch, const struct kafka_schema *schema
     return codec_new_paced(fetch->call->arena, schema, count, fetch->pace);
 }
 
+/* A question to the ACLs counts also while a small group is read, which does not pause. */
+static void count_question(const struct fetch *fetch)
+{
+    if (fetch->call->pace != NULL && access_is_on(&fetch->c->access)) {
+        fetch->call->pace->steps += ACCESS_STEPS;
+    }
+}
+
 /* Returns whether the group has an offset for the partition. */
 static bool fill_partition(struct fetch *fetch,
                            struct offset_fetch_response_partition *partition,
@@ -86,7 +94,8 @@ static void fill_asked(struct fetch *fetch,
                      !access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE,
                                    ACL_TOPIC, known != NULL ? known->name : asked->name);
     uint64_t id = known == NULL || is_denied ? 0 : known->id;
-    pace_steps(fetch->pace, access_is_on(&fetch->c->access) ? ACCESS_STEPS : 0);
+    count_question(fetch);
+    pace_steps(fetch->pace, 1);
     fetch->bytes += TOPIC_BYTES + (int64_t)asked->name.len;
     topic->name = asked->name;
     topic->topic_id = asked->topic_id;
@@ -146,6 +155,7 @@ static bool fill_listed(struct fetch *fetch,
                         struct offset_fetch_response_topic *topic)
 {
     const struct topic *known = state_topic_by_id(fetch->c->state, keys[0].topic);
+    count_question(fetch);
     if (known == NULL ||
         !permit_is_given(fetch->c, fetch->call, ACL_DESCRIBE, ACL_TOPIC, known->name)) {
         return false;
@@ -216,6 +226,7 @@ static struct offset_fetch_response_topic *fill_group(
 
 static bool may_read(const struct fetch *fetch, struct span group)
 {
+    count_question(fetch);
     return access_check(&fetch->c->access, fetch->call->principal, ACL_DESCRIBE, ACL_GROUP, group);
 }
 
@@ -263,7 +274,7 @@ static void fill_groups(struct fetch *fetch,
         group->error_code =
             is_denied ? KAFKA_GROUP_AUTHORIZATION_FAILED : check_member(fetch, asked);
         if (is_denied) {
-            pace_steps(fetch->call->pace, ACCESS_STEPS);
+            count_question(fetch); /* for the audit log */
         } else if (fate_of(fetch->call, i) == FATE_STUCK) {
             group->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         } else if (group->error_code == KAFKA_NONE) {
