@@ -129,8 +129,9 @@ static void refuse_item(struct call *call, void *response, int32_t item, int16_t
     set_error(&((struct alter_users_response *)response)->results[item], explain(call, error));
 }
 
-/* ACLs outlive a user, as in Kafka, and the next user of that name would have them. A request
- * looks at no more ACLs than DeleteAcls does, and beyond that it assumes that there are some. */
+/* ACLs outlive a user, as in Kafka, and the next user of that name would have them. This is
+ * not sliced, so a request looks at no more ACLs than a cluster may have. That is enough for one
+ * user. Beyond that it assumes that there are some. */
 static void warn_of_acls(struct coordinator *c, const struct plan *plan, int32_t *looks_left)
 {
     const struct acls *acls = acls_of(c->state);
@@ -160,7 +161,7 @@ void change_users_handle(struct coordinator *c, struct call *call)
     }
     struct alter_users_response *response = change_users_error(call, KAFKA_NONE);
     struct audit *audit = audit_new(c, call, response);
-    int32_t looks_left = LIMIT_ACL_LOOKS;
+    int32_t looks_left = LIMIT_ACLS;
     for (int32_t i = 0; i < response->results_count; i++) {
         struct alter_users_response_result *result = &response->results[i];
         struct plan plan = {.record = {.name = result->user,
