@@ -106,6 +106,19 @@ static void put_row(struct state *state,
     }
 }
 
+/* Prepares the searches for the next offsets of the record, from [first] on. */
+static void expect_rows(const struct group *group,
+                        const struct record_topic_offsets *offsets,
+                        int32_t first)
+{
+    int32_t partitions[OFFSETS_EXPECTED_MAX];
+    int32_t count = 0;
+    for (; count < OFFSETS_EXPECTED_MAX && first + count < offsets->offsets_count; count++) {
+        partitions[count] = (int32_t)(offsets->offsets[first + count].partition & INT32_MAX);
+    }
+    offsets_expect(&group->offsets, offsets->topic, partitions, count);
+}
+
 static void put_topic(struct state *state,
                       struct group_slot *slot,
                       const struct record_topic_offsets *offsets,
@@ -122,6 +135,9 @@ static void put_topic(struct state *state,
     offsets_reserve(&group->offsets, count < RESERVED_MAX ? count : RESERVED_MAX);
     for (int32_t i = 0; i < offsets->offsets_count; i++) {
         const struct record_offset *from = &offsets->offsets[i];
+        if (count > RESERVED_MAX && i % OFFSETS_EXPECTED_MAX == 0) {
+            expect_rows(group, offsets, i);
+        }
         if (from->partition >= partitions ||
             (topic->labels != NULL &&
              !apply_named_commit(state, &topic, group, record->member, from))) {

@@ -14,7 +14,7 @@ enum { BUILT_ROWS = 16 };
  * make the kernel find a page. So each new row before that clears so many places, in order. */
 enum { CLEARED_PLACES = 64 };
 /* From this size on, an index seldom lies in the processor's cache. */
-enum { UNCACHED_PLACES = 128 << 10 };
+enum { UNCACHED_PLACES = 16 << 10 };
 
 static uint32_t hash_of(uint64_t topic, int32_t partition)
 {
@@ -49,6 +49,31 @@ uint32_t offsets_index_find(const struct offsets *offsets, uint64_t topic, int32
         }
     }
     return offsets->count;
+}
+
+void offsets_expect(const struct offsets *offsets,
+                    uint64_t topic,
+                    const int32_t *partitions,
+                    int32_t count)
+{
+    if (offsets->many == NULL || offsets->many->index->cap < UNCACHED_PLACES) {
+        return;
+    }
+    const struct offsets_index *index = offsets->many->index;
+    uint32_t hashes[OFFSETS_EXPECTED_MAX];
+    for (int32_t i = 0; i < count; i++) {
+        hashes[i] = hash_of(topic, partitions[i]);
+        memory_fetch(&index->places[hashes[i] & (index->cap - 1)], 1);
+    }
+    for (int32_t i = 0; i < count; i++) {
+        uint32_t at = hashes[i] & (index->cap - 1);
+        while (index->places[at] != 0 && (index->places[at] ^ hashes[i]) >= index->cap) {
+            at = behind(index, at);
+        }
+        if (index->places[at] != 0) {
+            memory_fetch(offsets_at(offsets, row_at(index, at)), 1);
+        }
+    }
 }
 
 /* The place that the row has, or the free one where it belongs. */
