@@ -325,6 +325,7 @@ def _(e, measured):
             e.send(groups.OFFSET_COMMIT, 2, [commit(group, [(name, rows) for name in names])])
             at_once(lambda t: ask_admin(e, "POST", f"/v1/topics/{t}/shards/end", [ends]), names)
             delete_topics(e, [names])
+        delete_groups(e, [group])  # or its offsets would go while the rich group's are counted
 
 
 @attack("DeleteTopics", "1,000 topics each, one with offsets in 200,000 groups")
@@ -825,9 +826,10 @@ def lone_members(e, count):
         delete_groups(e, names[at:at + CHANGES])
 
 
-@attack("ConsumerGroupHeartbeat", "2,000 connections make 10,000 groups", is_long=True)
+@attack("ConsumerGroupHeartbeat", "2,000 connections make 10,000 groups, leave and delete them",
+        is_long=True)
 def _(e, measured):
-    with lone_members(e, 10_000) as join, measured():
+    with measured(), lone_members(e, 10_000) as join:
         join()
 
 
@@ -1309,10 +1311,10 @@ def ask_names(method, path, e, measured):
 
     topic = e.new_name()
     shards_path = f"/v1/topics/{topic}/shards"
-    ask_admin(e, "POST", shards_path, [{"create": names(i)} for i in range(AT_ONCE)])
     bodies = [{"create": names(AT_ONCE + i), "delete": names(i)[:2500]} if method == "POST"
               else {"weight": i} if method == "PUT" else None for i in range(AT_ONCE)]
     with measured():
+        ask_admin(e, "POST", shards_path, [{"create": names(i)} for i in range(AT_ONCE)])
         ask_admin(e, method, path.format(topic=topic, name="0.0"), bodies)
         delete_topics(e, [[topic]])
 

@@ -4,6 +4,8 @@
 
 /* A proposal costs the leader its reply, too. */
 enum { PROPOSAL_US = 4, COPIED_PER_US = 128, SHORT_BYTES = 128 };
+/* A change of the members rewrites the group's timeline, and the leader decides its calls anew. */
+enum { TIMELINE_US = 30 };
 
 /* What a proposal costs that begins with a record of this type. */
 struct rate {
@@ -20,12 +22,26 @@ static struct rate rate_of(int type)
         case RECORD_CONSUMER_TARGET:
         case RECORD_CONSUMER_CURRENT:
         case RECORD_CONSUMER_STEP:
-            return (struct rate){20, 16};
+            return (struct rate){TIMELINE_US, 16};
+        /* A member that leaves may end a rebalance, and the leader may give its group up. */
+        case RECORD_MEMBERS_REMOVED:
+        case RECORD_CONSUMER_REMOVED:
+        case RECORD_CONSUMER_DISMISSED:
+            return (struct rate){TIMELINE_US * 3 / 2, 4};
+        /* A name of a few bytes is entered into two tables, or a number is taken out of them. */
+        case RECORD_SHARDS_NAMED:
+        case RECORD_SHARDS_DELETED:
+        case RECORD_SHARDS_CLEARED:
+        case RECORD_SHARDS_FREED:
+        case RECORD_SHARDS_RETIRED:
+        case RECORD_SHARDS_SUCCEEDED:
+            return (struct rate){PROPOSAL_US, 2};
         case RECORD_GENERATION:
         case RECORD_ASSIGNMENT:
+        case RECORD_MEMBER_REPLACED:
+            return (struct rate){TIMELINE_US, COPIED_PER_US};
         case RECORD_MEMBERS_STAGED:
         case RECORD_ASSIGNMENTS_STAGED:
-        case RECORD_MEMBER_REPLACED:
         case RECORD_PART:
             return (struct rate){10, COPIED_PER_US};
         case RECORD_TOPIC_CREATED:
@@ -42,14 +58,14 @@ static struct rate rate_of(int type)
             return (struct rate){1000, 1};
         case RECORD_SHARDS_PASSED:
             return (struct rate){20, 1};
+        case RECORD_GROUP_DELETED:
+            return (struct rate){10, 1};
         /* These name by a few bytes what has to be looked up and freed. */
         case RECORD_SHARDS_HANDED_OUT:
-        case RECORD_GROUP_DELETED:
         case RECORD_TOPIC_DELETED:
         case RECORD_TOPIC_GROWN:
         case RECORD_OFFSETS_DELETED:
-        case RECORD_MEMBERS_REMOVED:
-        case RECORD_CONSUMER_REMOVED:
+        case RECORD_OFFSETS_EXPIRED:
             return (struct rate){10, 4};
         default:
             return (struct rate){PROPOSAL_US, 16};

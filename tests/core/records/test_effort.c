@@ -38,10 +38,28 @@ Test(effort, a_commit_counts_by_its_offsets_and_topics)
 Test(effort, a_deletion_counts_more_than_as_many_bytes_of_a_member)
 {
     uint8_t deletion[400] = {RECORD_TOPIC_DELETED};
-    uint8_t generation[sizeof deletion] = {RECORD_GENERATION};
+    uint8_t members[sizeof deletion] = {RECORD_MEMBERS_STAGED};
     cr_assert_gt(effort_us(span_of(deletion, sizeof deletion)),
-                 5 * effort_us(span_of(generation, sizeof generation)));
+                 5 * effort_us(span_of(members, sizeof members)));
     cr_assert_gt(effort_us(SPAN_EMPTY), 0);
+}
+
+/* Thousands of groups may lose their last member at once, and each has a short record. */
+Test(effort, a_member_that_leaves_counts_like_ten_small_commits)
+{
+    uint8_t commit[16] = {RECORD_OFFSETS};
+    uint8_t types[] = {RECORD_MEMBERS_REMOVED, RECORD_CONSUMER_REMOVED, RECORD_CONSUMER_DISMISSED};
+    for (size_t i = 0; i < sizeof types; i++) {
+        uint8_t removal[2 * sizeof commit] = {types[i]};
+        cr_assert_geq(effort_us(span_of(removal, sizeof removal)),
+                      10 * effort_us(span_of(commit, sizeof commit)));
+    }
+}
+
+Test(effort, short_names_of_shards_count_for_their_tables)
+{
+    uint8_t named[250 * 8] = {RECORD_SHARDS_NAMED};
+    cr_assert_geq(effort_us(span_of(named, sizeof named)), 1000);
 }
 
 Test(effort, new_topics_and_ends_count_for_the_memory_that_they_take)
