@@ -102,7 +102,7 @@ enum {
     /* The size of entries in the log: R8 (large decisions). */
     LIMIT_PROPOSAL_BYTES = 1 << 20,
     LIMIT_CHUNK_BYTES = 256 << 10,  /* of a chunk of a larger decision */
-    LIMIT_PORTION_CHANGES = 500,    /* topics, groups or ACLs that a call changes at a time, ... */
+    LIMIT_PORTION_CHANGES = 250,    /* topics, groups or ACLs that a call changes at a time, ... */
     LIMIT_PORTION_BYTES = 64 << 10, /* ... and the bytes of their names */
     LIMIT_CHUNK_MEMBERS = 500,      /* in a chunk of a generation, an assignment or a migration */
     LIMIT_UPGRADE_BYTES = 16 << 10, /* of the members in a chunk of an upgrade */
@@ -111,7 +111,7 @@ enum {
     LIMIT_STEP_RUNS = 2500,         /* that one step gains or revokes (consumer/reconcile.h) */
     LIMIT_LOST_RUNS = 5000,         /* that it frees at once, if the client has let go of them */
     LIMIT_PAGE_RUNS = 128,          /* in a page of what a member holds (facts/held_runs.h) */
-    LIMIT_STEP_PAGES = 256,         /* such pages in which one step gains, and in which it loses */
+    LIMIT_STEP_PAGES = 128,         /* such pages in which one step gains, and in which it loses */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_HANDED_SHARDS = 2000,     /* children that one decision hands out to a group */

@@ -85,15 +85,17 @@ static struct create_topics_request *topics_of(int count)
     return request;
 }
 
-/* Every other one is a denial. The names of each have 7 bytes more than [width]. */
+/* Every other one is a denial. The names of each have OTHER_BYTES more than [width]. */
+enum { OTHER_BYTES = 17 };
 static struct create_acls_request *acls_with(int count)
 {
+    struct span principal = SPAN_LITERAL("User:a-long-name");
     struct create_acls_request *request = arena_alloc(&arena, sizeof *request);
     request->creations = arena_alloc(&arena, (size_t)count * sizeof *request->creations);
     request->creations_count = count;
     for (int i = 0; i < count; i++) {
         request->creations[i] = (struct create_acls_request_acl){
-            ACL_TOPIC, name_of(i), ACL_LITERAL, SPAN_LITERAL("User:u"), SPAN_LITERAL("*"), ACL_READ,
+            ACL_TOPIC, name_of(i), ACL_LITERAL, principal, SPAN_LITERAL("*"), ACL_READ,
             i % 2 == 0 ? ACL_ALLOW : ACL_DENY};
     }
     return request;
@@ -176,11 +178,11 @@ static int count_acls(enum acl_permission permission)
 /* Denials come first and go last. A call whose leader is replaced between two portions fails. */
 static void check_order(void)
 {
-    enum { HALF = LIMIT_CHANGES / 2 };
+    enum { HALF = LIMIT_PORTION_CHANGES, ALL = 2 * HALF };
     struct delete_acls_request_filter all = {ACL_ANY, SPAN_NULL, ACL_ANY, SPAN_NULL,
                                              SPAN_NULL, ACL_ANY, ACL_ANY};
     struct delete_acls_request deletion = {.filters = &all, .filters_count = 1};
-    rig_request(&rig, begin(API_CreateAcls, acls_with(LIMIT_CHANGES)));
+    rig_request(&rig, begin(API_CreateAcls, acls_with(ALL)));
     step();
     ensure(count_acls(ACL_DENY) == HALF && count_acls(ACL_ALLOW) == 0);
     step();
@@ -190,7 +192,7 @@ static void check_order(void)
     step();
     ensure(count_acls(ACL_DENY) == 0 && replies == 2);
 
-    rig_request(&rig, call_of(API_CreateAcls, acls_with(LIMIT_CHANGES)));
+    rig_request(&rig, call_of(API_CreateAcls, acls_with(ALL)));
     rig_commit(&rig);
     int before = lines;
     rig_depose(&rig);
@@ -199,7 +201,7 @@ static void check_order(void)
     while (replies == 2 && rig.waiting_count == 0) {
         rig_tick(&rig, rig.now_ms + 1);
     }
-    ensure(replies == 3 && failures == LIMIT_CHANGES && rig.waiting_count == 0);
+    ensure(replies == 3 && failures == ALL && rig.waiting_count == 0);
     rig_close(&rig);
 }
 
@@ -251,7 +253,7 @@ int main(void)
         check_portions(API_CreateAcls, acls_with(count), count, 1 + more);
         check_groups(count, 1 + (uint64_t)more);
         width = 249;
-        count = LIMIT_PORTION_BYTES / (width + 7) + more;
+        count = LIMIT_PORTION_BYTES / (width + OTHER_BYTES) + more;
         check_portions(API_CreateAcls, acls_with(count), count, 1 + more);
     }
     check_portions(API_CreateTopics, topics_of(LIMIT_CHANGES), LIMIT_CHANGES, 4);

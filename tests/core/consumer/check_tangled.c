@@ -7,7 +7,8 @@
 enum {
     PER_TOPIC = LIMIT_STEP_PAGES * LIMIT_PAGE_RUNS,
     OWNED = 3 * PER_TOPIC,
-    UNTANGLED = LIMIT_STEP_PAGES - 2, /* so many revoked runs take two pages themselves */
+    /* So many revoked runs take pages themselves. */
+    UNTANGLED = LIMIT_STEP_PAGES - LIMIT_STEP_PAGES / LIMIT_PAGE_RUNS,
 };
 
 /* Makes the topics 2 to 4, and returns full pages of runs in them. */
