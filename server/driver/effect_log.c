@@ -42,17 +42,22 @@ static bool is_about_a_loss(const char *line, size_t len)
     return false;
 }
 
+/* The coordinator has more names than the table has places. So a new name may take the place of the
+ * one whose window began first. */
 static struct log_rate *rate_of(struct effect_log *log, const char *line, size_t len)
 {
+    size_t oldest = 0;
     for (size_t i = 0; i < log->count; i++) {
         if (is_named(line, len, log->events[i].name)) {
             return &log->events[i].rate;
         }
+        oldest = log->events[i].rate.window_ms < log->events[oldest].rate.window_ms ? i : oldest;
     }
-    /* The program has fewer names than there is room for. */
-    ensure(log->count < EFFECT_LOG_EVENTS && len < EFFECT_LOG_NAME_BYTES);
-    memcpy(log->events[log->count].name, line, len);
-    return &log->events[log->count++].rate;
+    size_t at = log->count < EFFECT_LOG_EVENTS ? log->count++ : oldest;
+    ensure(len < EFFECT_LOG_NAME_BYTES);
+    memset(&log->events[at], 0, sizeof log->events[at]);
+    memcpy(log->events[at].name, line, len);
+    return &log->events[at].rate;
 }
 
 bool effect_log_pass(struct effect_log *log,

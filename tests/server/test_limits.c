@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <netinet/in.h>
+#include <stdio.h>
 
 #include "server/driver/effect_log.h"
 #include "server/net/addresses.h"
@@ -151,6 +152,27 @@ Test(effect_log, rates_by_name_and_kind)
     struct effect later = {.level = EFFECT_WARN, .line = "join_refused group=c"};
     cr_assert(effect_log_pass(&log, 1000 + LOG_RATE_WINDOW_MS, &later, &suppressed));
     cr_assert_eq(suppressed, 7);
+}
+
+Test(effect_log, a_flood_is_counted_among_more_names_than_places)
+{
+    static struct effect_log log;
+    struct effect flood = {.level = EFFECT_WARN, .line = "join_refused group=a"};
+    int64_t now_ms = 1000;
+    uint32_t suppressed;
+    effect_log_init(&log);
+    for (int i = 0; i < EFFECT_LOG_EVENTS + 10; i++) {
+        char name[EFFECT_LOG_NAME_BYTES];
+        snprintf(name, sizeof name, "rare_%d", i);
+        struct effect rare = {.level = EFFECT_WARN, .line = name};
+        now_ms += LOG_RATE_WINDOW_MS;
+        for (int n = 0; n < LOG_RATE_LINES + 2; n++) {
+            cr_assert_eq(effect_log_pass(&log, now_ms, &flood, &suppressed), n < LOG_RATE_LINES);
+            cr_assert_eq(effect_log_pass(&log, now_ms, &rare, &suppressed), n < LOG_RATE_LINES);
+        }
+    }
+    effect_log_write(&log, now_ms + LOG_RATE_WINDOW_MS, &flood);
+    cr_assert_not_null(strstr(log.batch.bytes, " WARN join_refused group=a suppressed=2\n"));
 }
 
 Test(log, text_of_clients)
