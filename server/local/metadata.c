@@ -35,7 +35,6 @@ struct answer {
     /* The partitions of any topic, which differ in nothing but their number. So all topics share
      * them, and the codec writes them once. */
     struct partitions own, kafkas;
-    bool denies; /* the reply says that a topic does not exist, if only by not listing it */
 };
 
 static void fill_brokers(struct answer *answer, struct metadata_response *response)
@@ -147,7 +146,6 @@ static void fill_all_topics(struct answer *answer, struct metadata_response *res
     response->topics =
         codec_new_paced(answer->arena, metadata_response_topic_schema(), count, answer->pace);
     uint64_t at = 0;
-    answer->denies = true;
     for (const struct topic *topic; response->topics_count < count &&
                                     (topic = state_next_topic(answer->ctx->state, &at)) != NULL;) {
         if (shown(answer, topic) == NULL ||
@@ -172,7 +170,6 @@ static bool is_denied(struct answer *answer, struct span name, struct metadata_r
             out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
         }
     }
-    answer->denies = answer->denies || out->error_code != KAFKA_NONE;
     return out->error_code != KAFKA_NONE;
 }
 
@@ -185,7 +182,6 @@ static void fill_by_id(struct answer *answer,
     out->topic_id = asked->topic_id;
     out->name = SPAN_NULL;
     if (topic == NULL) {
-        answer->denies = true;
         out->error_code = unknown(answer, KAFKA_UNKNOWN_TOPIC_ID);
     } else if (!is_denied(answer, topic->name, out)) {
         fill_topic(answer, topic, out);
@@ -209,7 +205,6 @@ static void fill_by_name(struct answer *answer,
     if (!topic_name_is_legal(name)) {
         return;
     }
-    answer->denies = true;
     out->error_code = unknown(answer, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     if (out->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         local_hint(answer->ctx, "topic_not_declared", name,
@@ -299,5 +294,6 @@ void metadata_handle(const struct local_context *ctx,
         fill_asked_topics(&answer, request, response);
     }
     out->response = response;
-    out->denies = answer.denies;
+    /* A topic that is found may have grown, and the reply would deny its new partitions. */
+    out->denies = all || request->topics_count > 0;
 }

@@ -84,6 +84,32 @@ Test(catching_up, a_node_that_has_not_caught_up_does_not_deny_a_topic)
     cr_assert_eq(list_offsets("other"), KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* The topic may have grown. A group's leader would assign anew, without the new partitions. */
+Test(catching_up, it_does_not_count_the_partitions_of_a_topic)
+{
+    f.ctx.leader_id = 2;
+    cr_assert_eq(ask_metadata("jobs")->topics[0].error_code, KAFKA_NONE);
+    f.ctx.has_caught_up = false;
+    cr_assert_null(ask_metadata("jobs"));
+}
+
+Test(catching_up, it_denies_no_topic_id)
+{
+    struct fetch_request_topic asked = {.topic_id = {{1}},
+                                        .partitions = &(struct fetch_request_partition){0},
+                                        .partitions_count = 1};
+    struct fetch_request request = {.topics = &asked, .topics_count = 1};
+    f.ctx.leader_id = 2;
+    const struct fetch_response *fetched = fixture_ask(&f, API_Fetch, 13, &request);
+    cr_assert_eq(fetched->responses[0].partitions[0].error_code, KAFKA_UNKNOWN_TOPIC_ID);
+    f.ctx.has_caught_up = false;
+    fetched = fixture_ask(&f, API_Fetch, 13, &request);
+    cr_assert_eq(fetched->responses[0].partitions[0].error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    struct metadata_request by_id = {.topics = &(struct metadata_request_topic){.topic_id = {{1}}},
+                                     .topics_count = 1};
+    cr_assert_null(fixture_ask(&f, API_Metadata, 12, &by_id));
+}
+
 /* A list says that there is nothing else. */
 Test(catching_up, it_lists_no_users_and_no_quotas)
 {
@@ -100,8 +126,6 @@ Test(catching_up, it_answers_what_it_knows)
 {
     f.ctx.has_caught_up = false;
     f.ctx.leader_id = 2;
-    cr_assert_eq(ask_metadata("jobs")->topics[0].error_code, KAFKA_NONE);
-    cr_assert_eq(ask_metadata("a/b")->topics[0].error_code, KAFKA_INVALID_TOPIC_EXCEPTION);
     cr_assert_eq(ask_configs("jobs")->results[0].error_code, KAFKA_NONE);
     cr_assert_eq(fetch("jobs"), KAFKA_NONE);
     cr_assert_eq(find_epoch("jobs"), KAFKA_NONE);
