@@ -261,6 +261,9 @@ static void items_done(struct coordinator *c,
         }
         if (verdicts[i].error != KAFKA_NONE && call != NULL) {
             audit->refuse_item(call, audit->response, audit->changes[i].item, verdicts[i].error);
+            if (audit->log_refused != NULL) {
+                audit->log_refused(c, call, audit->changes[i].item);
+            }
         } else if (verdicts[i].error == KAFKA_NONE && audit->counter != NULL) {
             ++*audit->counter;
         }

@@ -33,6 +33,7 @@ struct audit_change {
 /* Puts [error] into the result of [item]. Apply has refused its change, because the facts have
  * changed since the handler looked at them. */
 typedef void audit_refuse_item(struct call *call, void *response, int32_t item, int16_t error);
+typedef void audit_log_item(struct coordinator *c, const struct call *call, int32_t item);
 
 /* Writes the line of a change. */
 typedef void audit_describe(struct effects *effects,
@@ -55,7 +56,8 @@ struct audit {
     bool has_more;
     bool is_spread;                 /* audit_propose_items() answers with reply_spread() */
     bool is_void;                   /* the log refused the proposal */
-    audit_refuse_item *refuse_item; /* these two are for audit_propose_items() */
+    audit_refuse_item *refuse_item; /* these three are for audit_propose_items() */
+    audit_log_item *log_refused;    /* follows refuse_item; may be NULL */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
     struct audit *next;             /* these four are for audit_tell() */
     uint64_t term;                  /* the call does not go on in another one */

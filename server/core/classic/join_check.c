@@ -1,5 +1,7 @@
 #include "server/core/classic/join_check.h"
 
+#include <stdio.h>
+
 #include "rpc/errors.h"
 #include "rpc/schema.h"
 #include "server/core/call/confirm.h"
@@ -19,10 +21,13 @@ static int16_t check_request(struct coordinator *c, const struct call *call)
     }
     if (request->session_timeout_ms < c->limits.session_timeout_min_ms ||
         request->session_timeout_ms > c->limits.session_timeout_max_ms) {
-        join_request_log_misfit(c, call,
-                                "Its session timeout is not between group.min.session.timeout.ms "
-                                "and group.max.session.timeout.ms.",
-                                "");
+        char reason[160];
+        snprintf(reason, sizeof reason,
+                 "Its session.timeout.ms is %d. Set it from %d (group.min.session.timeout.ms) to "
+                 "%d (group.max.session.timeout.ms).",
+                 request->session_timeout_ms, c->limits.session_timeout_min_ms,
+                 c->limits.session_timeout_max_ms);
+        join_request_log_misfit(c, call, reason, "");
         return KAFKA_INVALID_SESSION_TIMEOUT;
     }
     if (!span_is_null(request->group_instance_id) &&

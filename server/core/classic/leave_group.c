@@ -11,6 +11,7 @@
 #include "server/core/live/gate.h"
 #include "server/core/live/leavers.h"
 #include "server/core/live/live.h"
+#include "server/core/live/refusal_log.h"
 #include "server/core/live/seat_view.h"
 #include "server/core/store/key.h"
 
@@ -168,20 +169,6 @@ static void log_left(struct coordinator *c,
                 effect_text(&c->effects, call->client_host), effect_text(&c->effects, reason));
 }
 
-static void log_refused(struct coordinator *c,
-                        const struct group_slot *slot,
-                        const struct call *call,
-                        const struct departure *departure,
-                        int16_t error)
-{
-    effects_log(
-        &c->effects, EFFECT_WARN,
-        "leave_refused group=%s member=%s instance=%s by=%s host=%s error=%s",
-        effect_text(&c->effects, slot->facts->name), effect_text(&c->effects, departure->member_id),
-        effect_text(&c->effects, departure->instance_id), effect_text(&c->effects, call->client_id),
-        effect_text(&c->effects, call->client_host), kafka_error_name(error));
-}
-
 /* True: the facts have the member, so the call has to wait until its removal has been applied. */
 static bool dismiss(struct coordinator *c,
                     struct seat *seat,
@@ -242,7 +229,7 @@ static void dismiss_portion(struct coordinator *c,
         } else if (seat != NULL) {
             progress->is_deferred |= dismiss(c, seat, call, &departure, &progress->dismissed);
         } else if (progress->strangers++ < LOGGED_STRANGERS) {
-            log_refused(c, slot, call, &departure, error);
+            refusal_log_leave(c, call, departure.member_id, departure.instance_id, error);
         }
         if (call->api_version < 3) {
             progress->response->error_code = error;

@@ -123,9 +123,10 @@ bool consumer_heartbeat_check_refuses(struct coordinator *c, struct call *call)
         return true;
     }
     if (!is_assignor_known(c, request->server_assignor)) {
-        consumer_reply_error(c, call, KAFKA_UNSUPPORTED_ASSIGNOR,
-                             reply_text(call, "ServerAssignor %.*s is not configured.",
-                                        REPLY_SPAN(request->server_assignor)));
+        consumer_reply_error(
+            c, call, KAFKA_UNSUPPORTED_ASSIGNOR,
+            reply_text(call, "ServerAssignor %.*s is not in group.consumer.assignors. Use %s.",
+                       REPLY_SPAN(request->server_assignor), c->limits.consumer_assignors[0]));
         return true;
     }
     if (request->subscribed_topic_regex.len > LIMIT_REGEX_BYTES) {

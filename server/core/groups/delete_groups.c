@@ -87,6 +87,15 @@ static void refuse_item(struct call *call, void *response, int32_t item, int16_t
     set_error(&answer->results[item], is_new ? KAFKA_NONE : error);
 }
 
+static void log_refused(struct coordinator *c, const struct call *call, int32_t item)
+{
+    const struct delete_groups_response *response = call->response;
+    const struct group_slot *slot = state_group(c->state, response->results[item].group_id);
+    if (response->results[item].error_code == KAFKA_NON_EMPTY_GROUP && slot != NULL) {
+        live_log_in_use(c, slot, call);
+    }
+}
+
 void delete_groups_handle(struct coordinator *c, struct call *call)
 {
     const struct delete_groups_request *request = call->request;
@@ -97,6 +106,7 @@ void delete_groups_handle(struct coordinator *c, struct call *call)
         call->done == 0 ? delete_groups_error(call, KAFKA_NONE) : (void *)(uintptr_t)call->response;
     struct audit *audit = audit_new(c, call, response);
     audit->counter = &c->counters.groups_deleted;
+    audit->log_refused = log_refused;
     call->response = response;
     while (call->done < response->results_count &&
            audit_takes(audit, response->results[call->done].group_id.len)) {
@@ -112,9 +122,7 @@ void delete_groups_handle(struct coordinator *c, struct call *call)
         int16_t error = fate_of(call, i) == FATE_STUCK ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
                                                        : check_group(slot, audit);
         refuse_item(call, response, i, error);
-        if (result->error_code == KAFKA_NON_EMPTY_GROUP) {
-            live_log_in_use(c, slot, call);
-        }
+        log_refused(c, call, i);
         if (error == KAFKA_NONE) {
             if (slot->facts->pending_count > 0) {
                 withdraw_ids(c, audit, slot->facts);

@@ -131,9 +131,29 @@ void *heartbeat_error(struct call *call, int16_t error)
     return response;
 }
 
+/* One line tells of the whole call, so it names the first member. */
+static void log_missing_group(struct coordinator *c, const struct call *call)
+{
+    const struct leave_group_request *request = call->request;
+    if (call->api_version < 3) {
+        refusal_log_leave(c, call, request->member_id, SPAN_NULL, KAFKA_UNKNOWN_MEMBER_ID);
+    } else if (request->members_count > 0) {
+        refusal_log_leave(c, call, request->members[0].member_id,
+                          request->members[0].group_instance_id, KAFKA_UNKNOWN_MEMBER_ID);
+    }
+}
+
 void leave_group_handle(struct coordinator *c, struct call *call)
 {
     const struct leave_group_request *request = call->request;
+    if (request->group_id.len > 0 && state_group(c->state, request->group_id) == NULL) {
+        if (confirm_first(c, call, KAFKA_UNKNOWN_MEMBER_ID)) {
+            return;
+        }
+        log_missing_group(c, call);
+        reply_error(c, call, KAFKA_UNKNOWN_MEMBER_ID);
+        return;
+    }
     struct group_slot *slot = find_group(c, call, request->group_id);
     if (slot != NULL) {
         leave_group(c, slot, call);

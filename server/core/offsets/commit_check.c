@@ -1,6 +1,7 @@
 /* Who may commit: PROTOCOL.md, "OffsetCommit". */
 #include "rpc/errors.h"
 #include "rpc/schema.h"
+#include "server/core/live/refusal_log.h"
 #include "server/core/live/seating.h"
 #include "server/core/live/spread.h"
 #include "server/core/offsets/commit.h"
@@ -100,6 +101,20 @@ void commit_check_log(struct coordinator *c, const struct call *call, const char
                 effect_text(&c->effects, call->client_host));
 }
 
+/* Tools set offsets without a member id. That is refused as long as the group has members. */
+static void log_outsider(struct coordinator *c, const struct call *call, const struct group *group)
+{
+    struct effects *effects = &c->effects;
+    const struct member *member = group->members[0];
+    effects_log(effects, EFFECT_WARN,
+                "commit_refused group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
+                "hint=\"stop the members, or wait until their sessions have ended\"",
+                effect_text(effects, group->name), group->members_count,
+                effect_text(effects, MEMBER_ID(member)),
+                effect_text(effects, member_client_host(member)),
+                effect_text(effects, call->client_id), effect_text(effects, call->client_host));
+}
+
 void commit_check_log_fenced(struct coordinator *c, const struct call *call, int16_t error)
 {
     const struct offset_commit_request *request = call->request;
@@ -107,8 +122,14 @@ void commit_check_log_fenced(struct coordinator *c, const struct call *call, int
     if (error == KAFKA_NONE || error == KAFKA_FENCED_INSTANCE_ID) {
         return; /* its topics were deleted, or seat_check_instance() has logged it */
     }
+    const struct group_slot *slot = state_group(c->state, request->group_id);
+    if (request->member_id.len == 0 && slot != NULL && slot->facts->members_count > 0) {
+        log_outsider(c, call, slot->facts);
+        return;
+    }
     effects_log(&c->effects, EFFECT_WARN,
-                "commit_fenced group=%s member=%s epoch=%d client_id=%s host=%s error=%s",
+                "commit_fenced group=%s member=%s epoch=%d client_id=%s host=%s error=%s "
+                "hint=\"" REFUSAL_LOG_FENCED_HINT "\"",
                 effect_text(&c->effects, request->group_id),
                 effect_text(&c->effects, request->member_id),
                 request->generation_id_or_member_epoch, effect_text(&c->effects, call->client_id),
