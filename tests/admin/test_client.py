@@ -4,6 +4,7 @@ cannot write its output.
 
 import http.server
 import json
+import re
 import signal
 import threading
 import time
@@ -162,6 +163,16 @@ class Nodes(ask.AdminTest):
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("node 1 hears no majority", done.stderr)
         self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")
+
+    def test_a_node_that_has_lost_its_disk_is_shown_without_a_vote(self):
+        """The third node is down, so nobody leads, and the emptied one cannot catch up."""
+        self.cluster.kill(3)
+        self.cluster.kill(2)
+        self.cluster.wipe(2)
+        self.cluster.spawn(2)
+        self.wait(lambda: re.search(r"\n1 +\S+ +yes +yes .*\n2 +\S+ +yes +no ",
+                                    rosterctl("-b", self.bootstrap(1), "cluster").stdout),
+                  30, "the column VOTES does not tell the two nodes apart")
 
 
 if __name__ == "__main__":

@@ -110,7 +110,10 @@ class Offsets(ask.AdminTest):
                                 ("wide,1,7", "wide:1 has two rows that differ")):
             self.assertIn(complaint, self.load("csv", f"{text}{line}\n", USAGE))
         self.assertIn("none:0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
-        self.assertEqual(self.stored("csv"), {})
+        path = self.cluster.node_dir(1) / "dry"
+        path.write_text(text)
+        self.assertIn("Add --execute", self.ctl("group", "import", "csv", path))
+        self.assertEqual(len(self.stored("csv")), 0)
         self.load("csv", text)
         self.assertEqual(self.stored("csv"), self.stored())
         self.load("json", full)

@@ -217,6 +217,8 @@ Test(config, limits_reach_the_core)
     cr_assert_eq(limits.offsets_retention_ms, 180000);
     cr_assert_eq(limits.group_size_max, 9);
     cr_assert_eq(limits.election_timeout_ms, 400);
+    cr_assert_eq(limits.initial_rebalance_quiet_ms, 200, "members that start together wait for it");
+    cr_assert_eq(limits.initial_rebalance_delay_ms, 3000);
 }
 
 Test(config, help_and_docs_name_every_key)
