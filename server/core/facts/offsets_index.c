@@ -126,7 +126,7 @@ static struct offsets_index *build(struct offsets_index *index,
     return index;
 }
 
-/* Asks for the places of the rows that build() adds next, so that it waits for all at once. */
+/* Asks for the places of the rows that build() adds next, so that it need not wait for them. */
 static void expect_rows(const struct offsets_index *index,
                         const struct offsets *offsets,
                         uint32_t most)
@@ -151,13 +151,12 @@ void offsets_index_add(struct offsets *offsets)
         return;
     }
     uint32_t most = count <= OFFSETS_FIRST_ROWS ? count : is_uncached ? BUILT_ROWS / 4 : BUILT_ROWS;
-    if (index->larger != NULL && is_uncached) {
-        expect_rows(index->larger, offsets, most);
-    }
     index->larger = build(index->larger, 2 * index->cap, offsets, most);
     if (index->larger->count == count) {
         many->index = index->larger;
         free(index);
+    } else if (is_uncached) {
+        expect_rows(index->larger, offsets, most);
     }
 }
 
