@@ -122,6 +122,7 @@ enum {
     LIMIT_REMOVED_MEMBERS = 250,    /* that one record removes; each takes the leader 2 µs */
     LIMIT_UPGRADE_RUNS = 5000,      /* or topics, of a member of a classic group that is upgraded */
     LIMIT_LEAVING_MEMBERS = 2000,   /* of one LeaveGroup, that are looked up at a time */
+    LIMIT_EXPIRING_GROUPS = 100,    /* whose sessions end before the log has caught up (seat.h) */
     LIMIT_BATCH_CALLS = 256,        /* heartbeats of a group that are decided together */
     LIMIT_BATCH_BYTES = 128 << 10,  /* of their records; a batch of this size is closed */
     LIMIT_WHOLE_BYTES = 384 << 10,  /* a longer batch goes to the log in parts */

@@ -32,6 +32,10 @@ struct live_groups {
     int64_t seated;      /* members whose seats it has made or freed: LIMIT_SLICE_MEMBERS */
     struct rest **rests; /* live/rest.h; group_slot.rest is the place in it + 1 */
     int32_t rests_count;
+    /* For seat_session_due(). */
+    int32_t expiring;         /* groups: LIMIT_EXPIRING_GROUPS */
+    uint64_t expiring_number; /* of the first proposal behind the last of them */
+    int64_t put_off_us;       /* when the last session that was put off ends */
 };
 
 /* Groups whose census takes much memory have it one after the other (consumer/census.h). */

@@ -145,6 +145,12 @@ void seat_touch(struct coordinator *c, struct seat *seat, int32_t session_timeou
  * session to come back. A candidate that cannot know its id goes at once (R3, unlearned member
  * ids). */
 void seat_disconnected(struct coordinator *c, struct seat *seat, const struct call *call);
+/* The session has ended, so the seat goes unless its client is known to be alive. */
+void seat_expire(struct coordinator *c, struct seat *seat);
+/* The same by its deadline. The sessions of 100,000 groups may end at once, and each group then
+ * proposes a removal, behind which everybody's commits would wait in the log's queue. So after
+ * LIMIT_EXPIRING_GROUPS further sessions go on until the log has applied what was proposed before
+ * the last of these. A session that ends late is always safe. */
 deadline_fn seat_session_due;
 
 /* A member or a pending id is to be removed. The next turn proposes that, with all others that are

@@ -9,6 +9,8 @@
 
 /* A session has ended, but the seat cannot go now: looks at it again after this time. */
 enum { AGAIN_MS = 1000 };
+/* Sessions that wait for the log end so far apart, so that few of them have to wait again. */
+enum { PUT_OFF_US = 100 };
 
 void seat_touch(struct coordinator *c, struct seat *seat, int32_t session_timeout_ms)
 {
@@ -107,10 +109,8 @@ static void member_due(struct coordinator *c, struct seat *seat)
     seat_flag(c, seat, CAUSE_SESSION);
 }
 
-void seat_session_due(void *ctx, struct deadline *deadline)
+void seat_expire(struct coordinator *c, struct seat *seat)
 {
-    struct coordinator *c = ctx;
-    struct seat *seat = container_of(deadline, struct seat, session);
     if (seat->removal != CAUSE_NONE) {
         return;
     }
@@ -132,6 +132,35 @@ void seat_session_due(void *ctx, struct deadline *deadline)
             seat_reject(c, seat, KAFKA_UNKNOWN_MEMBER_ID, CAUSE_SESSION);
             break;
     }
+}
+
+/* Counts one more group that is about to propose a removal, if the log has room for it. */
+static bool admit_expiry(struct coordinator *c)
+{
+    struct live_groups *groups = &c->live;
+    const struct proposal *oldest = c->proposals.first;
+    if (groups->expiring == LIMIT_EXPIRING_GROUPS) {
+        if (oldest != NULL && oldest->number < groups->expiring_number) {
+            return false;
+        }
+        groups->expiring = 0;
+    }
+    groups->expiring++;
+    groups->expiring_number = c->next_number;
+    return true;
+}
+
+void seat_session_due(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct seat *seat = container_of(deadline, struct seat, session);
+    if (seat->removal != CAUSE_NONE || seat->live->removals != NULL || admit_expiry(c)) {
+        seat_expire(c, seat);
+        return;
+    }
+    int64_t soon_us = (c->now_ms + 1) * 1000;
+    c->live.put_off_us = c->live.put_off_us < soon_us ? soon_us : c->live.put_off_us + PUT_OFF_US;
+    deadline_set(&c->deadlines, deadline, c->live.put_off_us / 1000);
 }
 
 void seat_disconnected(struct coordinator *c, struct seat *seat, const struct call *call)

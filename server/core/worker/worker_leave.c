@@ -52,7 +52,7 @@ static void leave(struct coordinator *c,
         return;
     }
     if (request->is_expiry) {
-        seat_session_due(c, &seat->session);
+        seat_expire(c, seat);
     } else {
         consumer_seat_log_left(c, seat, false);
         seat_flag(c, seat, CAUSE_LEAVE);

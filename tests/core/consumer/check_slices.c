@@ -16,6 +16,11 @@ enum { SESSION_MS = 10000, NAME_BYTES = 16 };
 static struct coordinator *core;
 static uint64_t batch;
 static int jobs, expired; /* since the input before */
+static struct proposed {
+    uint64_t number;
+    struct buf records;
+} proposed[10 * LIMIT_EXPIRING_GROUPS];
+static int proposed_count;
 
 static void drain(void)
 {
@@ -26,6 +31,11 @@ static void drain(void)
         if (effect->kind == EFFECT_COMPUTE) {
             jobs++;
             job_free(effect->job);
+        } else if (effect->kind == EFFECT_PROPOSE) {
+            ensure(proposed_count < 10 * LIMIT_EXPIRING_GROUPS);
+            struct proposed *last = &proposed[proposed_count++];
+            *last = (struct proposed){effect->number, BUF_EMPTY};
+            buf_append(&last->records, effect->records.data, effect->records.len);
         } else if (effect->kind == EFFECT_LOG) {
             expired += strncmp(effect->line, "pending_expired ", 16) == 0;
         }
@@ -56,6 +66,9 @@ static void end(void)
 {
     coordinator_check(core);
     coordinator_free(core);
+    while (proposed_count > 0) {
+        buf_close(&proposed[--proposed_count].records);
+    }
 }
 
 static void tick(int64_t now_ms)
@@ -209,6 +222,39 @@ static void check_deadlines(int count, int first, int second)
     end();
 }
 
+/* The sessions of so many groups end at one moment. While the log stands still, their removals are
+ * [queued] proposals. Then it goes on, and all sessions end. */
+static void check_expiries(int count, int queued)
+{
+    begin();
+    for (int i = 0; i < count; i++) {
+        apply(RECORD_MEMBER_PENDING,
+              &(struct record_member_pending){add_group(i)->id, SPAN_LITERAL("m"), SESSION_MS});
+    }
+    lead();
+    for (int i = 0; i < count; i++) {
+        tick(0);
+    }
+    int64_t now_ms = SESSION_MS;
+    while (now_ms < SESSION_MS + 1000) {
+        tick(now_ms++);
+    }
+    ensure(proposed_count == queued);
+    for (int done = 0; done < count; tick(now_ms++)) {
+        ensure(now_ms < SESSION_MS + 2000 && proposed_count - done <= 2 * LIMIT_EXPIRING_GROUPS);
+        for (; done < proposed_count; done++) {
+            struct applied applied = {.index = ++batch,
+                                      .term = 2,
+                                      .own = true,
+                                      .number = proposed[done].number,
+                                      .records = buf_span(&proposed[done].records)};
+            coordinator_apply(core, &applied, now_ms);
+            drain();
+        }
+    }
+    end();
+}
+
 int main(void)
 {
     enum { LIVE_GROUPS = LIMIT_SLICE_SEATS / (TAKEOVER_GROUP_SEATS + 1) };
@@ -220,6 +266,10 @@ int main(void)
     ensure(!reaches_next(LIMIT_SLICE_SEATS - TAKEOVER_GROUP_SEATS));
     check_deadlines(LIMIT_SLICE_DUE, LIMIT_SLICE_DUE, 0);
     check_deadlines(LIMIT_SLICE_DUE + 1, LIMIT_SLICE_DUE, 1);
+    /* The first ones are counted before any of them has proposed, so as many again may follow. */
+    check_expiries(2 * LIMIT_EXPIRING_GROUPS, 2 * LIMIT_EXPIRING_GROUPS);
+    check_expiries(2 * LIMIT_EXPIRING_GROUPS + 1, 2 * LIMIT_EXPIRING_GROUPS);
+    check_expiries(9 * LIMIT_EXPIRING_GROUPS, 2 * LIMIT_EXPIRING_GROUPS);
     printf("ok\n");
     return 0;
 }
