@@ -55,29 +55,7 @@ static struct catalog **choose(struct coordinator *c, uint64_t topics_version)
     return growing != NULL ? growing : unused;
 }
 
-struct catalog *catalog_take(struct coordinator *c, uint64_t topics_version)
-{
-    struct catalog **place = choose(c, topics_version);
-    if (place == NULL) {
-        return NULL;
-    }
-    if (*place == NULL || (is_complete(*place) && (*place)->topics_version < topics_version)) {
-        catalog_release(*place);
-        *place = catalog_new(c->state);
-    }
-    struct catalog *catalog = *place;
-    if (!is_complete(catalog) && catalog->copied_ms != c->now_ms) {
-        catalog->copied_ms = c->now_ms;
-        copy_slice(catalog, c->state);
-    }
-    if (!is_complete(catalog) || catalog->topics_version < topics_version) {
-        return NULL;
-    }
-    catalog->users++;
-    return catalog;
-}
-
-void catalog_release(struct catalog *catalog)
+static void drop(struct catalog *catalog)
 {
     if (catalog != NULL && --catalog->users == 0) {
         arena_close(&catalog->arena);
@@ -85,10 +63,65 @@ void catalog_release(struct catalog *catalog)
     }
 }
 
+/* Copies a slice of a catalog if none will do. Returns one that may be incomplete or too old. */
+static struct catalog *prepare(struct coordinator *c, uint64_t topics_version)
+{
+    struct catalog **place = choose(c, topics_version);
+    if (place == NULL) {
+        return NULL;
+    }
+    if (*place == NULL || (is_complete(*place) && (*place)->topics_version < topics_version)) {
+        drop(*place);
+        *place = catalog_new(c->state);
+    }
+    struct catalog *catalog = *place;
+    if (!is_complete(catalog) && catalog->copied_ms != c->now_ms) {
+        catalog->copied_ms = c->now_ms;
+        copy_slice(catalog, c->state);
+    }
+    return catalog;
+}
+
+/* NULL: no job of the creator uses one. */
+static struct catalog *held_by(const struct coordinator *c, uint64_t creator)
+{
+    for (int i = 0; i < LIMIT_CATALOGS; i++) {
+        if (c->catalogs[i] != NULL && c->catalogs[i]->jobs[creator % CATALOG_CLIENTS] > 0) {
+            return c->catalogs[i];
+        }
+    }
+    return NULL;
+}
+
+struct catalog *catalog_take(struct coordinator *c, uint64_t creator, uint64_t topics_version)
+{
+    struct catalog *catalog = held_by(c, creator);
+    catalog = catalog != NULL ? catalog : prepare(c, topics_version);
+    if (catalog == NULL || !is_complete(catalog) || catalog->topics_version < topics_version) {
+        return NULL;
+    }
+    catalog->users++;
+    catalog->jobs[creator % CATALOG_CLIENTS]++;
+    return catalog;
+}
+
+bool catalog_is_held(const struct coordinator *c, uint64_t creator)
+{
+    return held_by(c, creator) != NULL;
+}
+
+void catalog_release(struct catalog *catalog, uint64_t creator)
+{
+    if (catalog != NULL) {
+        catalog->jobs[creator % CATALOG_CLIENTS]--;
+        drop(catalog);
+    }
+}
+
 void catalog_forget(struct coordinator *c)
 {
     for (int i = 0; i < LIMIT_CATALOGS; i++) {
-        catalog_release(c->catalogs[i]);
+        drop(c->catalogs[i]);
         c->catalogs[i] = NULL;
     }
 }

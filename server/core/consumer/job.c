@@ -40,7 +40,7 @@ void job_free(struct job *job)
         }
     }
     job_subscriptions_free(job->subscriptions);
-    catalog_release(job->catalog);
+    catalog_release(job->catalog, job->creator);
     arena_close(&job->arena);
     free(job);
 }

@@ -13,7 +13,9 @@
 #include "server/core/consumer/wait.h"
 #include "server/core/live/live.h"
 
-enum { CATALOG_WAIT_MS = 5 };
+/* A group asks again for a catalog that is being copied. Thousands of groups may be waiting for
+ * their creator's slow jobs, and those ask less often. */
+enum { CATALOG_WAIT_MS = 5, JOBS_WAIT_MS = 100 };
 
 /* ---- What has to be looked at ---- */
 
@@ -89,9 +91,11 @@ void patterns_look(struct coordinator *c, struct live_group *live)
     if (own->catalog_version == 0) { /* later changes do not count, or it might wait for ever */
         own->catalog_version = state_totals(c->state)->topics_version;
     }
-    struct catalog *catalog = catalog_take(c, own->catalog_version);
+    uint64_t creator = live->slot->facts->creator;
+    struct catalog *catalog = catalog_take(c, creator, own->catalog_version);
     if (catalog == NULL) {
-        deadline_set(&c->deadlines, &own->patterns_due, c->now_ms + CATALOG_WAIT_MS);
+        int64_t wait_ms = catalog_is_held(c, creator) ? JOBS_WAIT_MS : CATALOG_WAIT_MS;
+        deadline_set(&c->deadlines, &own->patterns_due, c->now_ms + wait_ms);
         return;
     }
     own->catalog_version = 0;
@@ -132,7 +136,7 @@ void patterns_computed(struct coordinator *c, struct live_group *live, struct jo
     struct consumer_live *own = live->consumer;
     job_free(own->patterns);
     own->patterns = job;
-    catalog_release(job->catalog);
+    catalog_release(job->catalog, job->creator);
     job->catalog = NULL;
     own->patterns_job = 0;
     own->patterns_ms = c->now_ms;

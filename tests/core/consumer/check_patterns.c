@@ -269,9 +269,29 @@ static void check_matches_behind_notes(void)
     check_all_match();
 }
 
-static struct catalog *take_catalog(void)
+static struct catalog *take_catalog(int creator)
 {
-    return catalog_take(core, state_totals(coordinator_state(core))->topics_version);
+    return catalog_take(core, (uint64_t)creator,
+                        state_totals(coordinator_state(core))->topics_version);
+}
+
+/* However many topics come while a client's job waits, another client gets a catalog of all. */
+static void check_one_catalog_each(void)
+{
+    lead();
+    add_topic();
+    struct catalog *slow = take_catalog(1);
+    for (int i = 0; i < 2 * LIMIT_CATALOGS; i++) {
+        add_topic();
+        ensure(take_catalog(1) == NULL && catalog_is_held(core, 1) && !catalog_is_held(core, 2));
+        struct catalog *other = take_catalog(2);
+        ensure(other->count == topics);
+        catalog_release(other, 2);
+    }
+    catalog_release(slow, 1);
+    struct catalog *next = take_catalog(1);
+    ensure(next->count == topics);
+    catalog_release(next, 1);
 }
 
 static void check_catalogs(void)
@@ -283,24 +303,24 @@ static void check_catalogs(void)
     }
     for (int i = 0; i < LIMIT_CATALOGS; i++) {
         add_topic();
-        taken[i] = take_catalog();
-        ensure(taken[i]->count == topics && take_catalog() == taken[i]);
-        catalog_release(taken[i]);
+        taken[i] = take_catalog(i);
+        ensure(taken[i]->count == topics && take_catalog(LIMIT_CATALOGS) == taken[i]);
+        catalog_release(taken[i], LIMIT_CATALOGS);
     }
     add_topic();
     for (int i = 0; i < 3; i++) {
         coordinator_tick(core, ++now_ms, -1);
-        ensure(take_catalog() == NULL); /* all places are in use */
+        ensure(take_catalog(LIMIT_CATALOGS) == NULL); /* all places are in use */
     }
-    catalog_release(taken[0]);
-    ensure(take_catalog() == NULL && take_catalog() == NULL); /* one name is left to copy */
+    catalog_release(taken[0], 0);
+    ensure(take_catalog(0) == NULL && take_catalog(0) == NULL); /* one name is left to copy */
     uint64_t version = state_totals(coordinator_state(core))->topics_version;
     add_topic();
     coordinator_tick(core, ++now_ms, -1);
-    taken[0] = catalog_take(core, version);
+    taken[0] = catalog_take(core, 0, version);
     ensure(taken[0]->count == LIMIT_SLICE_CATALOG + 1 && taken[0]->topics_version == version);
     for (int i = 0; i < LIMIT_CATALOGS; i++) {
-        catalog_release(taken[i]);
+        catalog_release(taken[i], (uint64_t)i);
     }
 }
 
@@ -316,6 +336,9 @@ int main(void)
 {
     begin();
     check_catalogs();
+    coordinator_free(core);
+    begin();
+    check_one_catalog_each();
     coordinator_free(core);
     begin();
     check_parts();
