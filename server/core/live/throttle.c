@@ -12,20 +12,25 @@
 enum { SUBSCRIPTION_BYTES = 32, COPIED_BYTES = 256, PARTITIONS = 8 };
 /* member_bytes() counts so many bytes for a worker's part, which no step reads. */
 enum { UNREAD_BYTES = 48 };
+/* The creator of a group chooses its ring (facts/usage.h). Creators may share one by chance. */
+enum { RINGS = 251 };
 
 /* A group has this from when a call of it waits, until its turn finds none. So a client that tries
- * again does not lose its place. The lanes of all groups form a ring. */
+ * again does not lose its place. The lanes of one creator's groups form a ring. */
 struct throttle_lane {
     struct throttle_lane *next;
     struct throttle_lane *previous;
+    struct throttle_lane **ring;
     struct live_group *live;
     struct call_list waiting;
     struct deadline expiry; /* of the first call */
 };
 
 struct throttle {
-    struct throttle_lane *lane; /* the one whose turn comes next; NULL: no call waits */
-    struct deadline rest;       /* while it is set, no further call is admitted */
+    struct throttle_lane *rings[RINGS]; /* the lane of each whose turn comes next, or NULL */
+    size_t turn;                        /* the ring that was served last */
+    size_t lanes;                       /* in all rings */
+    struct deadline rest;               /* while it is set, no further call is admitted */
     int64_t rest_began_ms;
     uint64_t charged;   /* the sequence of the call that has last added to the rest */
     int64_t charged_ms; /* when it did */
@@ -54,9 +59,10 @@ static struct call *take(struct coordinator *c, struct live_group *live)
 static void remove_lane(struct coordinator *c, struct live_group *live)
 {
     struct throttle_lane *lane = live->lane;
-    if (c->throttle->lane == lane) {
-        c->throttle->lane = lane->next == lane ? NULL : lane->next;
+    if (*lane->ring == lane) {
+        *lane->ring = lane->next == lane ? NULL : lane->next;
     }
+    c->throttle->lanes--;
     lane->previous->next = lane->next;
     lane->next->previous = lane->previous;
     free(lane);
@@ -69,7 +75,7 @@ static void expire(void *ctx, struct deadline *deadline)
     reply_timed_out(ctx, take(ctx, container_of(deadline, struct throttle_lane, expiry)->live));
 }
 
-/* The new lane's turn comes last. */
+/* The new lane's turn comes last in its ring. */
 static void add_lane(struct throttle *throttle, struct live_group *live)
 {
     struct throttle_lane *lane = memory_new(sizeof *lane);
@@ -77,11 +83,13 @@ static void add_lane(struct throttle *throttle, struct live_group *live)
     live->lane = lane;
     call_list_init(&lane->waiting);
     deadline_init(&lane->expiry, expire);
-    if (throttle->lane == NULL) {
-        throttle->lane = lane->previous = lane;
+    lane->ring = &throttle->rings[live->slot->facts->creator % RINGS];
+    throttle->lanes++;
+    if (*lane->ring == NULL) {
+        *lane->ring = lane->previous = lane;
     }
-    lane->next = throttle->lane;
-    lane->previous = throttle->lane->previous;
+    lane->next = *lane->ring;
+    lane->previous = lane->next->previous;
     lane->previous->next = lane;
     lane->next->previous = lane;
 }
@@ -105,11 +113,14 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct throttle *throttle = c->throttle;
-    struct throttle_lane *lane = throttle->lane;
-    if (lane == NULL) {
+    if (throttle->lanes == 0) {
         return;
     }
-    throttle->lane = lane->next;
+    do {
+        throttle->turn = (throttle->turn + 1) % RINGS;
+    } while (throttle->rings[throttle->turn] == NULL);
+    struct throttle_lane *lane = throttle->rings[throttle->turn];
+    *lane->ring = lane->next;
     throttle->rest_began_ms = c->now_ms;
     struct call *call = take(c, lane->live);
     deadline_set(&c->deadlines, deadline, c->now_ms); /* the call adds its cost to this */
@@ -205,7 +216,7 @@ void throttle_init(struct coordinator *c)
 
 void throttle_close(struct coordinator *c)
 {
-    ensure(c->throttle->lane == NULL);
+    ensure(c->throttle->lanes == 0);
     deadline_clear(&c->deadlines, &c->throttle->rest);
     free(c->throttle);
 }

@@ -5,7 +5,8 @@
  * of about half a microsecond. A call of LIMIT_CHEAP_STEPS or less never waits. All others together
  * get LIMIT_STEPS_PER_MS, which is meant to be half of the loop's time.
  *
- * Each group has a lane for its calls, and the lanes take turns, however long one of them is. */
+ * Each group has a lane for its calls. The clients that have created the groups take turns, and so
+ * do the lanes of each. So a client gains nothing by many calls, nor by many groups. */
 #ifndef SERVER_CORE_THROTTLE_H
 #define SERVER_CORE_THROTTLE_H
 
