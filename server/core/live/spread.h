@@ -4,8 +4,8 @@
  *
  * A new join or a dismissal makes one list of what a member owns and what it revokes. That copies
  * each page of either list into which a run of the other falls. A member is tangled if those are
- * more than LIMIT_STEP_PAGES. It then gains nothing, nobody may seek its shards, and it is asked
- * for more only in place of what it has given up. */
+ * more than LIMIT_STEP_PAGES. It then gains nothing, and it is asked for more only in place of what
+ * it has given up. If it has more runs than so many full pages, nobody may seek its shards. */
 #ifndef SERVER_CORE_LIVE_SPREAD_H
 #define SERVER_CORE_LIVE_SPREAD_H
 
