@@ -149,6 +149,7 @@ void coordinator_winning(struct coordinator *c, uint64_t term, int64_t now_ms)
     c->leader_id = c->node_id;
     c->next_number = 1;
     c->applied = 0;
+    c->endings = (struct endings){0};
     c->is_elected = false;
     c->has_begun = false;
     c->barrier_needed = false;

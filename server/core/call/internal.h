@@ -32,10 +32,15 @@ struct live_groups {
     int64_t seated;      /* members whose seats it has made or freed: LIMIT_SLICE_MEMBERS */
     struct rest **rests; /* live/rest.h; group_slot.rest is the place in it + 1 */
     int32_t rests_count;
-    /* For seat_session_due(). */
-    int32_t expiring;         /* groups: LIMIT_EXPIRING_GROUPS */
-    uint64_t expiring_number; /* of the first proposal behind the last of them */
-    int64_t put_off_us;       /* when the last session that was put off ends */
+};
+
+/* The pace at which sessions end in this term (seat_session_due()). Those that are put off stand in
+ * queues by their group's creator, so a client's few seldom wait behind another's many. */
+enum { ENDINGS_QUEUES = 17 };
+struct endings {
+    int32_t groups;                  /* up to LIMIT_EXPIRING_GROUPS */
+    uint64_t number;                 /* of the first proposal behind the last of them */
+    int64_t last_us[ENDINGS_QUEUES]; /* when the last session of each queue ends */
 };
 
 /* Groups whose census takes much memory have it one after the other (consumer/census.h). */
@@ -87,6 +92,7 @@ struct coordinator {
 
     /* Groups. */
     struct live_groups live;
+    struct endings endings;
     const struct live_kinds *kinds; /* live/kind.h */
     uint64_t released;              /* the group that was last given back to Kafka, ... */
     uint64_t released_by;           /* ... by the proposal with this number; 0: none in this term */

@@ -137,16 +137,16 @@ void seat_expire(struct coordinator *c, struct seat *seat)
 /* Counts one more group that is about to propose a removal, if the log has room for it. */
 static bool admit_expiry(struct coordinator *c)
 {
-    struct live_groups *groups = &c->live;
+    struct endings *endings = &c->endings;
     const struct proposal *oldest = c->proposals.first;
-    if (groups->expiring == LIMIT_EXPIRING_GROUPS) {
-        if (oldest != NULL && oldest->number < groups->expiring_number) {
+    if (endings->groups == LIMIT_EXPIRING_GROUPS) {
+        if (oldest != NULL && oldest->number < endings->number) {
             return false;
         }
-        groups->expiring = 0;
+        endings->groups = 0;
     }
-    groups->expiring++;
-    groups->expiring_number = c->next_number;
+    endings->groups++;
+    endings->number = c->next_number;
     return true;
 }
 
@@ -159,8 +159,9 @@ void seat_session_due(void *ctx, struct deadline *deadline)
         return;
     }
     int64_t soon_us = (c->now_ms + 1) * 1000;
-    c->live.put_off_us = c->live.put_off_us < soon_us ? soon_us : c->live.put_off_us + PUT_OFF_US;
-    deadline_set(&c->deadlines, deadline, c->live.put_off_us / 1000);
+    int64_t *last_us = &c->endings.last_us[seat->live->slot->facts->creator % ENDINGS_QUEUES];
+    *last_us = *last_us < soon_us ? soon_us : *last_us + PUT_OFF_US;
+    deadline_set(&c->deadlines, deadline, *last_us / 1000);
 }
 
 void seat_disconnected(struct coordinator *c, struct seat *seat, const struct call *call)

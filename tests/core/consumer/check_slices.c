@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/ensure.h"
+#include "server/core/call/internal.h"
 #include "server/core/consumer/job.h"
 #include "server/core/coordinator.h"
 #include "server/core/facts/state.h"
@@ -222,11 +223,9 @@ static void check_deadlines(int count, int first, int second)
     end();
 }
 
-/* The sessions of so many groups end at one moment. While the log stands still, their removals are
- * [queued] proposals. Then it goes on, and all sessions end. */
-static void check_expiries(int count, int queued)
+/* Each of so many groups has handed out one member id, and the node begins to lead. */
+static void lead_silent_groups(int count)
 {
-    begin();
     for (int i = 0; i < count; i++) {
         apply(RECORD_MEMBER_PENDING,
               &(struct record_member_pending){add_group(i)->id, SPAN_LITERAL("m"), SESSION_MS});
@@ -235,6 +234,29 @@ static void check_expiries(int count, int queued)
     for (int i = 0; i < count; i++) {
         tick(0);
     }
+}
+
+/* Applies the proposals from [first] on, and returns the place of the next one. */
+static int commit_from(int first, int64_t now_ms)
+{
+    for (; first < proposed_count; first++) {
+        struct applied applied = {.index = ++batch,
+                                  .term = coordinator_term(core),
+                                  .own = true,
+                                  .number = proposed[first].number,
+                                  .records = buf_span(&proposed[first].records)};
+        coordinator_apply(core, &applied, now_ms);
+        drain();
+    }
+    return first;
+}
+
+/* The sessions of so many groups end at one moment. While the log stands still, their removals are
+ * [queued] proposals. Then it goes on, and all sessions end. */
+static void check_expiries(int count, int queued)
+{
+    begin();
+    lead_silent_groups(count);
     int64_t now_ms = SESSION_MS;
     while (now_ms < SESSION_MS + 1000) {
         tick(now_ms++);
@@ -242,16 +264,42 @@ static void check_expiries(int count, int queued)
     ensure(proposed_count == queued);
     for (int done = 0; done < count; tick(now_ms++)) {
         ensure(now_ms < SESSION_MS + 2000 && proposed_count - done <= 2 * LIMIT_EXPIRING_GROUPS);
-        for (; done < proposed_count; done++) {
-            struct applied applied = {.index = ++batch,
-                                      .term = 2,
-                                      .own = true,
-                                      .number = proposed[done].number,
-                                      .records = buf_span(&proposed[done].records)};
-            coordinator_apply(core, &applied, now_ms);
-            drain();
-        }
+        done = commit_from(done, now_ms);
     }
+    end();
+}
+
+/* The session of another client's group ends just after those of a crowd, but does not wait for
+ * them. */
+static void check_expiry_of_another(void)
+{
+    struct record_group_created other = {.name = SPAN_LITERAL("other"), .creator = 1};
+    begin();
+    apply(RECORD_GROUP_CREATED, &other);
+    const struct group_slot *slot = state_group(coordinator_state(core), other.name);
+    apply(RECORD_MEMBER_PENDING,
+          &(struct record_member_pending){slot->facts->id, SPAN_LITERAL("m"), SESSION_MS + 1});
+    lead_silent_groups(9 * LIMIT_EXPIRING_GROUPS);
+    for (int i = 0; i < 10; i++) {
+        tick(SESSION_MS + i / 5);
+    }
+    int done = commit_from(0, SESSION_MS + 1);
+    tick(SESSION_MS + 2);
+    commit_from(done, SESSION_MS + 2);
+    ensure(slot->facts->pending_count == 0);
+    end();
+}
+
+/* Each term numbers its proposals from 1. Those of the last term must not hold sessions back. */
+static void check_expiries_in_next_term(void)
+{
+    begin();
+    lead_silent_groups(3 * LIMIT_EXPIRING_GROUPS);
+    for (int i = 0; i < 3; i++) {
+        tick(SESSION_MS);
+    }
+    coordinator_winning(core, 3, SESSION_MS);
+    ensure(core->endings.groups == 0);
     end();
 }
 
@@ -270,6 +318,8 @@ int main(void)
     check_expiries(2 * LIMIT_EXPIRING_GROUPS, 2 * LIMIT_EXPIRING_GROUPS);
     check_expiries(2 * LIMIT_EXPIRING_GROUPS + 1, 2 * LIMIT_EXPIRING_GROUPS);
     check_expiries(9 * LIMIT_EXPIRING_GROUPS, 2 * LIMIT_EXPIRING_GROUPS);
+    check_expiry_of_another();
+    check_expiries_in_next_term();
     printf("ok\n");
     return 0;
 }
