@@ -111,7 +111,8 @@ static inline struct run wanted_at(struct view *view, struct runs target, int32_
 /* A walk through what the member owns. */
 struct walk {
     struct held_runs rest;
-    int32_t passed; /* partitions of its first run */
+    int32_t passed;                 /* partitions of its first run */
+    const struct held_page *unlike; /* the last page in which it differed from the target */
 };
 
 static inline struct run walk_peek(const struct walk *walk)
@@ -155,7 +156,9 @@ static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t a
         held_runs_step(&walk->rest, same);
     }
     at += same;
+    /* Behind a page that differs, the marks would mostly tell that the next one does, too. */
     if (walk->rest.beyond > 0 && walk->passed == 0 && at < target.count &&
+        (walk->unlike == NULL || walk->rest.page - walk->unlike > 1) &&
         target.at[at].topic == target.at[at - 1].topic) {
         at = target_marks_pass(target, at, end, &walk->rest);
     }
@@ -172,10 +175,10 @@ struct side {
 };
 
 /* Whether the side has room for a run at the place of the walk. */
-static inline bool side_takes(struct side *side, const struct walk *walk)
+static inline bool side_takes(struct side *side, struct walk *walk)
 {
     side->pages += side->page != walk->rest.page;
-    side->page = walk->rest.page;
+    side->page = walk->unlike = walk->rest.page;
     side->has_more = side->has_more || side->set.count == side->set.cap ||
                      side->pages > LIMIT_STEP_PAGES || side->splits > LIMIT_STEP_RUNS;
     return !side->has_more;
@@ -201,7 +204,7 @@ static struct reconcile_difference compare(struct view *view,
                                            struct arena *arena)
 {
     struct runs target = consumer_target_of(view->group, view->member);
-    struct walk walk = {consumer_owned(view->member), 0};
+    struct walk walk = {.rest = consumer_owned(view->member)};
     int32_t pieces = walk.rest.count + target.count; /* neither set can have more */
     struct side surplus = {.set = run_set_new(arena, least(pieces, surplus_max))};
     struct side lacking = {.set = run_set_new(arena, least(pieces, lacking_max))};
