@@ -260,6 +260,7 @@ add_library(core STATIC
     worker/beat_check.c
     worker/beat_join.c
     worker/beat_pace.c
+    worker/beat_portion.c
     worker/beat_progress.c
     worker/beat_step.c
     worker/departed.c

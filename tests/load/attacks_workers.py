@@ -94,6 +94,9 @@ def _(e, measured):
             step()
             count += len(told["shards"])
             far_apart.update(list(told["shards"].items())[::100])
+        stale = {shard: at["owner_epoch"] + 1 for shard, at in far_apart.items()}
+        beat(first, told["version"], released=stale, load=dict.fromkeys(far_apart, 1), progress={
+            shard: {"owner_epoch": epoch, "offset": 1} for shard, epoch in stale.items()})
         beat(first, told["version"], released={
             shard: at["owner_epoch"] for shard, at in far_apart.items()})
         beat(first, 0)

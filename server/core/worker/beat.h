@@ -16,9 +16,12 @@
 #include "server/core/consumer/hold.h"
 #include "server/core/worker/worker_calls.h"
 
-/* One record stores the progress of so many shards, in about a millisecond. A beat with more writes
- * one record after the other. Its step comes with the last, so no release overtakes progress. */
-enum { BEAT_PORTION = 1000 };
+/* One decision looks at so many items of a beat, which takes about a millisecond. A beat with more
+ * is decided in one portion after the other, and each has its own record if it changes something.
+ * The releases come last, so none overtakes progress. */
+enum { BEAT_PORTION = 1000, BEAT_END = -1 };
+/* The finished shards count as the end of the progress. */
+enum beat_list { BEAT_PROGRESS, BEAT_LOADS, BEAT_RELEASES, BEAT_LISTS };
 
 /* This is in the arena of its call. */
 struct beat {
@@ -31,9 +34,9 @@ struct beat {
     uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
     bool is_reported; /* what it says is a fact, or was refused */
     bool has_written;
-    bool has_portion;  /* its last record was a portion, ... */
+    bool has_portion;  /* one of its portions is done, ... */
     bool is_between;   /* ... and the next one has not had its turn */
-    int32_t passed;    /* items of its progress that earlier portions have stored or refused, ... */
+    int32_t passed;    /* the items that earlier portions have dealt with, ... */
     int32_t refused;   /* ... and how many of them were refused */
     bool is_permitted; /* its principal may read the topics of its member */
 
@@ -64,12 +67,22 @@ void beat_join(struct beat *beat, struct group_slot *slot);
 /* Takes the member's topics away, because it is leaving. The call then waits, or is answered. */
 void beat_join_undo(struct beat *beat);
 
-/* Puts progress that is new into the record, and progress that does not count into the response.
- * Returns the item with which the next portion begins; 0: there is none. */
-int32_t beat_progress(struct beat *beat, struct record_worker_beat *record);
-/* Puts into the record what the worker has released, must release, and may gain. Returns false if
- * the record only has a portion of the releases, because they lie far apart (live/spread.h). */
-bool beat_step(struct beat *beat, struct record_worker_beat *record);
+/* The items [first, end) of one list belong to the present portion. A reported beat has none. */
+struct beat_portion {
+    int32_t first, end;
+};
+struct beat_portion beat_portion_of(const struct beat *beat, enum beat_list list);
+int32_t beat_portion_items_before(const struct beat *beat, enum beat_list list);
+/* The item behind the present portion, counted through all lists; BEAT_END: there is none. */
+int32_t beat_portion_next(const struct beat *beat);
+
+/* Puts the portion's progress into the record if it is new, and into the response if it does not
+ * count. */
+void beat_progress(struct beat *beat, struct record_worker_beat *record);
+/* Puts the portion's releases into the record. With the last portion it adds what the worker must
+ * release and may gain. Returns the item with which the next portion begins, or BEAT_END. Releases
+ * that lie far apart (live/spread.h) take several records, so the next portion may repeat them. */
+int32_t beat_step(struct beat *beat, struct record_worker_beat *record);
 
 /* The time at which a beat without news is answered at the latest. */
 int64_t beat_pace_idle_ms(const struct beat *beat);

@@ -99,19 +99,17 @@ static const char *add(struct tally *tally,
     return why;
 }
 
-int32_t beat_progress(struct beat *beat, struct record_worker_beat *record)
+void beat_progress(struct beat *beat, struct record_worker_beat *record)
 {
     const struct worker_beat_request *request = beat->request;
     struct worker_beat_response *response = beat->response;
     struct tally tally = {.beat = beat, .record = record};
     int32_t count = request->progress_count + request->finished_count;
-    size_t most = count < BEAT_PORTION ? (size_t)count : BEAT_PORTION;
+    struct beat_portion portion = beat_portion_of(beat, BEAT_PROGRESS);
+    size_t most = (size_t)(portion.end - portion.first);
     record->progress = arena_alloc_raw(beat->scratch, most * sizeof *record->progress);
     response->refused_count = beat->refused;
-    for (int32_t i = beat->passed; i < count; i++) {
-        if (record->progress_count == BEAT_PORTION) {
-            return i;
-        }
+    for (int32_t i = portion.first; i < portion.end; i++) {
         const struct worker_position *position =
             i < request->progress_count ? &request->progress[i] : NULL;
         struct worker_shard shard =
@@ -128,5 +126,4 @@ int32_t beat_progress(struct beat *beat, struct record_worker_beat *record)
         response->refused[response->refused_count++] = (struct worker_refusal){
             arena_copy(beat->call->arena, shard.shard), span_from_cstr(why)};
     }
-    return 0;
 }

@@ -15,10 +15,11 @@ static int64_t size_of(const struct run_set *set)
 
 static struct run_set released_of(const struct beat *beat)
 {
-    int32_t most = beat->is_reported ? 0 : beat->request->released_count;
-    struct run *runs = arena_alloc_raw(beat->scratch, (size_t)most * sizeof *runs);
+    struct beat_portion portion = beat_portion_of(beat, BEAT_RELEASES);
+    size_t most = (size_t)(portion.end - portion.first);
+    struct run *runs = arena_alloc_raw(beat->scratch, most * sizeof *runs);
     int32_t count = 0;
-    for (int32_t i = 0; i < most; i++) {
+    for (int32_t i = portion.first; i < portion.end; i++) {
         const struct worker_shard *named = &beat->request->released[i];
         struct shard_id id = shard_id_read(beat->c->state, named->shard);
         if (shard_id_held(id, beat->member, named->owner_epoch) != NULL) {
@@ -96,26 +97,18 @@ static void release_portion(const struct beat *beat,
                             int32_t count,
                             struct record_worker_beat *record)
 {
-    record->is_step = true;
-    record->lacks_some = true; /* the next step finds out */
+    record->is_step = count > 0;
+    record->lacks_some = count > 0; /* the next step finds out */
     record->released = runs_write(beat->scratch, released->runs, count);
     record->released_count = count;
 }
 
-bool beat_step(struct beat *beat, struct record_worker_beat *record)
+static void take_step(const struct beat *beat,
+                      struct run_set released,
+                      struct record_worker_beat *record)
 {
     const struct member *member = beat->member;
     struct arena *arena = beat->scratch;
-    struct run_set released = released_of(beat);
-    if (released.count == 0 &&
-        (consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
-        return true;
-    }
-    int32_t portion = spread_losses(consumer_lists(member), &released);
-    if (portion < released.count) {
-        release_portion(beat, &released, portion, record);
-        return false;
-    }
     struct held_runs revoking = consumer_revoking(member);
     struct reconcile_difference difference = consumer_advance_compare(
         beat->c, beat->group, member, 2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
@@ -146,5 +139,23 @@ bool beat_step(struct beat *beat, struct record_worker_beat *record)
     record->revoked_count = revoked.count;
     record->gained = runs_write(arena, gained.runs, gained.count);
     record->gained_count = gained.count;
-    return true;
+}
+
+int32_t beat_step(struct beat *beat, struct record_worker_beat *record)
+{
+    const struct member *member = beat->member;
+    struct run_set released = released_of(beat);
+    int32_t near = spread_losses(consumer_lists(member), &released);
+    int32_t next = beat_portion_next(beat);
+    if (near < released.count) {
+        next = beat_portion_items_before(beat, BEAT_RELEASES) +
+               beat_portion_of(beat, BEAT_RELEASES).first;
+    }
+    if (next != BEAT_END) {
+        release_portion(beat, &released, near, record);
+    } else if (released.count > 0 ||
+               !(consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
+        take_step(beat, released, record);
+    }
+    return next;
 }

@@ -93,7 +93,8 @@ static bool is_throttled(const struct beat *beat)
 /* Only the holder of a shard knows its load. */
 static void hear_loads(const struct beat *beat)
 {
-    for (int32_t i = 0; i < beat->request->load_count; i++) {
+    struct beat_portion portion = beat_portion_of(beat, BEAT_LOADS);
+    for (int32_t i = portion.first; i < portion.end; i++) {
         const struct worker_load *told = &beat->request->load[i];
         struct shard_id id = shard_id_read(beat->c->state, told->shard);
         if (id.topic != NULL && told->load >= 0 &&
@@ -103,36 +104,47 @@ static void hear_loads(const struct beat *beat)
     }
 }
 
-/* Adds the beat's changes to the group's batch, or lets the call wait for the next batch. Returns
- * false if there is nothing to write. */
+/* A call that comes from a study waits for room in a batch, as a large one does when it arrives. */
+static const void *study_nothing(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    return call;
+}
+
+static void pass_portion(struct beat *beat, int32_t next)
+{
+    beat->is_reported = next == BEAT_END;
+    beat->has_portion = !beat->is_reported;
+    beat->passed = next;
+    beat->refused = beat->response->refused_count;
+}
+
+/* Adds the changes of a portion to the group's batch. The call may also wait for the next batch, or
+ * for the turn of its next portion. Returns false if there is nothing more to write. */
 static bool writes(struct beat *beat)
 {
     struct record_worker_beat record = {.group = beat->group->id, .member = beat->member->id};
     if (beat->has_written && has_news(beat)) {
         return false; /* the worker hears of one step before it takes the next */
     }
-    int32_t next = beat->is_reported ? 0 : beat_progress(beat, &record);
-    if (next == 0 && !beat->is_reported) {
-        hear_loads(beat);
-    }
-    bool is_last = next == 0 && beat_step(beat, &record);
-    if (next == 0 && !is_last) {
-        next = beat->request->progress_count + beat->request->finished_count;
-    }
+    beat_progress(beat, &record);
+    hear_loads(beat);
+    int32_t next = beat_step(beat, &record);
     if (!record.is_step && record.progress_count == 0) {
-        beat->is_reported = true;
-        return false;
-    }
-    if (!batch_is_open(beat->live) || batch_has_seat(beat->live, beat->seat)) {
+        pass_portion(beat, next);
+        if (next == BEAT_END) {
+            return false;
+        }
+        reply_after_study(beat->c, beat->call, study_nothing);
+    } else if (!batch_is_open(beat->live) || batch_has_seat(beat->live, beat->seat)) {
         gate_wait(beat->c, beat->live, beat->call);
     } else if (batch_add(beat->c, beat->live, beat->call, beat->seat, RECORD_WORKER_BEAT,
                          &record)) {
         beat->c->counters.commits += (uint64_t)record.progress_count;
         beat->call->attempts = 0; /* this record always takes effect */
-        beat->is_between = beat->has_portion = !is_last;
-        beat->is_reported = beat->has_written = is_last;
-        beat->passed = next;
-        beat->refused = is_last ? 0 : beat->response->refused_count;
+        pass_portion(beat, next);
+        beat->is_between = beat->has_portion;
+        beat->has_written = beat->is_reported;
     }
     return true;
 }
@@ -182,13 +194,6 @@ static void dismiss_if_lost(const struct beat *beat)
                     effect_text(&c->effects, MEMBER_ID(beat->member)));
         seat_flag(c, beat->seat, CAUSE_TOPICS);
     }
-}
-
-/* A call that comes from a study waits for room in a batch, as a large one does when it arrives. */
-static const void *study_nothing(struct coordinator *c, struct call *call)
-{
-    (void)c;
-    return call;
 }
 
 void worker_beat_handle(struct coordinator *c, struct call *call)

@@ -8,11 +8,13 @@
 #include "rpc/ensure.h"
 #include "rpc/errors.h"
 #include "rpc/pace.h"
+#include "server/core/consumer/consumer_live.h"
 #include "server/core/facts/fence.h"
 #include "server/core/facts/state.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
 #include "server/core/worker/beat.h"
+#include "server/core/worker/shard_id.h"
 #include "tests/core/allocations.h"
 #include "tests/core/rig.h"
 
@@ -22,6 +24,7 @@ struct worker {
     struct call call;
     struct arena arena;
     char id[16];
+    bool is_sliced;
     struct worker_beat_request request;
     const struct worker_beat_response *told; /* NULL: its beat waits */
 };
@@ -47,6 +50,7 @@ static void ask(struct worker *worker, int16_t key, const void *request)
     worker->call = (struct call){.api_key = key,
                                  .request = request,
                                  .arena = &worker->arena,
+                                 .is_sliced = worker->is_sliced,
                                  .client_id = SPAN_EMPTY,
                                  .client_host = SPAN_EMPTY};
     rig_request(&rig, &worker->call);
@@ -287,6 +291,58 @@ static void check_portions(int32_t stored, uint64_t records)
     end();
 }
 
+/* Returns how often the call has left the loop to others before it was answered. */
+static int await_in_turns(struct worker *worker)
+{
+    int pauses = 0;
+    for (rig_commit(&rig); worker->told == NULL; rig_commit(&rig)) {
+        struct call *call = &worker->call;
+        call_maker *make = call->make;
+        if (make == NULL) {
+            rig_tick(&rig, rig.now_ms + 1);
+            continue;
+        }
+        pauses += call->is_studying;
+        call->make = NULL;
+        coordinator_made(rig.core, call, make(rig.core, call), rig.now_ms);
+        rig_drain(&rig);
+    }
+    return pauses;
+}
+
+/* Items that change nothing fill a portion, too. Each list has [count] items, and only its last
+ * one changes something. */
+static void check_idle_portions(int32_t count, int pauses)
+{
+    static struct worker_position progress[LIMIT_BEAT_SHARDS];
+    static struct worker_load loads[LIMIT_BEAT_SHARDS];
+    static struct worker_shard released[LIMIT_BEAT_SHARDS];
+    begin(1, 1);
+    struct worker_position held = beat(workers)->shards[0];
+    held.shard = SPAN_LITERAL("t/0");
+    for (int32_t i = 0; i < count; i++) {
+        int64_t epoch = held.owner_epoch + (i < count - 1);
+        progress[i] = (struct worker_position){.shard = held.shard, .owner_epoch = epoch};
+        progress[i].offset = 5;
+        loads[i] = (struct worker_load){held.shard, i < count - 1 ? -1 : 1000};
+        released[i] = (struct worker_shard){held.shard, epoch};
+    }
+    struct worker_beat_request *request = &workers->request;
+    request->progress = progress;
+    request->load = loads;
+    request->released = released;
+    request->progress_count = request->load_count = request->released_count = count;
+    workers->is_sliced = true;
+    ask(workers, WORKER_CALL_WorkerBeat, request);
+    ensure(await_in_turns(workers) == pauses);
+    ensure(workers->told->error_code == KAFKA_NONE && workers->told->refused_count == count - 1);
+    const struct group_slot *slot = state_group(coordinator_state(rig.core), request->group_id);
+    ensure(slot->facts->offsets.count == 1 && slot->live->consumer->balance.heard_until_ms > 0);
+    struct shard_id id = shard_id_read(coordinator_state(rig.core), held.shard);
+    ensure(shard_id_held(id, slot->facts->members[0], held.owner_epoch) == NULL);
+    end();
+}
+
 static void restore_from_backup(void)
 {
     struct buf bytes = BUF_EMPTY;
@@ -336,9 +392,13 @@ int main(int argc, char **argv)
     check_many_shards();
     check_limits();
     check_long_texts();
-    check_portions(BEAT_PORTION - 1, 1);
-    check_portions(BEAT_PORTION + 1, 2);
+    check_portions(BEAT_PORTION - 3, 1);
+    check_portions(BEAT_PORTION - 2, 2);
     check_portions(2 * BEAT_PORTION + 1, 3);
+    check_idle_portions(BEAT_PORTION / 3, 0);
+    check_idle_portions(BEAT_PORTION, 2);
+    check_idle_portions(BEAT_PORTION + 1, 3);
+    check_idle_portions(LIMIT_BEAT_SHARDS, 3 * LIMIT_BEAT_SHARDS / BEAT_PORTION - 1);
     check_restore();
     return 0;
 }
