@@ -539,7 +539,7 @@ static void made(void *data, bool is_whole)
     } else if (!is_whole) {
         make(errand, NULL); /* the node ends, and the receiver still needs a response */
     }
-    if (is_whole && errand->call->is_studying) {
+    if (is_whole && errand->call->is_studying && !errand->call->passes_queue) {
         errand->call->response = errand->reply.response;
         admission_add(&errand->dispatch->admission, errand->call);
     } else {

@@ -4,7 +4,7 @@
  * (consumer/consumer_live.h), and anew after each wait:
  *
  *   beat_check --> beat_join --> beat_progress, beat_step --> beat_pace --> beat_answer
- *                                  ^   one record               | no news
+ *                                  ^   a record per portion     | no news
  *                                  '------ consumer/hold.h <----'
  *
  * Unlike a heartbeat, a beat may come late, twice or out of order. So a shard is never freed
@@ -13,6 +13,7 @@
 #define SERVER_CORE_WORKER_BEAT_H
 
 #include "server/core/call/reply.h"
+#include "server/core/call/room.h"
 #include "server/core/consumer/hold.h"
 #include "server/core/worker/worker_calls.h"
 
@@ -31,14 +32,18 @@ struct beat {
     const struct worker_beat_request *request;
     struct worker_beat_response *response;
     int64_t came_ms;
-    uint64_t renewed; /* the member whose session it has renewed; 0: none yet */
-    bool is_reported; /* what it says is a fact, or was refused */
-    bool has_written;
-    bool has_portion;  /* one of its portions is done, ... */
-    bool is_between;   /* ... and the next one has not had its turn */
-    int32_t passed;    /* the items that earlier portions have dealt with, ... */
-    int32_t refused;   /* ... and how many of them were refused */
+    uint64_t renewed;  /* the member whose session it has renewed; 0: none yet */
+    bool is_reported;  /* what it says is a fact, or was refused */
+    bool has_written;  /* any of its portions has */
     bool is_permitted; /* its principal may read the topics of its member */
+
+    /* These count only until it is reported. */
+    bool has_portion; /* one of its portions is done, ... */
+    bool is_between;  /* ... it has written, and the next one has not had its turn */
+    int32_t passed;   /* the items that earlier portions have dealt with, ... */
+    int32_t refused;  /* ... and how many of them were refused */
+    /* Each refusal of room is logged, so after the first one the beat does not ask again. */
+    bool is_full[ROOM_METADATA + 1];
 
     /* The lengths of the lists of its answer, and the hash of the holding that they come from. */
     int32_t shards_count, release_count;

@@ -12,8 +12,6 @@ struct tally {
     struct beat *beat;
     struct record_worker_beat *record;
     int64_t new_rows;
-    /* Each refusal of room is logged, so after the first one the beat does not ask again. */
-    bool is_full[ROOM_METADATA + 1];
 };
 
 static const char *take_room(struct tally *tally,
@@ -32,11 +30,11 @@ static const char *take_room(struct tally *tally,
     }
     int64_t more = weight_of_offset(metadata) - (row == NULL ? 0 : weight_of_row(row));
     enum room_use use = row == NULL ? ROOM_NEW : ROOM_METADATA;
-    const struct beat *beat = tally->beat;
+    struct beat *beat = tally->beat;
     if (more > 0 &&
-        (tally->is_full[use] ||
+        (beat->is_full[use] ||
          room_take_offset(c, beat->call, use, beat->group->name, more).error != KAFKA_NONE)) {
-        tally->is_full[use] = true;
+        beat->is_full[use] = true;
         return "There is no room in the state, or in this client's part of it. The leader's log "
                "names the limit.";
     }

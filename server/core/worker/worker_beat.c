@@ -104,13 +104,6 @@ static void hear_loads(const struct beat *beat)
     }
 }
 
-/* A call that comes from a study waits for room in a batch, as a large one does when it arrives. */
-static const void *study_nothing(struct coordinator *c, struct call *call)
-{
-    (void)c;
-    return call;
-}
-
 static void pass_portion(struct beat *beat, int32_t next)
 {
     beat->is_reported = next == BEAT_END;
@@ -124,7 +117,7 @@ static void pass_portion(struct beat *beat, int32_t next)
 static bool writes(struct beat *beat)
 {
     struct record_worker_beat record = {.group = beat->group->id, .member = beat->member->id};
-    if (beat->has_written && has_news(beat)) {
+    if (beat->is_reported && beat->has_written && has_news(beat)) {
         return false; /* the worker hears of one step before it takes the next */
     }
     beat_progress(beat, &record);
@@ -135,7 +128,7 @@ static bool writes(struct beat *beat)
         if (next == BEAT_END) {
             return false;
         }
-        reply_after_study(beat->c, beat->call, study_nothing);
+        reply_pause(beat->c, beat->call, false); /* others' commits must not delay a promise */
     } else if (!batch_is_open(beat->live) || batch_has_seat(beat->live, beat->seat)) {
         gate_wait(beat->c, beat->live, beat->call);
     } else if (batch_add(beat->c, beat->live, beat->call, beat->seat, RECORD_WORKER_BEAT,
@@ -144,7 +137,7 @@ static bool writes(struct beat *beat)
         beat->call->attempts = 0; /* this record always takes effect */
         pass_portion(beat, next);
         beat->is_between = beat->has_portion;
-        beat->has_written = beat->is_reported;
+        beat->has_written = true;
     }
     return true;
 }
@@ -201,7 +194,7 @@ void worker_beat_handle(struct coordinator *c, struct call *call)
     struct beat *beat = beat_of(c, call);
     if (beat->is_between) {
         beat->is_between = false;
-        reply_after_study(c, call, study_nothing);
+        reply_pause(c, call, true);
         return;
     }
     struct refusal wrong = beat_check(beat);

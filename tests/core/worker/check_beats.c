@@ -281,6 +281,7 @@ static void check_portions(int32_t stored, uint64_t records)
     workers->request.progress_count = count;
     workers->request.released = &released;
     workers->request.released_count = 1;
+    workers->request.version = 0; /* news for the worker do not end its beat early */
     uint64_t before = coordinator_counters(rig.core)->proposals;
     const struct worker_beat_response *told = beat(workers);
     ensure(told->error_code == KAFKA_NONE && told->refused_count == 2);
@@ -291,7 +292,7 @@ static void check_portions(int32_t stored, uint64_t records)
     end();
 }
 
-/* Returns how often the call has left the loop to others before it was answered. */
+/* Returns how often the call has left the loop to others, without waiting for their commits. */
 static int await_in_turns(struct worker *worker)
 {
     int pauses = 0;
@@ -302,7 +303,7 @@ static int await_in_turns(struct worker *worker)
             rig_tick(&rig, rig.now_ms + 1);
             continue;
         }
-        pauses += call->is_studying;
+        pauses += call->passes_queue;
         call->make = NULL;
         coordinator_made(rig.core, call, make(rig.core, call), rig.now_ms);
         rig_drain(&rig);
@@ -311,7 +312,7 @@ static int await_in_turns(struct worker *worker)
 }
 
 /* Items that change nothing fill a portion, too. Each list has [count] items, and only its last
- * one changes something. */
+ * one changes something. Behind the portion that stores progress, the call waits for a batch. */
 static void check_idle_portions(int32_t count, int pauses)
 {
     static struct worker_position progress[LIMIT_BEAT_SHARDS];
@@ -340,6 +341,51 @@ static void check_idle_portions(int32_t count, int pauses)
     ensure(slot->facts->offsets.count == 1 && slot->live->consumer->balance.heard_until_ms > 0);
     struct shard_id id = shard_id_read(coordinator_state(rig.core), held.shard);
     ensure(shard_id_held(id, slot->facts->members[0], held.owner_epoch) == NULL);
+    end();
+}
+
+/* Only its first portion stores something. Such a beat is not idle, so it is never slowed down. */
+static void check_pace_of_portions(void)
+{
+    static struct worker_load loads[BEAT_PORTION];
+    begin(1, 1);
+    struct worker_position progress = beat(workers)->shards[0];
+    progress.shard = SPAN_LITERAL("t/0");
+    for (int32_t i = 0; i < BEAT_PORTION; i++) {
+        loads[i] = (struct worker_load){progress.shard, 1000};
+    }
+    struct worker_beat_request *request = &workers->request;
+    request->progress = &progress;
+    request->progress_count = 1;
+    request->load = loads;
+    request->load_count = BEAT_PORTION;
+    request->wait_ms = 0;
+    int64_t began_ms = rig.now_ms;
+    for (progress.offset = 1; progress.offset <= 2 * LIMIT_IDLE_BEATS; progress.offset++) {
+        ensure(beat(workers)->refused_count == 0);
+    }
+    ensure(rig.now_ms - began_ms < 1000 / LIMIT_IDLE_BEATS);
+    end();
+}
+
+/* A beat asks for room in a full state once, however many portions it has. */
+static void check_portions_without_room(void)
+{
+    static struct worker_position progress[2 * BEAT_PORTION];
+    begin(1, 1);
+    progress[0] = beat(workers)->shards[0];
+    progress[0].shard = SPAN_LITERAL("t/0");
+    progress[0].offset = 5;
+    for (int i = 1; i < 2 * BEAT_PORTION; i++) {
+        progress[i] = progress[0];
+    }
+    struct coordinator_limits limits = *coordinator_limits(rig.core);
+    limits.state_bytes_max = 1;
+    coordinator_set_limits(rig.core, &limits);
+    workers->request.progress = progress;
+    workers->request.progress_count = 2 * BEAT_PORTION;
+    ensure(beat(workers)->refused_count == 2 * BEAT_PORTION);
+    ensure(coordinator_counters(rig.core)->limit_state_bytes == 1);
     end();
 }
 
@@ -396,9 +442,11 @@ int main(int argc, char **argv)
     check_portions(BEAT_PORTION - 2, 2);
     check_portions(2 * BEAT_PORTION + 1, 3);
     check_idle_portions(BEAT_PORTION / 3, 0);
-    check_idle_portions(BEAT_PORTION, 2);
-    check_idle_portions(BEAT_PORTION + 1, 3);
-    check_idle_portions(LIMIT_BEAT_SHARDS, 3 * LIMIT_BEAT_SHARDS / BEAT_PORTION - 1);
+    check_idle_portions(BEAT_PORTION, 1);
+    check_idle_portions(BEAT_PORTION + 1, 2);
+    check_idle_portions(LIMIT_BEAT_SHARDS, 3 * LIMIT_BEAT_SHARDS / BEAT_PORTION - 2);
+    check_pace_of_portions();
+    check_portions_without_room();
     check_restore();
     return 0;
 }
