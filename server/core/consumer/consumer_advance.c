@@ -137,6 +137,33 @@ static inline int32_t least(int32_t a, int32_t b)
     return a < b ? a : b;
 }
 
+/* The walk is at the beginning of [wanted]. Passes as much of that as the member owns without a
+ * gap in the present page, and returns how many partitions those are. */
+static inline int32_t walk_along(struct walk *walk, struct run wanted)
+{
+    const struct held_page *solid = held_runs_solid_page(&walk->rest);
+    if (solid != NULL && walk->passed == 0 && solid->partitions <= wanted.count) {
+        held_runs_step(&walk->rest, solid->count);
+        return solid->partitions;
+    }
+    const struct held_run *run = walk->rest.at;
+    const struct held_run *last = run + (walk->rest.count - walk->rest.beyond - 1);
+    uintptr_t ahead = held_runs_ahead(&walk->rest);
+    int32_t end = wanted.first + wanted.count;
+    for (;; run++) {
+        runs_expect(run, ahead);
+        if (run == last || run[1].first != run->first + run->count || run[1].first >= end ||
+            run[1].topic != wanted.topic) {
+            break;
+        }
+    }
+    held_runs_step(&walk->rest, (int32_t)(run - walk->rest.at));
+    end = least(end, run->first + run->count);
+    walk->passed = 0;
+    walk_on(walk, end - run->first);
+    return end - wanted.first;
+}
+
 /* Passes the runs of the target from [at] on that the member owns as they are, as far as they are
  * of the same topic as the one before, and end before [end]. Returns the place of the next one. */
 static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t at, int32_t end)
@@ -144,12 +171,13 @@ static inline int32_t pass_same(struct walk *walk, struct runs target, int32_t a
     const struct held_run *owned = walk->rest.at;
     int32_t in_page = walk->rest.count - walk->rest.beyond;
     int32_t most = walk->passed > 0 ? 0 : least(in_page, target.count - at);
+    uintptr_t ahead = held_runs_ahead(&walk->rest);
     int32_t same = 0;
     while (same < most && target.at[at + same].topic == target.at[at - 1].topic &&
            memcmp(&target.at[at + same], &owned[same], sizeof *target.at) == 0 &&
            owned[same].first + owned[same].count <= end) {
-        runs_expect(&target.at[at + same]);
-        runs_expect(&owned[same]);
+        runs_expect(&target.at[at + same], RUNS_AHEAD);
+        runs_expect(&owned[same], ahead);
         same++;
     }
     if (same > 0) {
@@ -211,8 +239,7 @@ static struct reconcile_difference compare(struct view *view,
     for (int32_t i = 0, end = 0;
          i < target.count && !surplus.has_more && (walk.rest.count > 0 || !lacking.has_more);
          i = pass_same(&walk, target, i + 1, end)) {
-        runs_expect(&target.at[i]);
-        runs_expect(walk.rest.at);
+        runs_expect(&target.at[i], RUNS_AHEAD);
         for (struct run wanted = wanted_at(view, target, i, &end);
              wanted.count > 0 && !surplus.has_more;) {
             struct run owned = walk_peek(&walk);
@@ -223,15 +250,8 @@ static struct reconcile_difference compare(struct view *view,
                 add_surplus(&surplus, &walk, least(owned.count, -gap));
                 continue;
             }
-            const struct held_page *solid = held_runs_solid_page(&walk.rest);
-            int32_t count = least(wanted.count, gap == 0 ? owned.count : gap);
-            if (solid != NULL && gap == 0 && walk.passed == 0 &&
-                solid->partitions <= wanted.count) {
-                count = solid->partitions;
-                held_runs_step(&walk.rest, solid->count);
-            } else if (gap == 0) {
-                walk_on(&walk, count);
-            } else if (side_takes(&lacking, &walk)) {
+            int32_t count = gap == 0 ? walk_along(&walk, wanted) : least(wanted.count, gap);
+            if (gap > 0 && side_takes(&lacking, &walk)) {
                 run_set_push(&lacking.set, arena, (struct run){wanted.topic, wanted.first, count});
             }
             wanted.first += count;

@@ -49,11 +49,12 @@ static int32_t same_topic(struct held_runs owned, int32_t at, int32_t *partition
     return n;
 }
 
-static int32_t count_topics(struct held_runs owned)
+static int32_t count_topics(struct held_runs owned, struct pace *pace)
 {
     int32_t topics = 0;
     for (; owned.count > 0; held_runs_next_topic(&owned)) {
         topics++;
+        pace_steps(pace, 1);
     }
     return topics;
 }
@@ -106,8 +107,8 @@ static void fill_assignment(struct coordinator *c, struct call *call, const stru
     int32_t partitions;
     size_t place = 0;
     telling->response->assignment = assignment;
-    assignment->topic_partitions =
-        reply_elements(call, consumer_group_heartbeat_response_topic_schema(), count_topics(owned));
+    assignment->topic_partitions = reply_elements(
+        call, consumer_group_heartbeat_response_topic_schema(), count_topics(owned, call->pace));
     for (int32_t at = 0; at < owned.count;) {
         int32_t n = same_topic(owned, at, &partitions);
         const struct topic *topic = told_topic(c, call, telling, owned.at[at].topic, &place);

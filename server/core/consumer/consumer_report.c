@@ -193,23 +193,46 @@ void consumer_report_hear(struct coordinator *c,
     }
 }
 
+/* The highest position among [held], if that is above [newest]. Deleted topics do not count. */
+static uint64_t newest_above(const struct state *state, struct held_runs held, uint64_t newest)
+{
+    size_t place = 0;
+    while (held.count > 0) {
+        const struct held_page *page = held_runs_page(&held);
+        bool is_whole = page != NULL && (page->topic != 0 || page->newest <= newest);
+        uint64_t position = is_whole ? page->newest : held.at->position;
+        if (position > newest &&
+            state_outline(state, is_whole ? page->topic : held.at->topic, &place).exists) {
+            newest = position;
+        }
+        if (!is_whole) {
+            runs_expect(held.at, held_runs_ahead(&held));
+        }
+        held_runs_step(&held, is_whole ? page->count : 1);
+    }
+    return newest;
+}
+
+/* The runs of the page with the highest position; none if the list has no pages. */
+static struct held_runs newest_page(struct held_runs held)
+{
+    const struct held_page *best = held.page;
+    for (int32_t i = 1; best != NULL && i <= held.page->pages_behind; i++) {
+        best = held.page[i].newest > best->newest ? &held.page[i] : best;
+    }
+    return best == NULL ? (struct held_runs){0}
+                        : (struct held_runs){.at = best->runs, .count = best->count};
+}
+
 bool consumer_report_is_told_again(struct coordinator *c,
                                    struct client_notes *notes,
                                    const struct member *member)
 {
+    /* The newest page comes first, so that mostly no other one must be read. */
     struct held_runs owned = consumer_owned(member);
-    uint64_t newest = 0;
-    while (owned.count > 0) {
-        const struct held_page *page = held_runs_page(&owned);
-        bool is_whole = page != NULL && (page->topic != 0 || page->newest <= notes->acknowledged);
-        uint64_t position = is_whole ? page->newest : owned.at->position;
-        if (position > notes->acknowledged && position > newest &&
-            state_topic_by_id(c->state, is_whole ? page->topic : owned.at->topic) != NULL) {
-            newest = position;
-        }
-        held_runs_step(&owned, is_whole ? page->count : 1);
-    }
-    if (newest == 0) {
+    uint64_t newest = newest_above(c->state, newest_page(owned), notes->acknowledged);
+    newest = newest_above(c->state, owned, newest);
+    if (newest == notes->acknowledged) {
         return false;
     }
     if (newest != notes->unacknowledged) {

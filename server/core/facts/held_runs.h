@@ -100,6 +100,12 @@ static inline const struct held_page *held_runs_solid_page(const struct held_run
     return page != NULL && page->is_solid ? page : NULL;
 }
 
+/* How many bytes behind a run of the present page lies the one that a pass reads a page later. */
+static inline uintptr_t held_runs_ahead(const struct held_runs *runs)
+{
+    return runs->beyond == 0 ? 0 : (uintptr_t)runs->page[1].runs - (uintptr_t)runs->page->runs;
+}
+
 /* The list without its first [count] runs. O(log count). */
 struct held_runs held_runs_from(struct held_runs runs, int32_t count);
 /* Drops the n runs that end before the partition. O(log n). */

@@ -1,0 +1,178 @@
+/* A member has got the partitions of its topics in random order, so its pages mix topics and
+ * ownership epochs. What the leader finds in them is compared with a look at each partition. */
+#include "server/core/consumer/consumer_advance.h"
+#include "server/core/store/hash.h"
+#include "tests/core/consumer/scattered.h"
+
+enum { NAMED = 10, WIDTH = 1000, ROUNDS = 6, LIVES = 100 };
+
+struct picture {
+    bool has[NAMED][WIDTH];
+};
+
+static uint64_t ids[NAMED];
+
+static int dice(int sides)
+{
+    static uint64_t thrown;
+    return (int)(hash_end(++thrown) % (uint64_t)sides);
+}
+
+static const struct member *member(void)
+{
+    return group("g")->members[0];
+}
+
+static struct record_run *runs_of(const struct picture *picture, int32_t *count)
+{
+    struct record_run *runs = arena_alloc(&arena, NAMED * WIDTH * sizeof *runs);
+    *count = 0;
+    for (int t = 0; t < NAMED; t++) {
+        for (int p = 0; p < WIDTH; p++) {
+            if (picture->has[t][p] && p > 0 && picture->has[t][p - 1]) {
+                runs[*count - 1].count++;
+            } else if (picture->has[t][p]) {
+                runs[(*count)++] = (struct record_run){ids[t], (uint64_t)p, 1};
+            }
+        }
+    }
+    return runs;
+}
+
+static void aim_at(const struct picture *picture)
+{
+    int32_t count;
+    struct record_run *runs = runs_of(picture, &count);
+    aim(0, runs, count);
+}
+
+static void add_member(void)
+{
+    begin(0);
+    for (int t = 0; t < NAMED; t++) {
+        apply(RECORD_TOPIC_CREATED,
+              &(struct record_topic_created){
+                  .name = names[t], .uuid = {{(uint8_t)(t + 1)}}, .partitions = WIDTH});
+        ids[t] = state_topic(core->state, names[t])->id;
+        ensure(ids[t] == ids[0] + (uint64_t)t);
+    }
+    add_group("g", false);
+    struct record_consumer_member joining = member_of("g", 0);
+    joining.topics_count = NAMED;
+    apply(RECORD_CONSUMER_MEMBER, &joining);
+}
+
+/* The member gets a stretch of each topic. That often begins at the number where the one before has
+ * ended. Each round is an ownership epoch, and the later topics get more of them. */
+static struct picture gather(void)
+{
+    int first[NAMED], end[NAMED];
+    struct picture owned = {0};
+    for (int t = 0; t < NAMED; t++) {
+        first[t] = t > 0 && end[t - 1] < WIDTH / 2 ? end[t - 1] : dice(3);
+        end[t] = first[t] + 1 + dice(dice(4) == 0 ? WIDTH - first[t] : WIDTH / 20);
+    }
+    for (int round = 0; round < ROUNDS + NAMED; round++) {
+        for (int t = 0; t < NAMED; t++) {
+            bool comes = false;
+            for (int p = first[t]; p < end[t] && round <= ROUNDS + t; p++) {
+                comes = round == ROUNDS + t ? dice(200) > 0 : dice(comes ? 2 : 12) == 0;
+                owned.has[t][p] |= comes;
+            }
+        }
+        aim_at(&owned);
+        struct record_consumer_current current = scattered(0, 0, 0);
+        current.owned = runs_of(&owned, &current.owned_count);
+        apply(RECORD_CONSUMER_CURRENT, &current);
+    }
+    return owned;
+}
+
+/* The target differs in few or in many partitions, often in the first one of a page. */
+static struct picture vary(struct picture picture)
+{
+    for (int flips = dice(2) == 0 ? dice(3) : dice(300); flips > 0; flips--) {
+        int t = dice(NAMED), p = dice(WIDTH);
+        picture.has[t][p] = !picture.has[t][p];
+    }
+    memset(picture.has[dice(NAMED)], true, WIDTH);
+    const struct held_page *pages = consumer_owned(member()).page;
+    for (int i = 0; pages != NULL && i <= pages->pages_behind; i++) {
+        picture.has[pages[i].runs->topic - ids[0]][pages[i].runs->first] &= dice(2) == 0;
+    }
+    return picture;
+}
+
+static void check_difference(const struct picture *owned, const struct picture *target, int gone)
+{
+    struct reconcile_difference found =
+        consumer_advance_compare(core, group("g"), member(), NAMED * WIDTH, NAMED * WIDTH, &arena);
+    ensure(!found.has_more && !found.lacks_more);
+    for (int t = 0; t < NAMED; t++) {
+        for (int p = 0; p < WIDTH; p++) {
+            bool is_wanted = target->has[t][p] && t < gone;
+            bool is_surplus = runs_find(found.surplus.runs, found.surplus.count, ids[t], p) != NULL;
+            bool is_lacking = runs_find(found.lacking.runs, found.lacking.count, ids[t], p) != NULL;
+            ensure(is_surplus == (owned->has[t][p] && !is_wanted));
+            ensure(is_lacking == (!owned->has[t][p] && is_wanted));
+        }
+    }
+}
+
+/* The ownership epoch that the leader would tell again; 0: none. */
+static uint64_t unacknowledged(uint64_t acknowledged)
+{
+    struct client_notes notes = {.acknowledged = acknowledged};
+    consumer_report_is_told_again(core, &notes, member());
+    return notes.unacknowledged;
+}
+
+static void check_newest(int gone)
+{
+    uint64_t newest = 0;
+    for (struct held_runs rest = consumer_owned(member()); rest.count > 0; held_runs_next(&rest)) {
+        bool exists = rest.at->topic <= ids[gone - 1];
+        newest = exists && rest.at->position > newest ? rest.at->position : newest;
+    }
+    ensure(newest == 0 || unacknowledged(newest - 1) == newest);
+    ensure(unacknowledged(0) == newest && unacknowledged(newest) == 0);
+}
+
+/* The leader reads only the newest page, so it does not see a falsified run in an earlier one.
+ * Returns whether the member has a page that can show this. */
+static bool check_unread(void)
+{
+    struct held_runs owned = consumer_owned(member());
+    uint64_t newest = unacknowledged(0);
+    if (owned.page == NULL || owned.page->topic != 0 || owned.page->newest == newest) {
+        return false;
+    }
+    struct held_run *falsified = (void *)(uintptr_t)owned.at;
+    falsified->position += newest;
+    ensure(unacknowledged(0) == newest);
+    falsified->position -= newest;
+    return true;
+}
+
+int main(void)
+{
+    int unread = 0;
+    begin_all();
+    for (int life = 0; life < LIVES; life++) {
+        add_member();
+        struct picture owned = gather();
+        struct picture target = vary(owned);
+        aim_at(&target);
+        unread += check_unread();
+        for (int gone = NAMED; gone > NAMED / 2; gone--) { /* the topics from this one on */
+            check_difference(&owned, &target, gone);
+            check_newest(gone);
+            apply(RECORD_TOPIC_DELETED, &(struct record_topic_deleted){ids[gone - 1]});
+        }
+        end();
+    }
+    ensure(unread > LIVES / 4);
+    arena_close(&arena);
+    puts("pass");
+    return 0;
+}
