@@ -898,53 +898,91 @@ def during_backup(e, step):
         backup.result()
 
 
+class Giant:
+    """A new group whose member "m" gets so large a share that its answers are only skimmed."""
+
+    def __init__(self, e, names):
+        self.e, self.group, self.epochs = e, e.new_name(), {}
+        self.whole = {"rebalance_ms": LONG_MS, "names": names, "owned": []}
+        self.join("m")
+
+    def beat(self, member, **more):
+        """Returns how many topics the assignment has; None: the answer has none."""
+        def is_served():
+            body = consumers.heartbeat(self.group, member, self.epochs[member], **more)
+            got[:] = beat_head(self.e.send(consumers.HEARTBEAT, 1, [body], True)[0])
+            return got[0] not in consumers.RETRIABLE
+
+        got = []
+        self.e.until(is_served, "the heartbeat is not served")
+        if got[0] != 0:
+            raise RuntimeError(f"member {member} gets error {got[0]}")
+        self.epochs[member] = got[1]
+        return got[2]
+
+    def join(self, member):
+        self.epochs[member] = 0
+        self.beat(member, **self.whole)
+
+    def report(self, count):
+        """The member must have so many shards, and says that it has them."""
+        port = self.e.cluster.ports[self.e.cluster.wait_leader()]
+        with consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
+            owned = client.beat(self.group, "m", self.epochs["m"], **self.whole).assigned
+        if len(owned) != count:
+            raise RuntimeError(f"the member has only {len(owned)} shards")
+        self.beat("m", owned=sorted(owned))
+
+    def live_on(self):
+        """The member is described, gives some up during a snapshot, joins again, and leaves."""
+        e, group = self.e, self.group
+        e.send(consumers.DESCRIBE, 0, [compact_array([compact_string(group)]) + b"\0\0"], True)
+        for page in ("", "/owners", "/offsets"):
+            ask_admin(e, "GET", f"/v1/groups/{group}{page}?limit=500", [None])
+        self.join("n")
+        e.until(lambda: self.beat("m") is not None, "the member is asked for nothing")
+        during_backup(e, lambda: self.beat("m", owned=[]))
+        self.join("m")
+        self.beat("m")
+        e.dismiss(group, self.epochs.items())
+
+
 @attack("ConsumerGroupHeartbeat", "one member gets 400,000 shards that lie between sealed ones, "
         "is described, gives some up during a snapshot, joins again, and leaves",
         is_sliced=True, is_long=True)
 def _(e, measured):
-    def beat(member, **more):
-        """Returns how many topics the assignment has; None: the answer has none."""
-        def is_served():
-            body = consumers.heartbeat(group, member, epochs[member], **more)
-            got[:] = beat_head(e.send(consumers.HEARTBEAT, 1, [body], True)[0])
-            return got[0] not in consumers.RETRIABLE
-
-        got = []
-        e.until(is_served, "the heartbeat is not served")
-        if got[0] != 0:
-            raise RuntimeError(f"member {member} gets error {got[0]}")
-        epochs[member] = got[1]
-        return got[2]
-
-    def join(member):
-        epochs[member] = 0
-        beat(member, **whole, owned=[])
-
-    def gather():
-        e.until(lambda: beat("m", **whole, owned=[]) == len(names), "the member gets no share")
-        for _ in range(e.width // 2 // STEP_RUNS):
-            beat("m")
-        with consumers.Client("127.0.0.1", e.cluster.ports[e.cluster.wait_leader()],
-                              PATIENCE_S) as client:
-            owned = client.beat(group, "m", epochs["m"], **whole, owned=[]).assigned
-        if len(owned) != len(names) * e.width // 2:
-            raise RuntimeError(f"the member has only {len(owned)} shards")
-        beat("m", owned=sorted(owned))
-
-    group, epochs = e.new_name(), {}
     with between_sealed(e) as names, measured():
-        whole = {"rebalance_ms": LONG_MS, "names": names}
-        join("m")
-        gather()
-        e.send(consumers.DESCRIBE, 0, [compact_array([compact_string(group)]) + b"\0\0"], True)
-        for page in ("", "/owners", "/offsets"):
-            ask_admin(e, "GET", f"/v1/groups/{group}{page}?limit=500", [None])
-        join("n")
-        e.until(lambda: beat("m") is not None, "the member is asked for nothing")
-        during_backup(e, lambda: beat("m", owned=[]))
-        join("m")
-        beat("m")
-        e.dismiss(group, epochs.items())
+        giant = Giant(e, names)
+        e.until(lambda: giant.beat("m", **giant.whole) == len(names), "the member gets no share")
+        for _ in range(e.width // 2 // STEP_RUNS):
+            giant.beat("m")
+        giant.report(len(names) * e.width // 2)
+        giant.live_on()
+
+
+@attack("ConsumerGroupHeartbeat", "the same with 720,000 runs, since each of its 40,000 topics "
+        "grows 17 times", is_sliced=True, is_long=True)
+def _(e, measured):
+    """Each new partition comes under another ownership epoch, so it is a run of its own."""
+    def gather():
+        e.until(lambda: giant.beat("m") is not None, "the member gets no more")
+        while giant.beat("m") is not None:
+            pass
+
+    names, most = e.topics[-e.part(40_000):], 18
+    lists = [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)]
+    with room_for_partitions(e):
+        with measured():
+            giant = Giant(e, names)
+            gather()
+            for count in range(2, most + 1):
+                e.send(37, 0, [array(string(name) + int32(count) + int32(-1) for name in some)
+                               + int32(0) + b"\0" for some in lists])
+                gather()
+            giant.report(len(names) * most)
+            giant.live_on()
+        delete_topics(e, lists)
+        e.add_topics(names, 1)
 
 
 @attack("ConsumerGroupHeartbeat", "a member lets go of every other of 40,000 shards unasked",
