@@ -924,11 +924,19 @@ class Giant:
         self.epochs[member] = 0
         self.beat(member, **self.whole)
 
-    def report(self, count):
-        """The member must have so many shards, and says that it has them."""
+    def share(self):
+        """Reads a whole answer, which is slow."""
         port = self.e.cluster.ports[self.e.cluster.wait_leader()]
         with consumers.Client("127.0.0.1", port, PATIENCE_S) as client:
-            owned = client.beat(self.group, "m", self.epochs["m"], **self.whole).assigned
+            answer = client.beat(self.group, "m", self.epochs["m"], **self.whole)
+        if answer.error != 0:
+            raise RuntimeError(f"the member gets error {answer.error}")
+        self.epochs["m"] = answer.epoch
+        return answer.assigned
+
+    def report(self, count):
+        """The member must have so many shards, and says that it has them."""
+        owned = self.share()
         if len(owned) != count:
             raise RuntimeError(f"the member has only {len(owned)} shards")
         self.beat("m", owned=sorted(owned))
@@ -964,21 +972,24 @@ def _(e, measured):
         "grows 17 times", is_sliced=True, is_long=True)
 def _(e, measured):
     """Each new partition comes under another ownership epoch, so it is a run of its own."""
-    def gather():
-        e.until(lambda: giant.beat("m") is not None, "the member gets no more")
+    def has_all(count):
         while giant.beat("m") is not None:
             pass
+        return len(giant.share()) == len(names) * count
+
+    def gather(count):
+        e.until(lambda: has_all(count), "the member does not get the new partitions")
 
     names, most = e.topics[-e.part(40_000):], 18
     lists = [names[at:at + CHANGES] for at in range(0, len(names), CHANGES)]
     with room_for_partitions(e):
         with measured():
             giant = Giant(e, names)
-            gather()
+            gather(1)
             for count in range(2, most + 1):
                 e.send(37, 0, [array(string(name) + int32(count) + int32(-1) for name in some)
                                + int32(0) + b"\0" for some in lists])
-                gather()
+                gather(count)
             giant.report(len(names) * most)
             giant.live_on()
         delete_topics(e, lists)

@@ -100,7 +100,7 @@ static inline const struct held_page *held_runs_solid_page(const struct held_run
     return page != NULL && page->is_solid ? page : NULL;
 }
 
-/* How many bytes behind a run of the present page lies the one that a pass reads a page later. */
+/* The bytes from the present page's runs to the next page's, for runs_expect(); 0: no next page. */
 static inline uintptr_t held_runs_ahead(const struct held_runs *runs)
 {
     return runs->beyond == 0 ? 0 : (uintptr_t)runs->page[1].runs - (uintptr_t)runs->page->runs;
