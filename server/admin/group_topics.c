@@ -73,10 +73,13 @@ void group_topics_add_committed(struct group_topics *topics)
     }
 }
 
+/* The runs ascend, so only those of the first topics can be on this page. */
 static void add_held(struct group_topics *topics, struct held_runs held)
 {
-    for (; held.count > 0; held_runs_next_topic(&held)) {
+    held_runs_skip(&held, topics->from, 0);
+    for (int32_t left = topics->cap; left > 0 && held.count > 0; left--) {
         add(topics, held.at->topic);
+        held_runs_next_topic(&held);
         topics->exchange->pace->steps++;
     }
 }
