@@ -89,6 +89,7 @@ add_library(core STATIC
     consumer/consumer_rest.c
     consumer/consumer_seat.c
     consumer/consumer_shards.c
+    consumer/difference.c
     consumer/dismissal.c
     consumer/handout.c
     consumer/hold.c

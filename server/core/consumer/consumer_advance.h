@@ -18,15 +18,6 @@ void consumer_advance_settled(struct coordinator *c,
                               const struct member *member,
                               struct call *call);
 
-/* Each set has at most so many runs, which lie in at most LIMIT_STEP_PAGES of the member's pages.
- * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. What it lacks ends where
- * spread_gains() says. */
-struct reconcile_difference consumer_advance_compare(const struct coordinator *c,
-                                                     const struct group *group,
-                                                     const struct member *member,
-                                                     int32_t surplus_max,
-                                                     int32_t lacking_max,
-                                                     struct arena *arena);
 /* The member's next step. [seat] NULL: a member that speaks the classic protocol, whose client
  * takes what it is given before it calls again. The outcome is in the arena of the effects, since
  * one call may take many steps. */

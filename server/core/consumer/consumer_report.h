@@ -14,7 +14,9 @@ struct consumer_report {
     int32_t epoch; /* the epoch from which it answers; 0: a call of the classic protocol has none */
     bool is_given; /* it says which partitions it has; else it may have all that it was given */
     struct run_set partitions;
-    const struct study_topics *named; /* study.h; may be NULL */
+    /* What a study has found (study.h); either may be NULL. */
+    const struct topic_view_named *named;
+    const struct reconcile_difference *difference;
 };
 
 /* Gathers single partitions, as clients name them, into runs. */

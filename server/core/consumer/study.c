@@ -106,8 +106,8 @@ static const void *look_up_names(struct coordinator *c, struct call *call)
     struct study *study = call->study;
     const struct member *member = find_member(c, study);
     int32_t names = member == NULL ? 0 : member->consumer->subscription->topics_count;
-    struct study_topics *found = &study->topics;
-    *found = (struct study_topics){
+    struct topic_view_named *found = &study->topics;
+    *found = (struct topic_view_named){
         .ids = arena_alloc_raw(call->arena, (size_t)names * sizeof *found->ids),
         .unborn = state_next_id(c->state),
     };
@@ -127,30 +127,86 @@ static const void *look_up_names(struct coordinator *c, struct call *call)
     return study;
 }
 
-const struct study_topics *study_topics_of(const struct call *call, const struct member *member)
+const struct topic_view_named *study_topics_of(const struct call *call, const struct member *member)
 {
     const struct study *study = call->study;
     bool holds = study != NULL && study->has_topics && study->member_hash == member_hash(member);
     return holds ? &study->topics : NULL;
 }
 
-bool study_looks_up_names(struct coordinator *c,
-                          struct call *call,
-                          const struct group *group,
-                          const struct member *member)
+static void begin_lookup(struct coordinator *c,
+                         struct call *call,
+                         const struct group *group,
+                         const struct member *member)
 {
-    int32_t runs = consumer_target_of(group, member).count + consumer_owned(member).count;
-    if (runs <= LIMIT_CHEAP_STEPS || study_topics_of(call, member) != NULL) {
-        return false;
-    }
     if (call->study != NULL && call->study->member != 0) { /* a newer call has changed it */
         reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
-        return true;
+        return;
     }
     struct study *study = study_of(call);
     study->group = group->id;
     study->member = member->id;
     study->member_hash = member_hash(member);
     reply_after_study(c, call, look_up_names);
+}
+
+/* ---- The member's runs ---- */
+
+static const void *compare_with_target(struct coordinator *c, struct call *call)
+{
+    struct study *study = call->study;
+    const struct member *member = find_member(c, study);
+    study->has_difference = false;
+    if (member == NULL) {
+        return study;
+    }
+    if (study->difference.surplus.cap == 0) { /* a call that takes many steps uses them again */
+        study->difference.surplus = run_set_new(call->arena, LIMIT_LOST_RUNS);
+        study->difference.lacking = run_set_new(call->arena, LIMIT_STEP_RUNS);
+    }
+    const struct group *group = state_group_by_id(c->state, study->group)->facts;
+    study->basis = difference_basis_of(group, member);
+    study->has_difference = difference_find_paced(
+        topic_view_of(c->state, group, member, &study->topics), &study->difference, call->pace);
+    return study;
+}
+
+const struct reconcile_difference *study_difference_of(const struct call *call,
+                                                       const struct group *group,
+                                                       const struct member *member)
+{
+    const struct study *study = call->study;
+    bool holds = study != NULL && study->has_difference &&
+                 difference_basis_holds(&study->basis, group, member);
+    return holds ? &study->difference : NULL;
+}
+
+/* Tries that the member's own steps have overtaken do not count, since it has got on by them. */
+static bool may_compare(struct study *study, const struct group *group, const struct member *member)
+{
+    uint64_t holding = difference_basis_of(group, member).holding;
+    study->tries = holding == study->tried_holding ? study->tries + 1 : 1;
+    study->tried_holding = holding;
+    return study->tries <= LIMIT_COMPARISONS;
+}
+
+bool study_prepares_step(struct coordinator *c,
+                         struct call *call,
+                         const struct group *group,
+                         const struct member *member)
+{
+    int32_t runs = consumer_target_of(group, member).count + consumer_owned(member).count;
+    if (runs <= LIMIT_CHEAP_STEPS) {
+        return false;
+    }
+    if (study_topics_of(call, member) == NULL) {
+        begin_lookup(c, call, group, member);
+        return true;
+    }
+    if (runs <= LIMIT_COMPARED_RUNS || study_difference_of(call, group, member) != NULL ||
+        !may_compare(call->study, group, member)) {
+        return false;
+    }
+    reply_after_study(c, call, compare_with_target);
     return true;
 }

@@ -8,14 +8,7 @@
 #define SERVER_CORE_CONSUMER_STUDY_H
 
 #include "server/core/call/internal.h"
-#include "server/core/facts/run_set.h"
-
-/* The topics that a member names. */
-struct study_topics {
-    uint64_t *ids; /* topic.id, ascending; some of the topics may have been deleted since */
-    int32_t count;
-    uint64_t unborn; /* topics from this id on were created later, and may be missing */
-};
+#include "server/core/consumer/difference.h"
 
 struct study {
     struct span *names; /* of the request, ascending and each once; NULL: it has few */
@@ -32,18 +25,33 @@ struct study {
     uint64_t member;
     uint64_t member_hash; /* tells whether the member still has the names that were looked up */
     bool has_topics;
-    struct study_topics topics;
+    struct topic_view_named topics;
+
+    /* Of a member with more than LIMIT_COMPARED_RUNS. */
+    bool has_difference;
+    struct reconcile_difference difference;
+    struct difference_basis basis; /* of that */
+    uint64_t tried_holding;        /* the hash of what the member held at the last try, ... */
+    int32_t tries;                 /* ... and how many tries there were with that */
 };
 
 /* True: the request has many names or partitions, and the call waits until they are in order. */
 bool study_reads_request(struct coordinator *c, struct call *call);
 /* True: the member has many runs, and the call waits until its names have been looked up. So its
- * step gets a turn apart from what the call has done before, even if it has no names. */
-bool study_looks_up_names(struct coordinator *c,
-                          struct call *call,
-                          const struct group *group,
-                          const struct member *member);
-/* The result of that; NULL: there is none for the names that the member has now. */
-const struct study_topics *study_topics_of(const struct call *call, const struct member *member);
+ * step gets a turn apart from what the call has done before, even if it has no names.
+ *
+ * With more than LIMIT_COMPARED_RUNS it also waits until the member has been compared with its
+ * target, and does so again if either changes meanwhile. But other members must not be able to
+ * starve it: once LIMIT_COMPARISONS new targets have overtaken it, the decision compares. */
+bool study_prepares_step(struct coordinator *c,
+                         struct call *call,
+                         const struct group *group,
+                         const struct member *member);
+/* The results of that; NULL: there is none for the member as it is now. */
+const struct topic_view_named *study_topics_of(const struct call *call,
+                                               const struct member *member);
+const struct reconcile_difference *study_difference_of(const struct call *call,
+                                                       const struct group *group,
+                                                       const struct member *member);
 
 #endif

@@ -53,6 +53,12 @@ struct runs consumer_target_of(const struct group *group, const struct member *m
     return target == NULL ? (struct runs){NULL, 0} : (struct runs){target->runs, target->count};
 }
 
+uint64_t consumer_target_hash_of(const struct group *group, const struct member *member)
+{
+    const struct consumer_target *target = target_of(group, member);
+    return target == NULL ? 0 : target->hash;
+}
+
 int64_t consumer_partitions_of(const struct group *group, const struct member *member)
 {
     const struct consumer_target *target = target_of(group, member);

@@ -87,8 +87,8 @@ struct consumer_member {
     bool is_classic; /* it speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
 
     /* How far the member is: record 37. */
-    bool is_away; /* a static member that left for a while (epoch -2) and keeps its partitions */
-    int32_t epoch;          /* 0: it was restarted and has not been given anything yet */
+    bool is_away;  /* a static member that left for a while (epoch -2) and keeps its partitions */
+    int32_t epoch; /* 0: it was restarted and has not been given anything yet */
     int32_t previous_epoch; /* its epoch before that one, R13 (lost replies); 0: none */
     enum consumer_state state;
 
@@ -162,6 +162,8 @@ struct run_set consumer_held(const struct member *member,
                              struct arena *arena);
 /* What the target in force gives the member. */
 struct runs consumer_target_of(const struct group *group, const struct member *member);
+/* The hash of that target; 0: there is none. O(1). */
+uint64_t consumer_target_hash_of(const struct group *group, const struct member *member);
 
 /* How many partitions the member holds, and how many that target has, together. O(1). */
 int64_t consumer_partitions_of(const struct group *group, const struct member *member);

@@ -61,13 +61,14 @@ static void advance(struct coordinator *c,
         answer(c, seat, member, call);
         return;
     }
-    if (study_looks_up_names(c, call, group, member)) {
+    if (study_prepares_step(c, call, group, member)) {
         return;
     }
     struct consumer_report report = {
         .is_given = true,
         .partitions = joiner_report(joiner, c, call),
         .named = study_topics_of(call, member),
+        .difference = study_difference_of(call, group, member),
     };
     struct reconcile_outcome outcome = consumer_advance_look(c, group, NULL, member, &report);
     if (!outcome.is_changed) {

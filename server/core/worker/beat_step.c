@@ -1,6 +1,6 @@
 /* A worker's next step towards its target. It gains free shards even while it has others to
  * release, and each shard that it releases is free at once. */
-#include "server/core/consumer/consumer_advance.h"
+#include "server/core/consumer/difference.h"
 #include "server/core/consumer/lost_topic.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/lineage.h"
@@ -110,8 +110,9 @@ static void take_step(const struct beat *beat,
     const struct member *member = beat->member;
     struct arena *arena = beat->scratch;
     struct held_runs revoking = consumer_revoking(member);
-    struct reconcile_difference difference = consumer_advance_compare(
-        beat->c, beat->group, member, 2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
+    struct reconcile_difference difference =
+        difference_find(topic_view_of(beat->c->state, beat->group, member, NULL),
+                        2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
     struct run_set revoked = run_set_minus(arena, &difference.surplus, &released);
     struct run_set dropped = dropped_of(beat, &released, &difference.surplus);
     int64_t kept = owned_of(member) - size_of(&difference.surplus) - size_of(&dropped);

@@ -1,6 +1,8 @@
 /* A member has got the partitions of its topics in random order, so its pages mix topics and
- * ownership epochs. What the leader finds in them is compared with a look at each partition. */
-#include "server/core/consumer/consumer_advance.h"
+ * ownership epochs. What the leader finds in them is compared with a look at each partition. A
+ * member with very many runs is compared with its target in slices, while the facts change. */
+#include "server/core/consumer/consumer_report.h"
+#include "server/core/consumer/difference.h"
 #include "server/core/store/hash.h"
 #include "tests/core/consumer/scattered.h"
 
@@ -103,10 +105,31 @@ static struct picture vary(struct picture picture)
     return picture;
 }
 
+/* A snapshot and a record that changes nothing move the member and its pages elsewhere. */
+static void move_member(struct pace *pace)
+{
+    pace->pause_at = pace->steps + 1 + dice(40);
+    struct record_consumer_current current = scattered(0, 0, 0);
+    struct held_runs owned = consumer_owned(member());
+    current.epoch = member()->consumer->epoch;
+    current.previous_epoch = member()->consumer->previous_epoch;
+    current.owned = arena_alloc(&arena, (size_t)owned.count * sizeof *current.owned);
+    for (; owned.count > 0; held_runs_next(&owned)) {
+        current.owned[current.owned_count++] = (struct record_run){
+            owned.at->topic, (uint64_t)owned.at->first, (uint64_t)owned.at->count};
+    }
+    void *frozen = coordinator_freeze(core);
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    coordinator_release(core, frozen);
+}
+
 static void check_difference(const struct picture *owned, const struct picture *target, int gone)
 {
-    struct reconcile_difference found =
-        consumer_advance_compare(core, group("g"), member(), NAMED * WIDTH, NAMED * WIDTH, &arena);
+    struct reconcile_difference found = {.surplus = run_set_new(&arena, NAMED * WIDTH),
+                                         .lacking = run_set_new(&arena, NAMED * WIDTH)};
+    struct pace pace = {.pause = move_member};
+    ensure(difference_find_paced(topic_view_of(core->state, group("g"), member(), NULL), &found,
+                                 gone == NAMED - 1 ? &pace : NULL));
     ensure(!found.has_more && !found.lacks_more);
     for (int t = 0; t < NAMED; t++) {
         for (int p = 0; p < WIDTH; p++) {
@@ -154,10 +177,127 @@ static bool check_unread(void)
     return true;
 }
 
+/* ---- A member that is compared in slices ---- */
+
+enum { HALF = LIMIT_COMPARED_RUNS / 2, LAST = 2 * HALF - 1 };
+static int overtakings;
+
+/* The target has the member's runs, and the last partition as a run of its own, or with the one
+ * before it. So both have one run more than LIMIT_COMPARED_RUNS together, or just so many. */
+static void aim_at_last(bool is_apart)
+{
+    struct record_run *runs = scattered(0, 0, HALF + 1).owned;
+    runs[HALF].first = LAST;
+    runs[HALF - 1].count += !is_apart;
+    aim(0, runs, HALF + is_apart);
+}
+
+static void renew_target(void)
+{
+    aim_at_last(true);
+    during_pause = --overtakings > 0 ? renew_target : NULL;
+}
+
+/* The member gets partition 1, or gives it up again. */
+static void take_step(void)
+{
+    struct record_consumer_current current = scattered(0, 0, HALF);
+    current.owned[0].count += consumer_owned(member()).count == HALF;
+    current.epoch = member()->consumer->epoch;
+    apply(RECORD_CONSUMER_CURRENT, &current);
+    during_pause = --overtakings > 0 ? take_step : NULL;
+}
+
+static void delete_topic(void)
+{
+    apply(RECORD_TOPIC_DELETED, &(struct record_topic_deleted){ids[0]});
+}
+
+static void remove_member(void)
+{
+    uint64_t id = member()->id;
+    apply(RECORD_CONSUMER_REMOVED,
+          &(struct record_consumer_removed){.group = group("g")->id,
+                                            .members = &id,
+                                            .members_count = 1,
+                                            .epoch = group("g")->generation + 1});
+}
+
+/* A heartbeat needs so many studies, if [meanwhile] overtakes it so many [times]. The first study
+ * looks up the member's names. Returns the error. */
+static int16_t beat_with(bool is_apart, void (*meanwhile)(void), int times, int expected)
+{
+    add_scattered(HALF);
+    ids[0] = state_topic(core->state, names[0])->id;
+    aim_at_last(is_apart);
+    lead();
+    during_pause = meanwhile;
+    overtakings = times;
+    int16_t error = beat(beat_of(0, 0, -1))->error_code;
+    ensure(studies == expected);
+    return error;
+}
+
+static void check_gain(bool is_apart, void (*meanwhile)(void), int times, int expected)
+{
+    ensure(beat_with(is_apart, meanwhile, times, expected) == KAFKA_NONE);
+    ensure(consumer_owner(group("g"), ids[0], LAST) == member());
+    end();
+}
+
+/* The member takes a step between the end of the study and the decision. Later it names no topic.
+ */
+static void check_late_change(void)
+{
+    add_scattered(HALF);
+    aim_at_last(true);
+    lead();
+    send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
+    while (studies == 0 || making == NULL) {
+        step();
+    }
+    struct call *call = making;
+    const void *made = coordinator_make(core, call, NULL);
+    making = NULL;
+    overtakings = 1;
+    take_step();
+    coordinator_made(core, call, made, now_ms);
+    drain();
+    ensure(making == call && call->is_studying);
+    while (reply == NULL) {
+        step();
+    }
+
+    struct difference_basis basis = difference_basis_of(group("g"), member());
+    struct record_consumer_member changed = member_of("g", 0);
+    changed.member = member()->id;
+    changed.topics_count = 0;
+    apply(RECORD_CONSUMER_MEMBER, &changed);
+    ensure(!difference_basis_holds(&basis, group("g"), member()));
+    end();
+}
+
+static void check_slices(void)
+{
+    check_late_change();
+    check_gain(false, NULL, 0, 1);
+    check_gain(true, NULL, 0, 2);
+    check_gain(true, renew_target, LIMIT_COMPARISONS - 1, 1 + LIMIT_COMPARISONS);
+    check_gain(true, renew_target, LIMIT_COMPARISONS, 1 + LIMIT_COMPARISONS);
+    check_gain(true, take_step, 2 * LIMIT_COMPARISONS, 2 + 2 * LIMIT_COMPARISONS);
+    ensure(beat_with(true, remove_member, 1, 2) == KAFKA_UNKNOWN_MEMBER_ID);
+    end();
+    /* The step is the one that the study has found, without the gain. */
+    ensure(beat_with(true, delete_topic, 1, 2) == KAFKA_NONE);
+    ensure(consumer_owned(member()).count == HALF && consumer_revoking(member()).count == 0);
+    end();
+}
+
 int main(void)
 {
     int unread = 0;
     begin_all();
+    check_slices();
     for (int life = 0; life < LIVES; life++) {
         add_member();
         struct picture owned = gather();

@@ -1,6 +1,7 @@
 /* Members of a server-assigned group with very many runs of partitions. Their steps go in portions,
  * and what they lose at once is swept later. */
 #include "server/core/consumer/consumer_advance.h"
+#include "server/core/consumer/difference.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/state_internal.h"
 #include "tests/core/consumer/scattered.h"
@@ -228,7 +229,7 @@ static void check_unread(int missing)
     struct held_run *falsified = (void *)(uintptr_t)held_runs_from(consumer_owned(member), far).at;
     falsified->count++;
     struct reconcile_difference found =
-        consumer_advance_compare(core, group("g"), member, 9, 9, &arena);
+        difference_find(topic_view_of(core->state, group("g"), member, NULL), 9, 9, &arena);
     falsified->count--;
     ensure(found.lacking.count == 0 && found.surplus.count == 1);
     ensure(found.surplus.runs->first == 2 * missing);
@@ -256,7 +257,7 @@ static void check_collision(void)
     aim(0, current.owned, RUNS);
     const struct member *member = group_find_member(group("g"), names[0]);
     struct reconcile_difference difference =
-        consumer_advance_compare(core, group("g"), member, RUNS, RUNS, &arena);
+        difference_find(topic_view_of(core->state, group("g"), member, NULL), RUNS, RUNS, &arena);
     ensure(difference.lacking.count == 16 && difference.surplus.count == 14);
     end();
 }

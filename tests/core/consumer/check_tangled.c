@@ -1,6 +1,7 @@
 /* Members of all kinds whose revoked runs lie all over those that they own (live/spread.h). No
  * step and no seek makes that worse, and the members still reach their targets. */
 #include "server/core/consumer/consumer_advance.h"
+#include "server/core/consumer/difference.h"
 #include "server/core/worker/worker_calls.h"
 #include "tests/core/consumer/scattered.h"
 
@@ -86,8 +87,9 @@ static void check_tangled_classic(int pages)
 
 static void expect_gains(int runs, bool has_more)
 {
-    struct reconcile_difference difference = consumer_advance_compare(
-        core, group("g"), group("g")->members[0], LIMIT_STEP_RUNS, LIMIT_STEP_RUNS, &arena);
+    struct reconcile_difference difference =
+        difference_find(topic_view_of(core->state, group("g"), group("g")->members[0], NULL),
+                        LIMIT_STEP_RUNS, LIMIT_STEP_RUNS, &arena);
     ensure(difference.lacking.count == runs && difference.lacks_more == has_more);
     end();
 }

@@ -17,6 +17,7 @@ set(SLICED classic/lineup.c classic/rebalance_turn.c classic/removal.c classic/s
     classic/leave_group.c consumer/consumer_reply.c consumer/job_assign.c consumer/reconcile.c
     consumer/study.c consumer/topic_changes.c leadership.c live/backlog.c live/seating.c
     mixed/downgrade.c mixed/joiner.c mixed/upgrade.c coordinator.c consumer/consumer_advance.c
+    consumer/difference.c
     consumer/step_record.c facts/group_edit.c facts/owners_change.c consumer/batch.c live/gate.c
     consumer/handout.c consumer/consumer_shards.c consumer/supply.c consumer/census.c
     consumer/job.c apply/worker_step.c live/eviction.c
