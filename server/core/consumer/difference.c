@@ -28,6 +28,17 @@ bool difference_basis_holds(const struct difference_basis *basis,
            now.target == basis->target && now.assignment_epoch == basis->assignment_epoch;
 }
 
+int32_t difference_count_runs(const struct group *group, const struct member *member)
+{
+    struct held_runs owned = consumer_owned(member);
+    if (owned.count == 0) {
+        return 0;
+    }
+    const struct held_run *last = held_runs_from(owned, owned.count - 1).at;
+    return owned.count +
+           runs_before(consumer_target_of(group, member), last->topic, last->first + last->count);
+}
+
 /* ---- The walk ---- */
 
 /* A walk through what the member owns. */
@@ -175,7 +186,15 @@ static inline struct run wanted_at(struct topic_view *view,
     return run;
 }
 
-/* Walks to the end of a run of the target. A side never grows, since it takes only what fits. */
+/* The place of the first run behind the topic of the one at [at]. */
+static int32_t pass_topic(struct runs target, int32_t at)
+{
+    struct runs rest = {target.at + at, target.count - at};
+    return at + runs_before(rest, rest.at->topic, INT32_MAX);
+}
+
+/* Walks to the end of a run of the target. That needs no pause, since LIMIT_PARTITIONS bounds a
+ * topic. A side never grows, since it takes only what fits. */
 static inline void compare_run(struct comparison *all, struct run wanted)
 {
     struct walk *walk = &all->walk;
@@ -234,7 +253,7 @@ bool difference_find_paced(struct topic_view view,
         int32_t before = walk->rest.count;
         runs_expect(&all.target.at[i], RUNS_AHEAD);
         compare_run(&all, wanted_at(&all.view, all.target, i, &end));
-        i = pass_same(walk, all.target, i + 1, end);
+        i = end < 0 ? pass_topic(all.target, i) : pass_same(walk, all.target, i + 1, end);
         if (pace_steps(pace, 1 + (before - walk->rest.count) / RUNS_PER_STEP) &&
             !resume(&all, &basis)) {
             return false;

@@ -1,7 +1,7 @@
 /* Finds how a member differs from its target, as far as one step needs that (reconcile.h).
  *
- * Each set has at most so many runs, which lie in at most LIMIT_STEP_PAGES of the member's pages.
- * Taking the surplus away splits at most LIMIT_STEP_RUNS runs. What it lacks ends where
+ * The caller bounds the runs of each set. They lie in at most LIMIT_STEP_PAGES of the member's
+ * pages. Taking the surplus away splits at most LIMIT_STEP_RUNS runs. What it lacks ends where
  * spread_gains() says. */
 #ifndef SERVER_CORE_CONSUMER_DIFFERENCE_H
 #define SERVER_CORE_CONSUMER_DIFFERENCE_H
@@ -22,6 +22,10 @@ struct difference_basis difference_basis_of(const struct group *group, const str
 bool difference_basis_holds(const struct difference_basis *basis,
                             const struct group *group,
                             const struct member *member);
+
+/* How many runs a comparison may have to read: the member's, and those of its target up to the
+ * member's last one. Behind that it only fills a set. O(log runs). */
+int32_t difference_count_runs(const struct group *group, const struct member *member);
 
 /* For the member of [view]. The sets are in the arena. */
 struct reconcile_difference difference_find(struct topic_view view,

@@ -181,7 +181,7 @@ const struct reconcile_difference *study_difference_of(const struct call *call,
     return holds ? &study->difference : NULL;
 }
 
-/* Tries that the member's own steps have overtaken do not count, since it has got on by them. */
+/* The count begins anew when the member has taken a step, because that is progress. */
 static bool may_compare(struct study *study, const struct group *group, const struct member *member)
 {
     uint64_t holding = difference_basis_of(group, member).holding;
@@ -203,7 +203,8 @@ bool study_prepares_step(struct coordinator *c,
         begin_lookup(c, call, group, member);
         return true;
     }
-    if (runs <= LIMIT_COMPARED_RUNS || study_difference_of(call, group, member) != NULL ||
+    if (difference_count_runs(group, member) <= LIMIT_COMPARED_RUNS ||
+        study_difference_of(call, group, member) != NULL ||
         !may_compare(call->study, group, member)) {
         return false;
     }

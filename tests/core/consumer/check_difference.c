@@ -179,22 +179,26 @@ static bool check_unread(void)
 
 /* ---- A member that is compared in slices ---- */
 
-enum { HALF = LIMIT_COMPARED_RUNS / 2, LAST = 2 * HALF - 1 };
+enum { HALF = LIMIT_COMPARED_RUNS / 2, GAINED = 3 };
 static int overtakings;
 
-/* The target has the member's runs, and the last partition as a run of its own, or with the one
- * before it. So both have one run more than LIMIT_COMPARED_RUNS together, or just so many. */
-static void aim_at_last(bool is_apart)
+/* The target has the member's runs, and partition 3 as a run of its own, or with the one before it.
+ * So both have one run more than LIMIT_COMPARED_RUNS together, or just so many. */
+static void aim_at_more(bool is_apart)
 {
     struct record_run *runs = scattered(0, 0, HALF + 1).owned;
-    runs[HALF].first = LAST;
-    runs[HALF - 1].count += !is_apart;
+    if (is_apart) {
+        memmove(runs + 3, runs + 2, (HALF - 2) * sizeof *runs);
+        runs[2].first = GAINED;
+    } else {
+        runs[1].count++;
+    }
     aim(0, runs, HALF + is_apart);
 }
 
 static void renew_target(void)
 {
-    aim_at_last(true);
+    aim_at_more(true);
     during_pause = --overtakings > 0 ? renew_target : NULL;
 }
 
@@ -229,7 +233,7 @@ static int16_t beat_with(bool is_apart, void (*meanwhile)(void), int times, int 
 {
     add_scattered(HALF);
     ids[0] = state_topic(core->state, names[0])->id;
-    aim_at_last(is_apart);
+    aim_at_more(is_apart);
     lead();
     during_pause = meanwhile;
     overtakings = times;
@@ -241,7 +245,7 @@ static int16_t beat_with(bool is_apart, void (*meanwhile)(void), int times, int 
 static void check_gain(bool is_apart, void (*meanwhile)(void), int times, int expected)
 {
     ensure(beat_with(is_apart, meanwhile, times, expected) == KAFKA_NONE);
-    ensure(consumer_owner(group("g"), ids[0], LAST) == member());
+    ensure(consumer_owner(group("g"), ids[0], GAINED) == member());
     end();
 }
 
@@ -250,7 +254,7 @@ static void check_gain(bool is_apart, void (*meanwhile)(void), int times, int ex
 static void check_late_change(void)
 {
     add_scattered(HALF);
-    aim_at_last(true);
+    aim_at_more(true);
     lead();
     send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
     while (studies == 0 || making == NULL) {
@@ -277,8 +281,23 @@ static void check_late_change(void)
     end();
 }
 
+/* A member that has joined again frees its runs in many steps. Its target is large, but lies behind
+ * what it owns, so these steps need no study each. */
+static void check_short_comparison(void)
+{
+    add_scattered(HALF);
+    join_again();
+    ensure(difference_count_runs(group("g"), member()) == 0);
+    end();
+    add_scattered(2);
+    aim_at_more(true);
+    ensure(difference_count_runs(group("g"), member()) == 4);
+    end();
+}
+
 static void check_slices(void)
 {
+    check_short_comparison();
     check_late_change();
     check_gain(false, NULL, 0, 1);
     check_gain(true, NULL, 0, 2);
