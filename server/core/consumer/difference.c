@@ -4,7 +4,7 @@
 #include "server/core/limits.h"
 #include "server/core/live/spread.h"
 
-enum { RUNS_PER_STEP = 8 }; /* of a pace */
+enum { RUNS_PER_STEP = 8 }; /* so many runs count as one step of a pace */
 
 struct difference_basis difference_basis_of(const struct group *group, const struct member *member)
 {

@@ -27,10 +27,10 @@ struct study {
     bool has_topics;
     struct topic_view_named topics;
 
-    /* Of a member with more than LIMIT_COMPARED_RUNS. */
+    /* Only a member with more than LIMIT_COMPARED_RUNS needs these. */
     bool has_difference;
     struct reconcile_difference difference;
-    struct difference_basis basis; /* of that */
+    struct difference_basis basis; /* what the difference was found for */
     uint64_t tried_holding;        /* the hash of what the member held at the last try, ... */
     int32_t tries;                 /* ... and how many tries there were with that */
 };
