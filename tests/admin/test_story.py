@@ -40,8 +40,10 @@ class Story(test_work.Copies, ask.AdminTest):
 
     def split(self, shard):
         """Splits the shard at an end that is still ahead. Returns the end."""
-        runs, _ = journal.read(self.text())
-        end = max(run.done for run in runs[shard] if run.done is not None) + AHEAD
+        def furthest():
+            return max(run.done or 0 for run in journal.read(self.text())[0][shard])
+
+        end = self.wait(furthest, 30, "no item of the shard gets done") + AHEAD
         bootstrap = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
         done = subprocess.run([ROSTERCTL, "topic", "split", "jobs", f"{shard}={end}"], timeout=40,
                               env={**os.environ, "ROSTER_BOOTSTRAP": bootstrap}, check=False,
