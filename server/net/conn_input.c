@@ -146,7 +146,8 @@ static void count_oversized(struct conn *conn, int32_t claim)
     if (is_http(claim)) {
         log_limited(&conns->rates.limit_request_bytes, LOG_LEVEL_WARN,
                     "http_unexpected listener=%s client=%s effect=closed reason=\"this port is for "
-                    "Kafka clients; HTTP goes to workers.listen or admin.listen\"",
+                    "Kafka clients; HTTP goes to workers.listen (9095 by default) or admin.listen "
+                    "(9094)\"",
                     conn->door->name, conn->client_host);
         return;
     }

@@ -146,6 +146,7 @@ class Traffic(TlsTest):
             raw.put(b"PUT /v1/groups/g/members/m HTTP/1.1\r\n\r\n")
             self.assertTrue(raw.is_closed())
         self.node.wait_for("http_unexpected listener=PLAINTEXT client=/127.0.0.1 effect=closed")
+        self.node.wait_for("workers.listen (9095 by default) or admin.listen (9094)")
 
     def test_rosterctl_knows_a_port_for_kafka_behind_tls(self):
         self.start()
