@@ -296,12 +296,29 @@ class Life(rig.WorkTest):
         self.assertIn("not_saved shard=jobs/0 offset=77", worker.log())
 
     def test_topic_is_not_there_yet(self):
-        """The worker says what to do, and waits."""
+        """The worker says what to do, and waits. It says it again only if something changes."""
         self.coordinator.error, self.coordinator.deny = "UNKNOWN_TOPIC_OR_PARTITION", 404
         worker = self.work("true")
         worker.wait_log('hint="rosterctl topic create')
+        self.wait(lambda: len(self.coordinator.of("denied")) > 3, "the worker has given up")
+        self.assertEqual(worker.log().count("WARN waiting"), 1)
+        self.coordinator.message = "another reason"
+        worker.wait_log("another reason")
         self.coordinator.deny = 0
-        self.coordinator.wait(lambda: self.coordinator.of("beat"), "the worker has given up")
+        worker.wait_log("joined group=g")
+        self.coordinator.deny = 404
+        worker.wait_log("another reason", 2, seconds=3)
+
+    def test_each_node_that_fails_is_named_once(self):
+        self.coordinator.deny = 503
+        worker = self.work("true", host="127.0.0.1:1,127.0.0.1")
+        self.wait(lambda: len(self.coordinator.of("denied")) > 3, "the worker has given up")
+        self.assertIn("no_answer node=127.0.0.1:1 ", worker.log())
+        self.assertEqual(worker.log().count('reason="no"'), 1)
+        self.coordinator.deny = 0
+        worker.wait_log("joined group=g")
+        self.coordinator.deny = 503
+        worker.wait_log('reason="no"', 2, seconds=3)
 
     def test_topic_is_deleted(self):
         """The topic was deleted, so nobody needs the progress, and nothing is lost. The status is

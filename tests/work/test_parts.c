@@ -1,6 +1,7 @@
 /* The parts of `rosterctl work` that need no process: the lease, lines, pauses, times and the
  * command line. */
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
@@ -9,8 +10,27 @@
 #include "server/ctl/work/lease.h"
 #include "server/ctl/work/lines.h"
 #include "server/ctl/work/options.h"
+#include "server/ctl/work/reminder.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
+
+/* ---- Warnings ---- */
+
+Test(reminder, repeats_a_line_after_a_minute, .init = cr_redirect_stderr)
+{
+    struct reminder reminder = {0};
+    char line[100];
+    int lines = 0;
+    for (int64_t ms = 0; ms <= 2 * REMINDER_MS; ms += 500) {
+        reminder_warn(&reminder, 7000 + ms, "waiting");
+    }
+    reminder_forget(&reminder);
+    fclose(stderr);
+    while (fgets(line, sizeof line, cr_get_redirected_stderr()) != NULL) {
+        lines++;
+    }
+    cr_assert_eq(lines, 3);
+}
 
 /* ---- The lease ---- */
 

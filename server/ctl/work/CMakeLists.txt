@@ -20,6 +20,7 @@ add_library(ctlwork STATIC
     member.c
     options.c
     output.c
+    reminder.c
     runs.c
     share.c
     task.c

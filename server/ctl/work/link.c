@@ -10,6 +10,8 @@
 #include "rpc/ensure.h"
 #include "server/ctl/credentials.h"
 #include "server/ctl/work/backoff.h"
+#include "server/ctl/work/reminder.h"
+#include "server/system/clock.h"
 #include "server/system/log.h"
 
 enum { PAUSE_FIRST_MS = 2, PAUSE_MAX_MS = 200, ANSWER_BYTES_MAX = 256 << 20 };
@@ -34,7 +36,7 @@ struct link {
     struct backoff pause;
     int64_t patience_min_ms;
     int64_t patience_ms;
-    struct log_rate misses;
+    struct reminder misses;
 };
 
 /* ---- Answers ---- */
@@ -107,8 +109,8 @@ static void give_answer(struct link *link, const struct transfer *transfer, CURL
     answer.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_patience(link, code == CURLE_OPERATION_TIMEDOUT);
     if (code != CURLE_OK || answer.status >= 500) {
-        log_limited(&link->misses, LOG_LEVEL_WARN, "no_answer node=%s reason=\"%s\"",
-                    nodes_address(link->node), answer.message);
+        reminder_warn(&link->misses, clock_boottime_ms(), "no_answer node=%s reason=\"%s\"",
+                      nodes_address(link->node), answer.message);
     }
     if (code != CURLE_OK || answer.status >= 500 || location != NULL) {
         answer.status = 0;
@@ -119,6 +121,7 @@ static void give_answer(struct link *link, const struct transfer *transfer, CURL
         choose_node(link, transfer->curl, answer.body);
     } else {
         backoff_reset(&link->pause);
+        reminder_forget(&link->misses);
     }
     json_decref(answer.body);
 }
@@ -218,6 +221,7 @@ void link_free(struct link *link)
 {
     end_transfer(link, &link->transfers[0]);
     end_transfer(link, &link->transfers[1]);
+    reminder_forget(&link->misses);
     curl_multi_cleanup(link->multi);
     curl_slist_free_all(link->headers);
     uv_close((uv_handle_t *)&link->timer, on_closed); /* the link begins with its timer */

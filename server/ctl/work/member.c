@@ -6,6 +6,7 @@
 
 #include "rpc/ensure.h"
 #include "server/ctl/kafka_port.h"
+#include "server/ctl/work/reminder.h"
 #include "server/ctl/work/worker.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
@@ -24,7 +25,7 @@ enum {
 
 static const char topic_hint[] =
     " hint=\"rosterctl topic create and rosterctl shard create make one, too\"";
-static struct log_rate refusals;
+static struct reminder refusals;
 
 void member_init(struct worker *worker)
 {
@@ -68,8 +69,8 @@ static void take_refusal(struct worker *worker, const struct link_answer *answer
     /* Credentials that have worked may be about to be renewed in their file. */
     if (status == STATUS_NOT_FOUND || status == STATUS_TOO_SLOW || status == STATUS_NOT_NOW ||
         status == STATUS_LIMIT || (status == STATUS_NOT_LOGGED_IN && worker->has_right_port)) {
-        log_limited(&refusals, LOG_LEVEL_WARN, "waiting group=%s status=%ld reason=\"%s\"%s", group,
-                    status, answer->message, status == STATUS_NOT_FOUND ? topic_hint : "");
+        reminder_warn(&refusals, clock_boottime_ms(), "waiting group=%s status=%ld reason=\"%s\"%s",
+                      group, status, answer->message, status == STATUS_NOT_FOUND ? topic_hint : "");
         member->retry_at_ms += REFUSED_PAUSE_MS;
         return;
     }
@@ -92,6 +93,7 @@ static void take_beat(struct worker *worker, json_t *answer)
         log_event(LOG_LEVEL_INFO, "joined group=%s member=%s", worker->options.group, member->id);
     }
     member->has_joined = worker->has_right_port = true;
+    reminder_forget(&refusals);
     share_take(worker, answer);
     member->version = json_integer_value(json_object_get(answer, "version"));
     worker_renew(worker, member->sent_ms, json_integer_value(json_object_get(answer, "valid_ms")));
