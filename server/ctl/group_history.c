@@ -108,7 +108,7 @@ enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(history);
     } else if (status == CTL_OK) {
         print(history,
-              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVED OUTCOME TOOK-MS PHASES-MS",
+              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVES OUTCOME TOOK-MS PHASES-MS",
               add_rebalance);
         putchar('\n');
         print(history, "EPOCH SHARDS FROM TO", add_moves);

@@ -60,6 +60,7 @@ class Assigned(OperatedTest):
         cluster.kill(cluster.wait_leader())
         consumers.settle([a, b], 4)
         told = self.ctl("group", "history", "g")
+        self.assertRegex(told, r"MEMBERS +MOVES +OUTCOME")
         self.assertRegex(told, r"join +second +second +\S+ +1->2 ")
         self.assertRegex(told, r" 2 +done +\d+ +plan=\d+,release=\d+,take=\d+")
         self.assertRegex(told, r"jobs/\d-\d +first +second")

@@ -47,7 +47,7 @@ function showMoves({ moves, moved, has_more_moves, outcome }, open) {
     ways.set(key, [...ways.get(key) ?? [], move])
   }
   return h('details', { open },
-    h('summary', moved > 0 ? `${count(moved, 'shard')} got a new owner` : 'Shards were given up'),
+    h('summary', moved > 0 ? `${count(moved, 'move')} to a new owner` : 'Shards were given up'),
     [...ways.values()].map(way => h('div.way',
       h('div', who(way[0].from), h('span.faint', ' → '), who(way[0].to)),
       way.map(move => h('code', shardsOf(move))))),
