@@ -115,9 +115,9 @@ void backup_salvage_show(struct exchange *exchange, const void *response)
     uint64_t index;
     (void)response;
     if (living_leader(&exchange->server->driver) != 0) {
-        answer_error(
-            exchange, 409, KAFKA_POLICY_VIOLATION,
-            "The cluster has a leader, and needs no recovery. GET /v1/backup makes a backup.");
+        answer_error(exchange, 409, KAFKA_POLICY_VIOLATION,
+                     "The cluster has a leader, and needs no recovery. rosterctl backup or GET "
+                     "/v1/backup makes a backup.");
     } else if (!find_end(exchange->server, &term, &index)) {
         answer_error(exchange, 409, KAFKA_POLICY_VIOLATION,
                      "This node has no log. Ask another one.");

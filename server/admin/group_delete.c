@@ -54,12 +54,14 @@ void group_delete_show(struct exchange *exchange, const void *response)
     } else if (error == KAFKA_GROUP_ID_NOT_FOUND) {
         refusal_by_coordinator(
             exchange, error,
-            SPAN_LITERAL("There is no group of this name. GET /v1/groups lists all."));
+            SPAN_LITERAL(
+                "There is no group of this name. rosterctl groups or GET /v1/groups lists all."));
     } else if (error == KAFKA_NON_EMPTY_GROUP) {
         refusal_by_coordinator(
             exchange, error,
             SPAN_LITERAL("The group has members. Stop them, or wait until their sessions "
-                         "have ended; GET /v1/groups/{group} shows who they are."));
+                         "have ended; rosterctl group describe or GET /v1/groups/{group} shows who "
+                         "they are."));
     } else {
         refusal_by_coordinator(exchange, error, SPAN_NULL);
     }

@@ -1,6 +1,7 @@
 /* POST /v1/groups/{group}/offsets, with the body {"offsets": [{"topic": "jobs", "partition": 3,
  * "offset": 1700}, …], "dry_run": true}: sets offsets of a group without members, which need not
- * exist yet, or of one whose members are all workers.
+ * exist yet, or of one whose members are all workers. If an item has the "name" of a shard, its
+ * "partition" does not count.
  *
  * The change is an OffsetCommit. That would store the good partitions beside bad ones, so a request
  * with a bad one only reads, as a dry run does, and is refused when the facts are known to be
@@ -11,6 +12,7 @@
 #include "rpc/schema.h"
 #include "server/admin/limits.h"
 #include "server/admin/views.h"
+#include "server/core/call/reply.h"
 #include "server/core/facts/consumer_group.h"
 #include "server/core/facts/shard_names.h"
 #include "server/core/facts/state.h"
@@ -33,10 +35,13 @@ static bool read_offset(struct exchange *exchange,
     struct offset_commit_request_partition *to =
         codec_new(&exchange->arena, offset_commit_request_partition_schema(), 1);
     int32_t bytes_max = driver_limits(&exchange->server->driver)->offset_metadata_bytes_max;
-    int64_t partition;
-    if (!body_has_only(exchange, json, "topic partition offset metadata") ||
+    int64_t partition = -1;
+    struct span name;
+    if (!body_has_only(exchange, json, "topic partition name offset metadata") ||
         !body_text(exchange, json, "topic", &topic->name) ||
-        !body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition) ||
+        !(json_object_get(json, "name") != NULL
+              ? body_text(exchange, json, "name", &name)
+              : body_number(exchange, json, "partition", 0, INT32_MAX, NULL, &partition)) ||
         !body_number(exchange, json, "offset", 0, OFFSET_UNBOUNDED - 1, NULL,
                      &to->committed_offset) ||
         (json_object_get(json, "metadata") != NULL &&
@@ -89,20 +94,32 @@ static bool read_request(struct exchange *exchange, struct offset_commit_request
     return true;
 }
 
-/* Returns NULL if all partitions exist. */
-static const struct offset_commit_request_topic *find_unknown(
-    const struct exchange *exchange,
-    const struct offset_commit_request *request)
+/* Null if the item names its shard by a number. */
+static struct span name_of(const struct exchange *exchange, int32_t item)
+{
+    const json_t *list = json_object_get(exchange->json, "offsets");
+    const json_t *name = json_object_get(json_array_get(list, (size_t)item), "name");
+    return name == NULL ? SPAN_NULL : span_of(json_string_value(name), json_string_length(name));
+}
+
+/* Gives each name the number that it has now. Returns the first item whose shard does not exist, or
+ * -1. */
+static int32_t look_up(const struct exchange *exchange, const struct offset_commit_request *request)
 {
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *asked = &request->topics[i];
         const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
-        if (topic == NULL || asked->partitions->partition_index >= topic->partitions_count ||
-            shard_names_phase(topic, asked->partitions->partition_index) != SHARD_LIVE) {
-            return asked;
+        int32_t *partition = &asked->partitions->partition_index;
+        struct span name = name_of(exchange, i);
+        if (topic != NULL && !span_is_null(name)) {
+            *partition = shard_names_find(topic, name);
+        }
+        if (topic == NULL || *partition < 0 || *partition >= topic->partitions_count ||
+            shard_names_phase(topic, *partition) != SHARD_LIVE) {
+            return i;
         }
     }
-    return NULL;
+    return -1;
 }
 
 static bool is_dry_run(const struct exchange *exchange)
@@ -117,7 +134,7 @@ void group_seek_begin(struct exchange *exchange)
     if (!read_request(exchange, request)) {
         return;
     }
-    if (is_dry_run(exchange) || find_unknown(exchange, request) != NULL) {
+    if (is_dry_run(exchange) || look_up(exchange, request) >= 0) {
         exchange_call(exchange, CALL_READ, 0, request);
     } else {
         exchange_call(exchange, API_OffsetCommit, 9, request);
@@ -134,7 +151,8 @@ static void refuse_for_members(struct exchange *exchange)
 }
 
 static void refuse_unknown(struct exchange *exchange,
-                           const struct offset_commit_request_topic *asked)
+                           const struct offset_commit_request_topic *asked,
+                           struct span shard)
 {
     const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
     int len = (int)asked->name.len;
@@ -142,6 +160,10 @@ static void refuse_unknown(struct exchange *exchange,
     if (topic == NULL) {
         answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                      "There is no topic \"%.*s\". Create or import it first.", len, name);
+    } else if (!span_is_null(shard)) {
+        answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                     "The topic \"%.*s\" has no shard \"%.*s\", or it was deleted.", len, name,
+                     REPLY_SPAN(shard));
     } else if (topic->labels != NULL) {
         answer_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                      "The topic \"%.*s\" has no shard with the number %d, or it was deleted.", len,
@@ -153,32 +175,36 @@ static void refuse_unknown(struct exchange *exchange,
     }
 }
 
-/* The answer to a dry run has the offsets that would be replaced. */
+/* The answer to a dry run has the offsets that would be replaced, and the names of their shards. */
 static void show_present(struct exchange *exchange,
                          const struct offset_commit_request *request,
                          const struct group_slot *slot)
 {
     json_t *json = shape_object();
     json_t *list = shape_array();
+    json_t *names = shape_array();
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topic *asked = &request->topics[i];
-        uint64_t topic = state_topic(exchange_state(exchange), asked->name)->id;
+        const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
+        int32_t partition = asked->partitions->partition_index;
+        struct span name = shard_names_label(topic, partition).name;
         const struct offset_row *row =
-            slot == NULL
-                ? NULL
-                : offsets_find(&slot->facts->offsets, topic, asked->partitions->partition_index);
+            slot == NULL ? NULL : offsets_find(&slot->facts->offsets, topic->id, partition);
+        shape_add(names, name.len > 0 ? shape_text(name) : json_null());
         shape_add(list, shape_known(row == NULL ? -1 : row->offset));
     }
     shape_set(json, "committed", list);
+    shape_set(json, "names", names);
+    shape_set(json, "is_new", json_boolean(slot == NULL));
     answer_json(exchange, 200, json);
 }
 
 static void show_read(struct exchange *exchange, const struct offset_commit_request *request)
 {
-    const struct offset_commit_request_topic *unknown = find_unknown(exchange, request);
+    int32_t unknown = look_up(exchange, request);
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
-    if (unknown != NULL) {
-        refuse_unknown(exchange, unknown);
+    if (unknown >= 0) {
+        refuse_unknown(exchange, &request->topics[unknown], name_of(exchange, unknown));
     } else if (slot != NULL && slot->facts->members_count > 0 &&
                !consumer_has_only_workers(slot->facts)) {
         refuse_for_members(exchange);

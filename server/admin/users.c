@@ -51,7 +51,7 @@ static void answer_user(struct exchange *exchange, unsigned status, struct span 
     const struct user *user = user_find(exchange_state(exchange), name);
     if (user == NULL) {
         answer_error(exchange, 404, KAFKA_RESOURCE_NOT_FOUND,
-                     "There is no such user. GET /v1/users lists all.");
+                     "There is no such user. rosterctl user list or GET /v1/users lists all.");
     } else {
         answer_json(exchange, status, shape_user(exchange, user));
     }

@@ -32,3 +32,36 @@ bool commands_has_option(const struct command *command, const char *name)
     }
     return false;
 }
+
+static bool takes_shards(const struct command *command)
+{
+    return strncmp(command->operands, "TOPIC P", strlen("TOPIC P")) == 0 ||
+           strncmp(command->operands, "TOPIC NAME", strlen("TOPIC NAME")) == 0;
+}
+
+bool commands_split_shards(const struct command *command, int *argc, char ***argv)
+{
+    if (*argc == 0 || !takes_shards(command)) {
+        return true;
+    }
+    char *topic = (*argv)[0];
+    size_t len = strcspn(topic, "/");
+    bool is_joined = topic[len] == '/';
+    for (int i = 1; i < *argc; i++) {
+        char **shard = &(*argv)[i];
+        if (strncmp(*shard, topic, len) == 0 && (*shard)[len] == '/') {
+            *shard += len + 1;
+        } else if (is_joined) {
+            ctl_complain("%s does not begin with %.*s/; name shards of one topic", *shard, (int)len,
+                         topic);
+            return false;
+        }
+    }
+    if (is_joined) {
+        topic[len] = '\0';
+        (*argv)[0] = topic + len + 1;
+        *--*argv = topic;
+        ++*argc;
+    }
+    return true;
+}

@@ -20,4 +20,10 @@ extern const struct command commands_all[]; /* The last row has no words. */
 int commands_count_words(const struct command *command, int argc, char **argv);
 bool commands_has_option(const struct command *command, const char *name);
 
+/* Roster shows a shard as TOPIC/NAME. If the command takes a topic and then shards, this turns the
+ * operands "bots/a bots/b" and "bots bots/a bots/b" into "bots a b". The topic may take the place
+ * of the command's last word, which stands before [*argv]. False: the operands are wrong, and the
+ * reason is printed. */
+bool commands_split_shards(const struct command *command, int *argc, char ***argv);
+
 #endif

@@ -1,5 +1,5 @@
 /* rosterctl group export: prints what `group import` reads. The CSV is that of
- * kafka-consumer-groups.sh; the JSON has the metadata, too. */
+ * kafka-consumer-groups.sh; the JSON has the metadata and the names of shards, too. */
 #include <stdlib.h>
 
 #include "server/ctl/client.h"
@@ -17,6 +17,11 @@ static void print(const struct ctl *ctl, json_t *plan)
         const json_t *row = json_array_get(plan, i);
         printf("%s,%s,%s\n", ctl_text(row, "topic"), ctl_text(row, "partition"),
                ctl_text(row, "offset"));
+    }
+    if (plan_has_names(plan)) {
+        fflush(stdout); /* the remark comes last */
+        ctl_complain(
+            "this is Kafka's format, in which shards have numbers; -o json has their names");
     }
 }
 

@@ -48,7 +48,7 @@ static const char *add_line(json_t *plan, const char *group, char *line)
         return "write TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET";
     }
     if (partition < 0 || partition > INT32_MAX) {
-        return "the partition must be a number from 0 to 2147483647";
+        return "the partition must be a number from 0 to 2147483647, also if the shard has a name";
     }
     if (offset < 0 || offset >= OFFSET_UNBOUNDED) {
         return "the offset must be a number from 0 to 9223372036854775805";

@@ -74,11 +74,6 @@ static bool parse_to(struct seek *seek, const char *text)
     return seek->number >= 0;
 }
 
-static const char *name_of(const json_t *row)
-{
-    return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
-}
-
 /* Has the leader ask the brokers for all partitions of the topic, unless it has done so. */
 static enum ctl_status ask_kafka(struct seek *seek, const char *topic)
 {
@@ -110,9 +105,9 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
     const json_t *found = json_object_get(told, members[seek->to]);
     if (status == CTL_OK && !json_is_integer(found)) {
         ctl_complain(
-            "%s:%s: Kafka has not told the offset (%s); rosterctl gateway shows its brokers. "
+            "%s/%s: Kafka has not told the offset (%s); rosterctl gateway shows its brokers. "
             "Nothing was changed.",
-            topic, name_of(row), ctl_text(told, "error"));
+            topic, plan_shard(row), ctl_text(told, "error"));
         return CTL_REFUSED;
     }
     if (status == CTL_OK) {
@@ -140,7 +135,7 @@ static enum ctl_status add_row(struct seek *seek, const json_t *row)
     if (seek->to == TO_TIME && json_is_null(json_object_get(row, "committed"))) {
         return CTL_OK; /* the partition stays without an offset */
     }
-    ctl_complain("%s:%s: %s. Nothing was changed.", ctl_text(row, "topic"), name_of(row),
+    ctl_complain("%s/%s: %s. Nothing was changed.", ctl_text(row, "topic"), plan_shard(row),
                  seek->to == TO_END ? "no end was reported; report it with rosterctl topic end"
                                     : "the group had no offset at that time, or the leader does "
                                       "not remember it; name a later time, a whole minute, or "
@@ -171,27 +166,31 @@ static enum ctl_status fetch_rows(const struct seek *seek, const char *topic, js
     return status;
 }
 
-static void explain_empty(const struct seek *seek, const char *scope, const json_t *rows)
+static void explain_empty(const struct seek *seek,
+                          const char *scope,
+                          const char *topic,
+                          const json_t *rows)
 {
     if (scope == NULL) {
-        ctl_complain("the group has no partition to seek in; name TOPIC or TOPIC:PARTITION");
+        ctl_complain("the group has no partition to seek in; name TOPIC or TOPIC/SHARD");
     } else if (seek->to == TO_TIME && !is_kafkas(json_array_get(rows, 0))) {
         ctl_complain("the group has no offset in %s; rosterctl group describe lists its offsets",
                      scope);
     } else if (json_array_size(rows) == 0 ||
                json_object_get(json_array_get(rows, 0), "name") != NULL) {
-        ctl_complain("there is no shard %s; rosterctl shards lists their names", scope);
+        ctl_complain("there is no shard %s; rosterctl shards %s lists their names", scope, topic);
     } else {
         ctl_complain("there is no partition %s; the topic's partitions are 0 to %zu", scope,
                      json_array_size(rows) - 1);
     }
 }
 
-/* [scope]: TOPIC or TOPIC:P; NULL: all topics of the group. */
+/* [scope]: TOPIC, TOPIC/SHARD, or TOPIC:SHARD as for Kafka's tool; NULL: all topics of the group.
+ */
 static enum ctl_status add_scope(struct seek *seek, const char *scope)
 {
-    char *topic = scope == NULL ? NULL : strndup(scope, strcspn(scope, ":"));
-    const char *colon = scope == NULL ? NULL : strchr(scope, ':');
+    char *topic = scope == NULL ? NULL : strndup(scope, strcspn(scope, "/:"));
+    const char *mark = scope == NULL ? NULL : strpbrk(scope, "/:");
     size_t before = json_array_size(seek->plan);
     json_t *rows;
     enum ctl_status status = fetch_rows(seek, topic, &rows);
@@ -203,12 +202,12 @@ static enum ctl_status add_scope(struct seek *seek, const char *scope)
     for (size_t i = 0; i < json_array_size(rows) && status == CTL_OK; i++) {
         const json_t *row = json_array_get(rows, i);
         if ((topic == NULL || strcmp(ctl_text(row, "topic"), topic) == 0) &&
-            (colon == NULL || strcmp(name_of(row), colon + 1) == 0)) {
+            (mark == NULL || strcmp(plan_shard(row), mark + 1) == 0)) {
             status = add_row(seek, row);
         }
     }
     if (status == CTL_OK && json_array_size(seek->plan) == before) {
-        explain_empty(seek, scope, rows);
+        explain_empty(seek, scope, topic, rows);
         status = CTL_REFUSED;
     }
     json_decref(rows);
@@ -221,7 +220,7 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
     struct seek seek = {.ctl = ctl, .group = argv[0]};
     int first_scope = ctl->to_datetime != NULL ? 1 : 2;
     if (argc < first_scope) {
-        ctl_complain("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[:P]...]");
+        ctl_complain("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[/P]...]");
         return CTL_USAGE;
     }
     const char *to = ctl->to_datetime != NULL ? ctl->to_datetime : argv[1];

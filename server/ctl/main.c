@@ -208,6 +208,9 @@ static const struct command *find_command(const struct line *line, int *argc, ch
         }
         *argc -= words;
         *argv += words;
+        if (!commands_split_shards(command, argc, argv)) {
+            return NULL;
+        }
         if (*argc < command->least || *argc > command->most) {
             ctl_complain("usage: rosterctl %s%s%s", command->words, command->most > 0 ? " " : "",
                          command->operands);

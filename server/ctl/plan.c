@@ -4,12 +4,20 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/limits.h"
 #include "server/ctl/client.h"
 #include "server/ctl/table.h"
 
 /* One request fits HTTP_PAGE_ITEMS and the default of admin.request.max.bytes. */
 enum { PART_OFFSETS = 500, PART_BYTES = 60000 };
-enum { PLACE_BYTES = 300 }; /* of TOPIC:PARTITION */
+enum { PLACE_BYTES = LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2 }; /* of TOPIC/SHARD */
+
+/* What a dry run has found. The lists are in the order of the plan. */
+struct present {
+    json_t *offsets;
+    json_t *names;
+    bool is_new; /* the group does not exist */
+};
 
 json_int_t plan_number(const char *text)
 {
@@ -21,10 +29,26 @@ json_int_t plan_number(const char *text)
     return errno == 0 ? number : -1;
 }
 
+const char *plan_shard(const json_t *row)
+{
+    return ctl_text(row, json_object_get(row, "name") != NULL ? "name" : "partition");
+}
+
+bool plan_has_names(const json_t *plan)
+{
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        if (json_object_get(json_array_get(plan, i), "name") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset)
 {
-    json_t *added = json_pack("{sO sO sI}", "topic", json_object_get(row, "topic"), "partition",
-                              json_object_get(row, "partition"), "offset", offset);
+    json_t *added = json_pack("{sO sO sO* sI}", "topic", json_object_get(row, "topic"), "partition",
+                              json_object_get(row, "partition"), "name",
+                              json_object_get(row, "name"), "offset", offset);
     json_array_append_new(plan, added);
     return added;
 }
@@ -44,11 +68,11 @@ static json_t *part_of(const json_t *plan, size_t from)
     return part;
 }
 
-/* A dry run adds the group's present offsets to [present]. With NULL the plan is carried out. */
+/* A dry run fills [present]. With NULL the plan is carried out. */
 static enum ctl_status send_parts(struct ctl *ctl,
                                   const char *group,
                                   const json_t *plan,
-                                  json_t *present)
+                                  struct present *present)
 {
     char *path = client_path("/v1/groups/", group, "/offsets");
     enum ctl_status status = CTL_OK;
@@ -58,7 +82,9 @@ static enum ctl_status send_parts(struct ctl *ctl,
         json_t *body = json_pack("{so sb}", "offsets", part, "dry_run", present != NULL);
         status = client_ask(ctl->client, "POST", path, body, &answer);
         if (present != NULL) {
-            json_array_extend(present, json_object_get(answer, "committed"));
+            json_array_extend(present->offsets, json_object_get(answer, "committed"));
+            json_array_extend(present->names, json_object_get(answer, "names"));
+            present->is_new = json_is_true(json_object_get(answer, "is_new"));
         } else if (status != CTL_OK && sent > 0) {
             ctl_complain("the first %zu of %zu offsets were set; repeat the command for the rest",
                          sent, json_array_size(plan));
@@ -74,33 +100,50 @@ static enum ctl_status send_parts(struct ctl *ctl,
 
 static void print_table(const char *group, const json_t *plan)
 {
-    static const char *const members[] = {"topic", "partition", "previous", "offset"};
     struct table table;
-    table_open(&table, "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
+    table_open(&table, plan_has_names(plan) ? "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET"
+                                            : "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
     for (size_t i = 0; i < json_array_size(plan); i++) {
+        const json_t *row = json_array_get(plan, i);
         table_cell(&table, group);
-        for (size_t k = 0; k < sizeof members / sizeof members[0]; k++) {
-            table_cell(&table, ctl_text(json_array_get(plan, i), members[k]));
-        }
+        table_cell(&table, ctl_text(row, "topic"));
+        table_cell(&table, plan_shard(row));
+        table_cell(&table, ctl_text(row, "previous"));
+        table_cell(&table, ctl_text(row, "offset"));
     }
     table_print(&table);
     table_close(&table);
 }
 
-static void print(const struct ctl *ctl, const char *group, json_t *plan, const json_t *previous)
+static void print(const struct ctl *ctl,
+                  const char *group,
+                  json_t *plan,
+                  const struct present *present)
 {
     for (size_t i = 0; i < json_array_size(plan); i++) {
-        json_object_set(json_array_get(plan, i), "previous", json_array_get(previous, i));
+        json_t *row = json_array_get(plan, i);
+        json_object_set(row, "previous", json_array_get(present->offsets, i));
+        if (json_is_string(json_array_get(present->names, i))) {
+            json_object_set(row, "name", json_array_get(present->names, i));
+        }
     }
     if (ctl->is_json) {
-        json_t *json = json_pack("{sb sO}", "executed", ctl->executes, "offsets", plan);
+        json_t *json = json_pack("{sb sb sO}", "executed", ctl->executes, "is_new", present->is_new,
+                                 "offsets", plan);
         ctl_print_json(json);
         json_decref(json);
-    } else {
-        print_table(group, plan);
-        puts(ctl->executes ? "\nThe offsets are set."
-                           : "\nNothing was changed. Add --execute to set these offsets.");
+        return;
     }
+    print_table(group, plan);
+    putchar('\n');
+    if (present->is_new && ctl->executes) {
+        printf("The group %s is new.\n", group);
+    } else if (present->is_new) {
+        printf("There is no group %s yet, so this would make it; rosterctl groups lists all.\n",
+               group);
+    }
+    puts(ctl->executes ? "The offsets are set."
+                       : "Nothing was changed. Add --execute to set these offsets.");
 }
 
 /* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
@@ -113,7 +156,7 @@ static bool drop_repeated(json_t *plan)
     for (size_t i = 0; i < json_array_size(rows) && is_good; i++) {
         char key[PLACE_BYTES];
         json_t *row = json_array_get(rows, i);
-        snprintf(key, sizeof key, "%s:%s", ctl_text(row, "topic"), ctl_text(row, "partition"));
+        snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), plan_shard(row));
         const json_t *first = json_object_get(seen, key);
         if (first == NULL) {
             json_object_set(seen, key, row);
@@ -134,15 +177,16 @@ static bool drop_repeated(json_t *plan)
 
 enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
-    json_t *previous = json_array();
+    struct present present = {.offsets = json_array(), .names = json_array()};
     enum ctl_status status =
-        drop_repeated(plan) ? send_parts(ctl, group, plan, previous) : CTL_USAGE;
+        drop_repeated(plan) ? send_parts(ctl, group, plan, &present) : CTL_USAGE;
     if (status == CTL_OK && ctl->executes) {
         status = send_parts(ctl, group, plan, NULL);
     }
     if (status == CTL_OK) {
-        print(ctl, group, plan, previous);
+        print(ctl, group, plan, &present);
     }
-    json_decref(previous);
+    json_decref(present.offsets);
+    json_decref(present.names);
     return status;
 }

@@ -1,5 +1,6 @@
 /* The offsets that `group seek` or `group import` is to set. A plan is a JSON array of objects with
- * "topic", "partition", "offset" and perhaps "metadata". */
+ * "topic", "partition", "offset" and perhaps "metadata". The row of a named shard may have its
+ * "name", which then counts instead of the partition. */
 #ifndef SERVER_CTL_PLAN_H
 #define SERVER_CTL_PLAN_H
 
@@ -7,6 +8,10 @@
 
 /* Reads an offset or a partition. Returns -1 if [text] is not made of digits, or is too large. */
 json_int_t plan_number(const char *text);
+
+/* What Roster calls the shard of [row] within its topic: its name, or else its number. */
+const char *plan_shard(const json_t *row);
+bool plan_has_names(const json_t *plan);
 
 /* Adds an offset for the partition of [row], an item of a list of the admin port. Returns what it
  * has added, which belongs to the plan. */

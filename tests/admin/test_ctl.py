@@ -97,6 +97,10 @@ class Alone(unittest.TestCase):
                               (("topic", "end", "t", "1"), "write PARTITION=END, not 1"),
                               (("shard", "create", "t", "a b"), "cannot be a shard's name"),
                               (("shard", "create", "t", "a", "--weight", "x"), "from 0 to"),
+                              (("shard", "delete", "t/a", "u/b"), "u/b does not begin with t/"),
+                              (("shard", "delete", "t/a", "b"), "b does not begin with t/"),
+                              (("shard", "delete", "t", "tt/a"), "cannot be a shard's name"),
+                              (("topic", "merge", "t/a"), "usage"),
                               (("group", "start", "g", "now"), "latest or earliest"),
                               (("topic", "holders", "t", "x/y"), "partition must be a number")):
             done = rosterctl(*words)
@@ -211,6 +215,19 @@ class Ctl(ask.AdminTest):
         self.assertEqual(self.json("topic", "delete", "other", "--force"),
                          {"topic": "other", "deleted": True})
         self.assertIn("no topic", self.ctl("topic", "describe", "jobs", status=REFUSED).stderr)
+
+    def test_a_shard_may_be_written_as_workers_write_it(self):
+        self.assertIn("topic bots: 4 shards created",
+                      self.ctl("shard", "create", *(f"bots/{name}" for name in "abcd")).stdout)
+        self.ctl("shard", "create", "bots", "bots/e", "f")
+        self.ctl("topic", "end", "bots/a=1", "bots/f=6")
+        self.ctl("topic", "split", "bots/a", "--children", "g,h")
+        self.ctl("topic", "merge", "bots/b=2", "bots/c=3", "--children", "i")
+        self.ctl("topic", "seal", "bots", "bots/d=4")
+        self.assertIn("END 4", self.ctl("topic", "holders", "bots/d").stdout)
+        self.assertEqual([(s["name"], s["end"]) for s in self.json("shards", "bots")["shards"]][:6],
+                         [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)])
+        self.assertIn("1 shard deleted", self.ctl("shard", "delete", "bots/e").stdout)
 
     def test_groups(self):
         self.cluster.create_topic("jobs", 5)

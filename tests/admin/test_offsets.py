@@ -56,7 +56,7 @@ class Offsets(ask.AdminTest):
         self.assertIn("offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
                       base.log_text(self.cluster, 1))
         self.ctl("topic", "end", "jobs", "0=900")
-        self.assertIn("jobs:1: no end was reported", self.seek("end", status=REFUSED))
+        self.assertIn("jobs/1: no end was reported", self.seek("end", status=REFUSED))
         self.assertIn("no partition jobs:2; the topic's partitions are 0 to 1",
                       self.seek(5, "jobs:0", "jobs:2", status=REFUSED))
         for wrong in ("5x", 2**63, "2026-02-30T00:00Z", "2026-02-03T00:00", "2999-01-01T00:00Z"):
@@ -70,6 +70,54 @@ class Offsets(ask.AdminTest):
         self.worker()
         self.assertIn("has members", self.seek(5, status=REFUSED))
         self.assertEqual(self.stored(), {0: 900, 1: 0})
+
+    def test_seek_takes_and_shows_the_names_of_shards(self):
+        self.begin()
+        self.ctl("shard", "create", "bots", "alice", "0", "a:b")
+        self.assertEqual(rows(self.seek(5, "bots/alice", "bots/0", "bots/a:b", "jobs/1"))[:5], [
+            ["GROUP", "TOPIC", "SHARD", "OLD-OFFSET", "NEW-OFFSET"],
+            ["g", "bots", "alice", "-", "5"], ["g", "bots", "0", "-", "5"],
+            ["g", "bots", "a:b", "-", "5"], ["g", "jobs", "1", "-", "5"]])
+        self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
+        self.assertIn("no shard bots/1; rosterctl shards bots lists",
+                      self.seek(5, "bots/1", status=REFUSED))
+        self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REFUSED))
+
+    def test_csv_has_numbers_and_json_goes_by_names(self):
+        self.begin()
+        self.ctl("shard", "create", "bots", "alice", "bob")
+        self.seek(5, "bots/alice")
+        self.seek(6, "bots/bob")
+        csv = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "export", "g")
+        self.assertEqual(csv.stdout, "bots,0,5\nbots,1,6\n")
+        self.assertIn("-o json has their names", csv.stderr)
+        self.assertEqual(rows(self.load("csv", csv.stdout))[1], ["csv", "bots", "alice", "-", "5"])
+        self.assertIn("also if the shard has a name", self.load("csv", "bots,alice,5\n", USAGE))
+        full = self.ctl("group", "export", "g", "-o", "json")
+        self.ctl("topic", "delete", "bots", "--force")
+        self.assertIn('no topic "bots"', self.load("json", full, REFUSED))
+        self.ctl("shard", "create", "bots", "eve", "bob")
+        self.assertIn('no shard "alice"', self.load("json", full, REFUSED))
+        self.assertEqual(self.stored("json"), {})
+        self.ctl("shard", "create", "bots", "alice")
+        shown = json.loads(self.ctl("group", "import", "json", self.cluster.node_dir(1) / "export",
+                                    "-o", "json"))["offsets"]
+        self.assertEqual([row["name"] for row in shown], ["alice", "bob"])
+        self.load("json", full)
+        self.assertEqual(self.stored("json"), {2: 5, 1: 6})
+
+    def test_a_group_that_does_not_exist(self):
+        self.begin()
+        for words in (("export", "g"), ("describe", "g"), ("history", "g"), ("delete", "g"),
+                      ("seek", "g", 5)):
+            self.assertIn("rosterctl groups", self.ctl("group", *words, status=REFUSED), words)
+        self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
+        self.assertIs(json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"],
+                      True)
+        self.assertIn("The group g is new", self.seek(5, "jobs"))
+        self.assertNotIn("group g", self.ctl("group", "seek", "g", 6) + self.seek(6))
+        self.worker()
+        self.assertIn("rosterctl group describe", self.ctl("group", "delete", "g", status=REFUSED))
 
     def test_seek_to_a_time_after_a_failover(self):
         def minute(n):
@@ -107,9 +155,9 @@ class Offsets(ask.AdminTest):
                                 ("wide,0,-1", "export:700: the offset"),
                                 (f"wide,0,{UNBOUNDED}", f"from 0 to {UNBOUNDED - 1}"),
                                 (f"wide,{2**31},1", "export:700: the partition"),
-                                ("wide,1,7", "wide:1 has two rows that differ")):
+                                ("wide,1,7", "wide/1 has two rows that differ")):
             self.assertIn(complaint, self.load("csv", f"{text}{line}\n", USAGE))
-        self.assertIn("none:0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
+        self.assertIn("none/0 is named more than once", self.load("csv", "none,0,1\n" * 2, REFUSED))
         path = self.cluster.node_dir(1) / "dry"
         path.write_text(text)
         self.assertIn("Add --execute", self.ctl("group", "import", "csv", path))
@@ -159,6 +207,7 @@ class Offsets(ask.AdminTest):
         good = {"topic": "jobs", "partition": 0, "offset": UNBOUNDED - 1, "metadata": "m" * 4096}
         short = {"topic": "jobs", "partition": 1, "offset": 1}
         for wrong, status in (({"partition": 2}, 404), ({"topic": "none"}, 404),
+                              ({"name": "alice"}, 404), ({"name": 1}, 400),
                               ({"metadata": "m" * 4097}, 400), ({"offset": UNBOUNDED}, 400)):
             self.assertEqual(post(good, {**short, **wrong}), status, wrong)
         self.assertEqual(post(good, *[short] * 500), 400)

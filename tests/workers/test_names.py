@@ -103,7 +103,7 @@ class Names(Case):
         self.ctl("topic", "holders", "bots", "old", status=1)
 
         topic = self.file(self.ctl("topic", "export", "bots"))
-        group = self.file(self.ctl("group", "export", "g"))
+        group = self.file(self.ctl("group", "export", "g").partition("rosterctl: ")[0])
         self.assertIn("exists", self.ctl("topic", "import", "bots", topic, "--execute", status=1))
         self.ctl("topic", "delete", "bots", "--force")
         self.ctl("topic", "import", "bots", topic, "--execute")
