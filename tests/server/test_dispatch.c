@@ -1,4 +1,4 @@
-/* Small commits that wait for their admission. The connections are real. The test plays the
+/* Calls that wait for their admission. The connections are real. The test plays the
  * coordinator, the log, the clock and the meter: see the linker's options. */
 #include <criterion/criterion.h>
 #include <sys/socket.h>
@@ -6,6 +6,7 @@
 
 #include "rpc/frame.h"
 #include "server/core/call/internal.h"
+#include "server/core/call/reply.h"
 #include "server/core/coordinator.h"
 #include "server/core/worker/worker_calls.h"
 #include "server/http/caller.h"
@@ -205,6 +206,48 @@ Test(dispatch, a_commit_is_not_billed_for_calls_that_have_waited_for_the_leader)
     call_list_pop(&core->unsettled);
     core->role = ROLE_FOLLOWING;
     cr_assert_eq(billed_us, METER_REQUEST_US);
+}
+
+static void note_decision(struct coordinator *c, struct call *call)
+{
+    (void)c;
+    decided[strlen(decided)] = (char)('0' + call->api_version);
+}
+
+static void take_no_answer(struct call *call, const void *response)
+{
+    (void)call, (void)response;
+    cr_assert_fail("the call is not decided");
+}
+
+/* A beat's promise must not wait for the commits of others. */
+Test(dispatch, a_call_that_has_only_paused_passes_those_that_wait_for_a_batch)
+{
+    struct coordinator *core = server.driver.coordinator;
+    struct arena arena;
+    struct call calls[2];
+    arena_init(&arena, SIZE_MAX);
+    core->role = ROLE_LEADING;
+    fill_batch(DISPATCH_LONG_QUEUE_BYTES);
+    for (int16_t i = 0; i < 2; i++) {
+        static const struct call_kind kind = {.handle = note_decision};
+        calls[i] = (struct call){.api_version = i,
+                                 .kind = &kind,
+                                 .arena = &arena,
+                                 .answered = take_no_answer,
+                                 .is_sliced = true,
+                                 .is_permitted = true};
+        reply_pause(core, &calls[i], i == 0);
+        cr_assert_eq(effects_next(&core->effects)->kind, EFFECT_MAKE);
+        effects_reset(&core->effects);
+        dispatch_make(&server.dispatch, &calls[i]);
+    }
+    slicer_turn(&server.dispatch.slicer);
+    cr_assert_str_eq(decided, "1");
+    next_batch();
+    cr_assert_str_eq(decided, "10");
+    core->role = ROLE_FOLLOWING;
+    arena_close(&arena);
 }
 
 static void decide_beat(struct exchange *exchange)
