@@ -114,7 +114,6 @@ enum {
     LIMIT_STEP_PAGES = 128,         /* such pages in which one step gains, and in which it loses */
     LIMIT_STEP_OWNERS = 20000,      /* runs of others that a step meets; then it gains no more */
     LIMIT_COMPARED_RUNS = 100000,   /* of a member and its target that a decision compares itself */
-    LIMIT_COMPARISONS = 3,          /* tries of one call to compare a larger member in slices */
     LIMIT_FREED_RUNS = 1000,        /* if a member loses more, a sweep erases them later */
     LIMIT_HANDED_SHARDS = 2000,     /* children that one decision hands out to a group */
     LIMIT_PASSED_SHARDS = 5000,     /* that it looks at for a group with start=latest */

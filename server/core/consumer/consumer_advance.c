@@ -122,7 +122,7 @@ struct reconcile_outcome consumer_advance_look(struct coordinator *c,
         .target_epoch = group->consumer->assignment_epoch,
         .difference = report->difference != NULL
                           ? *report->difference
-                          : difference_find(view, LIMIT_LOST_RUNS, LIMIT_STEP_RUNS, arena),
+                          : difference_find(view, DIFFERENCE_ROOM_CONSUMER, arena),
         .is_reported = report->is_given,
         .reported = report->partitions,
         .is_let_go = is_let_go(member, revoking, report->epoch),

@@ -1,7 +1,6 @@
 #include "server/core/consumer/difference.h"
 
 #include "server/core/facts/target_marks.h"
-#include "server/core/limits.h"
 #include "server/core/live/spread.h"
 
 enum { RUNS_PER_STEP = 8 }; /* so many runs count as one step of a pace */
@@ -270,14 +269,14 @@ bool difference_find_paced(struct topic_view view,
 }
 
 struct reconcile_difference difference_find(struct topic_view view,
-                                            int32_t surplus_max,
-                                            int32_t lacking_max,
+                                            struct difference_room room,
                                             struct arena *arena)
 {
     int32_t pieces = /* neither set can have more */
         consumer_owned(view.member).count + consumer_target_of(view.group, view.member).count;
-    struct reconcile_difference found = {.surplus = run_set_new(arena, least(pieces, surplus_max)),
-                                         .lacking = run_set_new(arena, least(pieces, lacking_max))};
+    struct reconcile_difference found = {
+        .surplus = run_set_new(arena, least(pieces, room.surplus)),
+        .lacking = run_set_new(arena, least(pieces, room.lacking))};
     difference_find_paced(view, &found, NULL);
     return found;
 }

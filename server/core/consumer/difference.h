@@ -9,6 +9,7 @@
 #include "rpc/pace.h"
 #include "server/core/consumer/reconcile.h"
 #include "server/core/consumer/topic_view.h"
+#include "server/core/limits.h"
 
 /* A difference holds for as long as these stay. Topics may change meanwhile, as they may between a
  * decision and its record: that gives the group a new epoch, and the member another step. */
@@ -27,10 +28,17 @@ bool difference_basis_holds(const struct difference_basis *basis,
  * member's last one. Behind that it only fills a set. O(log runs). */
 int32_t difference_count_runs(const struct group *group, const struct member *member);
 
+/* How many runs each of the two sets may have. */
+struct difference_room {
+    int32_t surplus, lacking;
+};
+#define DIFFERENCE_ROOM_CONSUMER ((struct difference_room){LIMIT_LOST_RUNS, LIMIT_STEP_RUNS})
+#define DIFFERENCE_ROOM_WORKER \
+    ((struct difference_room){2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS})
+
 /* For the member of [view]. The sets are in the arena. */
 struct reconcile_difference difference_find(struct topic_view view,
-                                            int32_t surplus_max,
-                                            int32_t lacking_max,
+                                            struct difference_room room,
                                             struct arena *arena);
 /* The same with pauses. It fills the two sets of [found] anew, as far as they have room. False: the
  * basis has changed during a pause, and [found] means nothing. */

@@ -4,6 +4,7 @@
 #include "rpc/schema.h"
 #include "server/core/call/reply.h"
 #include "server/core/consumer/consumer_report.h"
+#include "server/core/consumer/target.h"
 #include "server/core/store/names.h"
 #include "server/core/store/sort.h"
 
@@ -86,6 +87,17 @@ bool study_reads_request(struct coordinator *c, struct call *call)
 
 /* ---- The member's names ---- */
 
+static struct study *study_member(struct call *call,
+                                  const struct group *group,
+                                  const struct member *member)
+{
+    struct study *study = study_of(call);
+    study->group = group->id;
+    study->member = member->id;
+    study->member_hash = member_hash(member);
+    return study;
+}
+
 /* NULL: the member has gone or changed. */
 static const struct member *find_member(const struct coordinator *c, const struct study *study)
 {
@@ -143,10 +155,7 @@ static void begin_lookup(struct coordinator *c,
         reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    struct study *study = study_of(call);
-    study->group = group->id;
-    study->member = member->id;
-    study->member_hash = member_hash(member);
+    study_member(call, group, member);
     reply_after_study(c, call, look_up_names);
 }
 
@@ -160,14 +169,10 @@ static const void *compare_with_target(struct coordinator *c, struct call *call)
     if (member == NULL) {
         return study;
     }
-    if (study->difference.surplus.cap == 0) { /* a call that takes many steps uses them again */
-        study->difference.surplus = run_set_new(call->arena, LIMIT_LOST_RUNS);
-        study->difference.lacking = run_set_new(call->arena, LIMIT_STEP_RUNS);
-    }
     const struct group *group = state_group_by_id(c->state, study->group)->facts;
     study->basis = difference_basis_of(group, member);
-    study->has_difference = difference_find_paced(
-        topic_view_of(c->state, group, member, &study->topics), &study->difference, call->pace);
+    struct topic_view view = topic_view_of(c->state, group, member, study_topics_of(call, member));
+    study->has_difference = difference_find_paced(view, &study->difference, call->pace);
     return study;
 }
 
@@ -181,13 +186,39 @@ const struct reconcile_difference *study_difference_of(const struct call *call,
     return holds ? &study->difference : NULL;
 }
 
-/* The count begins anew when the member has taken a step, because that is progress. */
-static bool may_compare(struct study *study, const struct group *group, const struct member *member)
+/* The next try gets twice as much time as all earlier ones have taken. */
+static void note_try(struct coordinator *c, struct study *study, const struct group *group)
 {
-    uint64_t holding = difference_basis_of(group, member).holding;
-    study->tries = holding == study->tried_holding ? study->tries + 1 : 1;
-    study->tried_holding = holding;
-    return study->tries <= LIMIT_COMPARISONS;
+    if (study->is_comparing && study->basis.assignment_epoch != group->consumer->assignment_epoch) {
+        target_put_off(state_group_by_id(c->state, group->id)->live,
+                       c->now_ms + 2 * (c->now_ms - study->began_ms));
+    } else {
+        study->began_ms = c->now_ms;
+    }
+    study->is_comparing = true;
+}
+
+bool study_compares(struct coordinator *c,
+                    struct call *call,
+                    const struct group *group,
+                    const struct member *member,
+                    struct difference_room room)
+{
+    if (difference_count_runs(group, member) <= LIMIT_COMPARED_RUNS ||
+        study_difference_of(call, group, member) != NULL) {
+        if (call->study != NULL) {
+            call->study->is_comparing = false;
+        }
+        return false;
+    }
+    struct study *study = study_member(call, group, member);
+    if (study->difference.surplus.cap == 0) { /* a call that takes many steps uses them again */
+        study->difference.surplus = run_set_new(call->arena, room.surplus);
+        study->difference.lacking = run_set_new(call->arena, room.lacking);
+    }
+    note_try(c, study, group);
+    reply_after_study(c, call, compare_with_target);
+    return true;
 }
 
 bool study_prepares_step(struct coordinator *c,
@@ -203,11 +234,5 @@ bool study_prepares_step(struct coordinator *c,
         begin_lookup(c, call, group, member);
         return true;
     }
-    if (difference_count_runs(group, member) <= LIMIT_COMPARED_RUNS ||
-        study_difference_of(call, group, member) != NULL ||
-        !may_compare(call->study, group, member)) {
-        return false;
-    }
-    reply_after_study(c, call, compare_with_target);
-    return true;
+    return study_compares(c, call, group, member, DIFFERENCE_ROOM_CONSUMER);
 }

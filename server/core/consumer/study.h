@@ -1,4 +1,4 @@
-/* What a large heartbeat or JoinGroup finds out in slices, before it is decided
+/* What a large heartbeat, JoinGroup or beat finds out in slices, before it is decided
  * (reply_after_study()).
  *
  * A decision never pauses. It may go over 100,000 runs that stand in order, but to sort so many
@@ -31,23 +31,30 @@ struct study {
     bool has_difference;
     struct reconcile_difference difference;
     struct difference_basis basis; /* what the difference was found for */
-    uint64_t tried_holding;        /* the hash of what the member held at the last try, ... */
-    int32_t tries;                 /* ... and how many tries there were with that */
+    bool is_comparing;             /* no try has served a decision ... */
+    int64_t began_ms;              /* ... since this time */
 };
 
 /* True: the request has many names or partitions, and the call waits until they are in order. */
 bool study_reads_request(struct coordinator *c, struct call *call);
 /* True: the member has many runs, and the call waits until its names have been looked up. So its
- * step gets a turn apart from what the call has done before, even if it has no names.
- *
- * With more than LIMIT_COMPARED_RUNS it also waits until the member has been compared with its
- * target, and does so again if either changes meanwhile. But other members must not be able to
- * starve it: once LIMIT_COMPARISONS new targets have overtaken it, the decision compares. */
+ * step gets a turn apart from what the call has done before, even if it has no names. Then this
+ * goes on with study_compares(). */
 bool study_prepares_step(struct coordinator *c,
                          struct call *call,
                          const struct group *group,
                          const struct member *member);
-/* The results of that; NULL: there is none for the member as it is now. */
+/* True: the member has more than LIMIT_COMPARED_RUNS, and the call waits until it has been compared
+ * with its target. It waits again if either changes meanwhile. Other members must not be able to
+ * starve it, so the group's next target is put off whenever one has overtaken the comparison.
+ *
+ * The group must be live, and [room] must be the same each time for one call. */
+bool study_compares(struct coordinator *c,
+                    struct call *call,
+                    const struct group *group,
+                    const struct member *member,
+                    struct difference_room room);
+/* The results of these two; NULL: there is none for the member as it is now. */
 const struct topic_view_named *study_topics_of(const struct call *call,
                                                const struct member *member);
 const struct reconcile_difference *study_difference_of(const struct call *call,

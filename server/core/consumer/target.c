@@ -93,6 +93,12 @@ void target_look(struct coordinator *c, struct live_group *live)
     }
 }
 
+void target_put_off(struct live_group *live, int64_t until_ms)
+{
+    struct consumer_live *own = live->consumer;
+    own->target_ms = until_ms > own->target_ms ? until_ms : own->target_ms;
+}
+
 void target_try(struct coordinator *c, struct live_group *live)
 {
     struct consumer_live *own = live->consumer;
@@ -127,7 +133,7 @@ static void applied(struct coordinator *c, struct live_group *live, const struct
         live_mark(c, live);
         return;
     }
-    own->target_ms = c->now_ms;
+    target_put_off(live, c->now_ms);
     c->counters.targets++;
     effects_log(&c->effects, EFFECT_INFO,
                 "target_computed group=%s epoch=%d members=%d assignor=%s took_ms=%lld",
@@ -207,7 +213,7 @@ void target_propose(struct coordinator *c, struct live_group *live)
     if (room_take(c, NULL, ROOM_SHARES, group->name, more).error != KAFKA_NONE) {
         /* The members keep what they have. The next target is computed later than usual. */
         drop(own);
-        own->target_ms = c->now_ms + LIMIT_FULL_RETRY_MS;
+        target_put_off(live, c->now_ms + LIMIT_FULL_RETRY_MS);
         wait_end_all(c, live);
     } else if (group->consumer->staged_epoch == job->epoch) {
         /* An earlier attempt has left chunks behind. One without shares removes them. */

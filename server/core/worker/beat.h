@@ -84,6 +84,9 @@ int32_t beat_portion_next(const struct beat *beat);
 /* Puts the portion's progress into the record if it is new, and into the response if it does not
  * count. */
 void beat_progress(struct beat *beat, struct record_worker_beat *record);
+/* True: the worker has very many runs, and the call waits until they have been compared with its
+ * target in slices. Ask this before beat_progress(). */
+bool beat_step_studies(const struct beat *beat);
 /* Puts the portion's releases into the record. With the last portion it adds what the worker must
  * release and may gain. Returns the item with which the next portion begins, or BEAT_END. Releases
  * that lie far apart (live/spread.h) take several records, so the next portion may repeat them. */

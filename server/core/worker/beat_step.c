@@ -1,7 +1,7 @@
 /* A worker's next step towards its target. It gains free shards even while it has others to
  * release, and each shard that it releases is free at once. */
-#include "server/core/consumer/difference.h"
 #include "server/core/consumer/lost_topic.h"
+#include "server/core/consumer/study.h"
 #include "server/core/facts/consumer_owners.h"
 #include "server/core/facts/lineage.h"
 #include "server/core/live/spread.h"
@@ -60,6 +60,9 @@ static struct run_set take_free(const struct beat *beat,
     for (int32_t i = 0; i < lacking->count && lacking->runs[i].topic < lost && most > 0; i++) {
         const struct run *run = &lacking->runs[i];
         const struct topic *topic = state_topic_by_id(beat->c->state, run->topic);
+        if (topic == NULL) {
+            continue; /* a study may be older than the topic's deletion */
+        }
         for (int32_t p = run->first;
              p < run->first + run->count && most > 0 && place.met < LIMIT_STEP_OWNERS; p++) {
             struct consumer_owners_stretch held =
@@ -103,6 +106,15 @@ static void release_portion(const struct beat *beat,
     record->released_count = count;
 }
 
+static struct reconcile_difference difference_of(const struct beat *beat)
+{
+    const struct reconcile_difference *studied =
+        study_difference_of(beat->call, beat->group, beat->member);
+    struct topic_view view = topic_view_of(beat->c->state, beat->group, beat->member, NULL);
+    return studied != NULL ? *studied
+                           : difference_find(view, DIFFERENCE_ROOM_WORKER, beat->scratch);
+}
+
 static void take_step(const struct beat *beat,
                       struct run_set released,
                       struct record_worker_beat *record)
@@ -110,9 +122,7 @@ static void take_step(const struct beat *beat,
     const struct member *member = beat->member;
     struct arena *arena = beat->scratch;
     struct held_runs revoking = consumer_revoking(member);
-    struct reconcile_difference difference =
-        difference_find(topic_view_of(beat->c->state, beat->group, member, NULL),
-                        2 * LIMIT_BEAT_SHARDS, 2 * LIMIT_BEAT_SHARDS, arena);
+    struct reconcile_difference difference = difference_of(beat);
     struct run_set revoked = run_set_minus(arena, &difference.surplus, &released);
     struct run_set dropped = dropped_of(beat, &released, &difference.surplus);
     int64_t kept = owned_of(member) - size_of(&difference.surplus) - size_of(&dropped);
@@ -142,6 +152,19 @@ static void take_step(const struct beat *beat,
     record->gained_count = gained.count;
 }
 
+static bool is_on_its_way(const struct beat *beat)
+{
+    return !consumer_is_settled(beat->group, beat->member) && !consumer_is_dismissed(beat->member);
+}
+
+bool beat_step_studies(const struct beat *beat)
+{
+    struct beat_portion releases = beat_portion_of(beat, BEAT_RELEASES);
+    return (releases.end > releases.first || is_on_its_way(beat)) &&
+           beat_portion_next(beat) == BEAT_END &&
+           study_compares(beat->c, beat->call, beat->group, beat->member, DIFFERENCE_ROOM_WORKER);
+}
+
 int32_t beat_step(struct beat *beat, struct record_worker_beat *record)
 {
     const struct member *member = beat->member;
@@ -154,8 +177,7 @@ int32_t beat_step(struct beat *beat, struct record_worker_beat *record)
     }
     if (next != BEAT_END) {
         release_portion(beat, &released, near, record);
-    } else if (released.count > 0 ||
-               !(consumer_is_settled(beat->group, member) || consumer_is_dismissed(member))) {
+    } else if (released.count > 0 || is_on_its_way(beat)) {
         take_step(beat, released, record);
     }
     return next;

@@ -112,13 +112,17 @@ static void pass_portion(struct beat *beat, int32_t next)
     beat->refused = beat->response->refused_count;
 }
 
-/* Adds the changes of a portion to the group's batch. The call may also wait for the next batch, or
- * for the turn of its next portion. Returns false if there is nothing more to write. */
+/* Adds the changes of a portion to the group's batch. The call may also wait for the next batch,
+ * for a study, or for the turn of its next portion. Returns false if there is nothing more to
+ * write. */
 static bool writes(struct beat *beat)
 {
     struct record_worker_beat record = {.group = beat->group->id, .member = beat->member->id};
     if (beat->is_reported && beat->has_written && has_news(beat)) {
         return false; /* the worker hears of one step before it takes the next */
+    }
+    if (beat_step_studies(beat)) {
+        return true;
     }
     beat_progress(beat, &record);
     hear_loads(beat);

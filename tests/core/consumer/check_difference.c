@@ -1,8 +1,10 @@
 /* A member has got the partitions of its topics in random order, so its pages mix topics and
  * ownership epochs. What the leader finds in them is compared with a look at each partition. A
  * member with very many runs is compared with its target in slices, while the facts change. */
+#include "server/core/consumer/consumer_live.h"
 #include "server/core/consumer/consumer_report.h"
 #include "server/core/consumer/difference.h"
+#include "server/core/consumer/target.h"
 #include "server/core/store/hash.h"
 #include "tests/core/consumer/scattered.h"
 
@@ -179,7 +181,7 @@ static bool check_unread(void)
 
 /* ---- A member that is compared in slices ---- */
 
-enum { HALF = LIMIT_COMPARED_RUNS / 2, GAINED = 3 };
+enum { HALF = LIMIT_COMPARED_RUNS / 2, GAINED = 3, TRY_MS = 100 };
 static int overtakings;
 
 /* The target has the member's runs, and partition 3 as a run of its own, or with the one before it.
@@ -295,15 +297,75 @@ static void check_short_comparison(void)
     end();
 }
 
+static void renew_target_late(void)
+{
+    now_ms += TRY_MS;
+    renew_target();
+    during_pause = during_pause == NULL ? NULL : renew_target_late;
+}
+
+static void raise_epoch(void)
+{
+    int32_t epoch = group("g")->generation;
+    apply(RECORD_CONSUMER_PATTERNS,
+          &(struct record_consumer_patterns){
+              .group = group("g")->id, .seen_epoch = epoch, .epoch = epoch + 1});
+}
+
+/* Each try takes TRY_MS, and so many targets overtake it. The next one leaves it twice that time.
+ */
+static void check_put_off(int times)
+{
+    int64_t began_ms = now_ms;
+    ensure(beat_with(true, renew_target_late, times, 2 + times) == KAFKA_NONE);
+    ensure(consumer_owner(group("g"), ids[0], GAINED) == member());
+    struct live_group *live = state_group_by_id(core->state, group("g")->id)->live;
+    const struct consumer_live *own = live->consumer;
+    ensure(own->target_ms >= began_ms + 3 * times * TRY_MS);
+    ensure(own->target_ms <= now_ms + 2 * (now_ms - began_ms));
+
+    int64_t due_ms = own->target_ms + core->limits.consumer_assignment_interval_ms;
+    raise_epoch();
+    send_call(API_ConsumerGroupHeartbeat, 1, beat_of(1, 0, -1));
+    while (own->target_job == 0) {
+        step();
+    }
+    ensure(now_ms == due_ms);
+
+    /* A target that is under way comes into force, and does not undo the wait for the next. */
+    target_put_off(live, due_ms + 1000 * TRY_MS);
+    while (own->target_job != 0) {
+        step();
+    }
+    ensure(group("g")->consumer->assignment_epoch == group("g")->generation);
+    ensure(own->target_ms == due_ms + 1000 * TRY_MS);
+    end();
+}
+
+/* Its runs in the target are passed at once if the member does not want a topic. */
+static void check_unwanted_topic(void)
+{
+    add_scattered(1);
+    aim_at_more(true);
+    ids[0] = state_topic(core->state, names[0])->id;
+    delete_topic();
+    struct reconcile_difference found = {.surplus = run_set_new(&arena, 1)};
+    struct pace pace = {.pause_at = INT64_MAX};
+    difference_find_paced(topic_view_of(core->state, group("g"), member(), NULL), &found, &pace);
+    ensure(pace.steps == 1 && found.surplus.count == 1);
+    end();
+}
+
 static void check_slices(void)
 {
     check_short_comparison();
     check_late_change();
     check_gain(false, NULL, 0, 1);
     check_gain(true, NULL, 0, 2);
-    check_gain(true, renew_target, LIMIT_COMPARISONS - 1, 1 + LIMIT_COMPARISONS);
-    check_gain(true, renew_target, LIMIT_COMPARISONS, 1 + LIMIT_COMPARISONS);
-    check_gain(true, take_step, 2 * LIMIT_COMPARISONS, 2 + 2 * LIMIT_COMPARISONS);
+    check_gain(true, take_step, 6, 2 + 6);
+    check_put_off(1);
+    check_put_off(5);
+    check_unwanted_topic();
     ensure(beat_with(true, remove_member, 1, 2) == KAFKA_UNKNOWN_MEMBER_ID);
     end();
     /* The step is the one that the study has found, without the gain. */

@@ -229,7 +229,8 @@ static void check_unread(int missing)
     struct held_run *falsified = (void *)(uintptr_t)held_runs_from(consumer_owned(member), far).at;
     falsified->count++;
     struct reconcile_difference found =
-        difference_find(topic_view_of(core->state, group("g"), member, NULL), 9, 9, &arena);
+        difference_find(topic_view_of(core->state, group("g"), member, NULL),
+                        (struct difference_room){9, 9}, &arena);
     falsified->count--;
     ensure(found.lacking.count == 0 && found.surplus.count == 1);
     ensure(found.surplus.runs->first == 2 * missing);
@@ -257,7 +258,8 @@ static void check_collision(void)
     aim(0, current.owned, RUNS);
     const struct member *member = group_find_member(group("g"), names[0]);
     struct reconcile_difference difference =
-        difference_find(topic_view_of(core->state, group("g"), member, NULL), RUNS, RUNS, &arena);
+        difference_find(topic_view_of(core->state, group("g"), member, NULL),
+                        (struct difference_room){RUNS, RUNS}, &arena);
     ensure(difference.lacking.count == 16 && difference.surplus.count == 14);
     end();
 }

@@ -89,7 +89,7 @@ static void expect_gains(int runs, bool has_more)
 {
     struct reconcile_difference difference =
         difference_find(topic_view_of(core->state, group("g"), group("g")->members[0], NULL),
-                        LIMIT_STEP_RUNS, LIMIT_STEP_RUNS, &arena);
+                        (struct difference_room){LIMIT_STEP_RUNS, LIMIT_STEP_RUNS}, &arena);
     ensure(difference.lacking.count == runs && difference.lacks_more == has_more);
     end();
 }

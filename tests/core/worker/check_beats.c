@@ -80,19 +80,22 @@ static void beat_all(void)
     }
 }
 
-static void begin(int count, int32_t shards)
+static void apply(enum record_type type, const void *record)
 {
     struct buf records = BUF_EMPTY;
-    rig_init(&rig, reply);
-    record_append(&records, RECORD_FEATURE_LEVEL,
-                  &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
-    record_append(
-        &records, RECORD_TOPIC_CREATED,
-        &(struct record_topic_created){.name = topics[0], .uuid = {{7}}, .partitions = shards});
+    record_append(&records, type, record);
     coordinator_apply(
         rig.core, &(struct applied){.index = ++rig.index, .term = 1, .records = buf_span(&records)},
         rig.now_ms);
     buf_close(&records);
+}
+
+static void begin(int count, int32_t shards)
+{
+    rig_init(&rig, reply);
+    apply(RECORD_FEATURE_LEVEL, &(struct record_feature_level){FEATURE_LEVEL_WORKERS});
+    apply(RECORD_TOPIC_CREATED,
+          &(struct record_topic_created){.name = topics[0], .uuid = {{7}}, .partitions = shards});
     workers_count = count;
     workers = calloc((size_t)count, sizeof *workers);
     ensure(workers != NULL);
@@ -205,6 +208,81 @@ static void check_many_shards(void)
     ensure(beat(a)->shards_count == 1);
     ensure(beat(&workers[1])->shards_count == 0);
     ensure(beat(a)->release_count == LIMIT_BEAT_SHARDS);
+    end();
+}
+
+static const struct group *the_group(void)
+{
+    return state_group(coordinator_state(rig.core), SPAN_LITERAL("g"))->facts;
+}
+
+/* The worker gives up every second shard and gets it back, so each shard is a run of its own. */
+static void split_runs(struct worker *worker)
+{
+    static struct worker_shard released[LIMIT_BEAT_SHARDS];
+    static char names[LIMIT_BEAT_SHARDS][16];
+    uint64_t topic = state_topic(coordinator_state(rig.core), topics[0])->id;
+    worker->request.released = released;
+    worker->request.released_count = LIMIT_BEAT_SHARDS;
+    for (int32_t p = 0; p < LIMIT_PARTITIONS;) {
+        for (int32_t i = 0; i < LIMIT_BEAT_SHARDS; i++, p += 2) {
+            snprintf(names[i], sizeof names[i], "t/%d", p);
+            released[i] =
+                (struct worker_shard){span_from_cstr(names[i]),
+                                      (int64_t)consumer_held_run(the_group(), topic, p)->position};
+        }
+        beat(worker);
+    }
+    worker->request.released_count = 0;
+    while (consumer_phase(the_group()) != CONSUMER_SETTLED) {
+        beat(worker);
+    }
+    ensure(consumer_count_runs(the_group()->members[0]) == LIMIT_PARTITIONS);
+}
+
+static void delete_second_topic(void)
+{
+    uint64_t id = state_topic(coordinator_state(rig.core), SPAN_LITERAL("u"))->id;
+    apply(RECORD_TOPIC_DELETED, &(struct record_topic_deleted){id});
+}
+
+/* The beat must be compared in slices before it takes a step. [meanwhile] may be NULL. */
+static const struct worker_beat_response *beat_after_study(struct worker *worker,
+                                                           void (*meanwhile)(void))
+{
+    struct call *call = &worker->call;
+    worker->is_sliced = true;
+    ask(worker, WORKER_CALL_WorkerBeat, &worker->request);
+    for (rig_commit(&rig); !call->is_studying; rig_commit(&rig)) {
+        ensure(worker->told == NULL);
+        rig_tick(&rig, rig.now_ms + 1);
+    }
+    struct pace pace = {.pause_at = INT64_MAX};
+    const void *made = coordinator_make(rig.core, call, &pace);
+    ensure(pace.steps > 0);
+    if (meanwhile != NULL) {
+        meanwhile();
+    }
+    worker->is_sliced = call->is_sliced = false;
+    coordinator_made(rig.core, call, made, rig.now_ms);
+    rig_drain(&rig);
+    return await(worker);
+}
+
+/* A worker with very many runs gets a second topic, which may be deleted during its study. */
+static void check_many_runs(void (*meanwhile)(void), int32_t gained)
+{
+    struct span both[] = {topics[0], SPAN_LITERAL("u")};
+    begin(1, LIMIT_PARTITIONS);
+    workers->request.topics = both;
+    workers->request.topics_count = 2;
+    workers->request.delta = true;
+    gain_all(workers);
+    split_runs(workers);
+    apply(RECORD_TOPIC_CREATED,
+          &(struct record_topic_created){.name = both[1], .uuid = {{8}}, .partitions = 3});
+    const struct worker_beat_response *told = beat_after_study(workers, meanwhile);
+    ensure(told->error_code == KAFKA_NONE && told->shards_count == gained);
     end();
 }
 
@@ -436,6 +514,8 @@ int main(int argc, char **argv)
     }
     check_idle(argc > 1 ? (int)strtol(argv[1], NULL, 10) : 1000);
     check_many_shards();
+    check_many_runs(NULL, 3);
+    check_many_runs(delete_second_topic, 0);
     check_limits();
     check_long_texts();
     check_portions(BEAT_PORTION - 3, 1);
