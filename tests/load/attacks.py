@@ -968,9 +968,7 @@ def _(e, measured):
         giant.live_on()
 
 
-@attack("ConsumerGroupHeartbeat", "the same with 720,000 runs, since each of its 40,000 topics "
-        "grows 17 times", is_sliced=True, is_long=True)
-def _(e, measured):
+def grow_giant(then, e, measured):
     """Each new partition comes under another ownership epoch, so it is a run of its own."""
     def has_all(count):
         while giant.beat("m") is not None:
@@ -990,10 +988,30 @@ def _(e, measured):
                 e.send(37, 0, [array(string(name) + int32(count) + int32(-1) for name in some)
                                + int32(0) + b"\0" for some in lists])
                 gather(count)
-            giant.report(len(names) * most)
-            giant.live_on()
-        delete_topics(e, lists)
+            then(giant, lists, len(names) * most)
         e.add_topics(names, 1)
+
+
+def report_and_live_on(giant, lists, count):
+    giant.report(count)
+    giant.live_on()
+    delete_topics(giant.e, lists)
+
+
+def lose_topics(giant, lists, _):
+    """The member has acknowledged nothing, and its newest runs go first."""
+    for some in reversed(lists):
+        delete_topics(giant.e, [some])
+        giant.beat("m")
+    giant.e.dismiss(giant.group, giant.epochs.items())
+
+
+for what, then in (
+        ("the same with 720,000 runs, since each of its 40,000 topics grows 17 times",
+         report_and_live_on),
+        ("the topics of such a member are deleted", lose_topics)):
+    attack("ConsumerGroupHeartbeat", what, is_sliced=True, is_long=True)(
+        functools.partial(grow_giant, then))
 
 
 @attack("ConsumerGroupHeartbeat", "a member lets go of every other of 40,000 shards unasked",

@@ -9,7 +9,7 @@ import time
 import uuid
 
 from attacks import (ask_admin, attack, between_sealed, change_leader, delete_topics, during_backup,
-                     end_leader)
+                     end_leader, room_for_partitions)
 from estate import AT_ONCE, LONG_MS, PATIENCE_S, at_once, noise
 
 MEMBER = "/v1/groups/{group}/members/{member}"
@@ -35,19 +35,24 @@ def ask(e, method, path, body=None, expected=(200, 204)):
 
 
 class Worker:
-    """The only member of a new group, once it has [count] shards."""
+    """A member of [group], or of a new one, once it has [count] shards."""
 
-    def __init__(self, e, topic, count):
+    def __init__(self, e, topics, count, group=None):
         self.e, self.version, self.shards = e, 0, {}
-        self.who = {"group": e.new_name(), "member": str(uuid.uuid4())}
+        self.who = {"group": group or e.new_name(), "member": str(uuid.uuid4())}
+        self.beat(topics=topics, session_ms=LONG_MS, delta=True, address="a" * 200)
+        self.gather(count)
+
+    def gather(self, count):
         while len(self.shards) < count:
-            self.beat(topics=[topic], session_ms=LONG_MS, delta=True, address="a" * 200)
+            self.beat(delta=True)
 
     def beat(self, **more):
         told = json.loads(ask(self.e, "PUT", MEMBER.format(**self.who),
                               {"version": self.version, "wait_ms": 0, **more}))
         self.version = told["version"]
         self.shards |= told.get("shards", {})
+        return told
 
     def leave(self):
         ask(self.e, "DELETE", MEMBER.format(**self.who))
@@ -57,7 +62,7 @@ class Worker:
 def crew(e, count, shards):
     topic = e.new_name()
     e.add_topics([topic], shards)
-    workers = at_once(lambda _: Worker(e, topic, shards), range(count))
+    workers = at_once(lambda _: Worker(e, [topic], shards), range(count))
     yield workers
     at_once(Worker.leave, workers)
     delete_topics(e, [[topic]])
@@ -105,6 +110,37 @@ def _(e, measured):
         during_backup(e, step)
         for who in (first, second):
             ask(e, "DELETE", MEMBER.format(group=group, member=who))
+
+
+@attack("workers", f"PUT {MEMBER}, by one that splits 1,000 topics into 800,000 runs, releases one "
+        "in a hundred, hears of them again, and gets a neighbour", is_sliced=True, is_long=True)
+def _(e, measured):
+    """A shard that it releases comes back under another owner epoch, as a run of its own."""
+    def release(shards):
+        pairs = [(shard, worker.shards.pop(shard)["owner_epoch"]) for shard in shards]
+        for at in range(0, len(pairs), 5000):
+            worker.beat(released=dict(pairs[at:at + 5000]), delta=True)
+        worker.gather(count)
+
+    names, width = e.topics[-e.part(1000):], 800
+    count = len(names) * width
+    with room_for_partitions(e):
+        delete_topics(e, [names])
+        e.add_topics(names, width)
+        with measured():
+            worker = Worker(e, names, count)
+            shards = list(worker.shards)
+            release(shards[::2])
+            release(shards[::100])
+            version, worker.version, worker.shards = worker.version, 0, {}
+            worker.gather(min(count, 20_000))
+            worker.version = version
+            neighbour = Worker(e, names, 0, worker.who["group"])
+            e.until(lambda: worker.beat(delta=True).get("release"), "the worker keeps all")
+            neighbour.leave()
+            worker.leave()
+        delete_topics(e, [names])
+        e.add_topics(names, 1)
 
 
 @attack("admin", "POST /v1/groups/{group}/offsets, of 500 shards that 500 workers hold")
@@ -157,7 +193,7 @@ def _(e, measured):
     topic = noise(249)
     for _ in range(3):
         ask(e, "POST", f"/v1/topics/{topic}/shards", {"create": [noise(249) for _ in range(3300)]})
-    workers = at_once(lambda _: Worker(e, topic, 9900), range(AT_ONCE))
+    workers = at_once(lambda _: Worker(e, [topic], 9900), range(AT_ONCE))
     at_once(lambda one: ask(e, "GET", OWNERS.format(**one.who) + "/t/0"), workers)
     with measured():
         at_once(Worker.leave, workers)
