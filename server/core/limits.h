@@ -172,6 +172,8 @@ enum {
     /* A call of a server-assigned group may wait for one thing after another. It is answered
      * COORDINATOR_NOT_AVAILABLE if the next wait could end later than this. */
     LIMIT_WAITS_MS = 13000,
+    /* So long a huge member's comparison may put off its group's next target (consumer/study.h). */
+    LIMIT_PUT_OFF_MS = 1000,
     /* A join waits this long for a target with the new member. Then it is answered without
      * partitions. */
     LIMIT_FIRST_TARGET_MS = 3000,

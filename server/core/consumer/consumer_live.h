@@ -64,7 +64,7 @@ struct consumer_live {
 
     /* The target (target.h). */
     struct deadline target_due; /* the assignment interval is over */
-    int64_t target_ms;          /* when that began, mostly with the last one; INT64_MIN: never */
+    int64_t target_ms;          /* when that interval begins; INT64_MIN: there is none yet */
     int64_t target_began_ms;    /* when the computation of the next one began */
     uint64_t target_job;        /* its number, until it is in force; 0: none is being computed */
     struct job *building;       /* its input, which grows from slice to slice; owned */

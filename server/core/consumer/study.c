@@ -173,6 +173,7 @@ static const void *compare_with_target(struct coordinator *c, struct call *call)
     study->basis = difference_basis_of(group, member);
     struct topic_view view = topic_view_of(c->state, group, member, study_topics_of(call, member));
     study->has_difference = difference_find_paced(view, &study->difference, call->pace);
+    study->compared_ms += c->now_ms - study->began_ms;
     return study;
 }
 
@@ -186,16 +187,14 @@ const struct reconcile_difference *study_difference_of(const struct call *call,
     return holds ? &study->difference : NULL;
 }
 
-/* The next try gets twice as much time as all earlier ones have taken. */
-static void note_try(struct coordinator *c, struct study *study, const struct group *group)
+/* If a target has overtaken the last try, the next try gets twice the time of all earlier ones. */
+static void make_way(struct coordinator *c, const struct study *study, const struct group *group)
 {
-    if (study->is_comparing && study->basis.assignment_epoch != group->consumer->assignment_epoch) {
+    int64_t ms = 2 * study->compared_ms;
+    if (ms > 0 && study->basis.assignment_epoch != group->consumer->assignment_epoch) {
         target_put_off(state_group_by_id(c->state, group->id)->live,
-                       c->now_ms + 2 * (c->now_ms - study->began_ms));
-    } else {
-        study->began_ms = c->now_ms;
+                       c->now_ms + (ms < LIMIT_PUT_OFF_MS ? ms : LIMIT_PUT_OFF_MS));
     }
-    study->is_comparing = true;
 }
 
 bool study_compares(struct coordinator *c,
@@ -206,17 +205,19 @@ bool study_compares(struct coordinator *c,
 {
     if (difference_count_runs(group, member) <= LIMIT_COMPARED_RUNS ||
         study_difference_of(call, group, member) != NULL) {
-        if (call->study != NULL) {
-            call->study->is_comparing = false;
-        }
         return false;
     }
     struct study *study = study_member(call, group, member);
     if (study->difference.surplus.cap == 0) { /* a call that takes many steps uses them again */
         study->difference.surplus = run_set_new(call->arena, room.surplus);
         study->difference.lacking = run_set_new(call->arena, room.lacking);
+    } else if (call->gone || study->compared_ms >= LIMIT_WAITS_MS) {
+        reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        return true;
     }
-    note_try(c, study, group);
+    make_way(c, study, group);
+    study->began_ms = c->now_ms;
+    call->passes_queue = consumer_is_worker(member); /* commits must not delay a promise */
     reply_after_study(c, call, compare_with_target);
     return true;
 }

@@ -31,8 +31,8 @@ struct study {
     bool has_difference;
     struct reconcile_difference difference;
     struct difference_basis basis; /* what the difference was found for */
-    bool is_comparing;             /* no try has served a decision ... */
-    int64_t began_ms;              /* ... since this time */
+    int64_t began_ms;              /* of the last try */
+    int64_t compared_ms;           /* how long all tries have taken */
 };
 
 /* True: the request has many names or partitions, and the call waits until they are in order. */
@@ -47,6 +47,8 @@ bool study_prepares_step(struct coordinator *c,
 /* True: the member has more than LIMIT_COMPARED_RUNS, and the call waits until it has been compared
  * with its target. It waits again if either changes meanwhile. Other members must not be able to
  * starve it, so the group's next target is put off whenever one has overtaken the comparison.
+ * A call tries no more, and gets an error, if its client has gone or its tries have taken
+ * LIMIT_WAITS_MS: R11 (deadlines).
  *
  * The group must be live, and [room] must be the same each time for one call. */
 bool study_compares(struct coordinator *c,

@@ -181,8 +181,9 @@ static bool check_unread(void)
 
 /* ---- A member that is compared in slices ---- */
 
-enum { HALF = LIMIT_COMPARED_RUNS / 2, GAINED = 3, TRY_MS = 100 };
+enum { HALF = LIMIT_COMPARED_RUNS / 2, GAINED = 3 };
 static int overtakings;
+static int64_t try_ms, overtaken_ms;
 
 /* The target has the member's runs, and partition 3 as a run of its own, or with the one before it.
  * So both have one run more than LIMIT_COMPARED_RUNS together, or just so many. */
@@ -299,7 +300,7 @@ static void check_short_comparison(void)
 
 static void renew_target_late(void)
 {
-    now_ms += TRY_MS;
+    overtaken_ms = now_ms += try_ms;
     renew_target();
     during_pause = during_pause == NULL ? NULL : renew_target_late;
 }
@@ -312,17 +313,14 @@ static void raise_epoch(void)
               .group = group("g")->id, .seen_epoch = epoch, .epoch = epoch + 1});
 }
 
-/* Each try takes TRY_MS, and so many targets overtake it. The next one leaves it twice that time.
- */
-static void check_put_off(int times)
+/* Each try takes [try_ms], and so many targets overtake it. The next target is put off by [ms]. */
+static void check_put_off(int times, int64_t ms)
 {
-    int64_t began_ms = now_ms;
     ensure(beat_with(true, renew_target_late, times, 2 + times) == KAFKA_NONE);
     ensure(consumer_owner(group("g"), ids[0], GAINED) == member());
     struct live_group *live = state_group_by_id(core->state, group("g")->id)->live;
     const struct consumer_live *own = live->consumer;
-    ensure(own->target_ms >= began_ms + 3 * times * TRY_MS);
-    ensure(own->target_ms <= now_ms + 2 * (now_ms - began_ms));
+    ensure(own->target_ms == overtaken_ms + ms);
 
     int64_t due_ms = own->target_ms + core->limits.consumer_assignment_interval_ms;
     raise_epoch();
@@ -333,12 +331,49 @@ static void check_put_off(int times)
     ensure(now_ms == due_ms);
 
     /* A target that is under way comes into force, and does not undo the wait for the next. */
-    target_put_off(live, due_ms + 1000 * TRY_MS);
+    target_put_off(live, due_ms + 60000);
     while (own->target_job != 0) {
         step();
     }
     ensure(group("g")->consumer->assignment_epoch == group("g")->generation);
-    ensure(own->target_ms == due_ms + 1000 * TRY_MS);
+    ensure(own->target_ms == due_ms + 60000);
+    end();
+}
+
+/* Runs the next study, which takes [try_ms]. Then a target comes before the call is decided. */
+static void overtake_finished_study(struct call *call)
+{
+    making = NULL;
+    now_ms += try_ms;
+    tick();
+    const void *made = coordinator_make(core, call, NULL);
+    overtaken_ms = now_ms;
+    now_ms += 5 * try_ms;
+    aim_at_more(true);
+    coordinator_made(core, call, made, now_ms);
+    drain();
+}
+
+/* Only the time of the try counts, not what the call has waited since. Once its client has gone, it
+ * tries no more. */
+static void check_late_target(void)
+{
+    add_scattered(HALF);
+    aim_at_more(true);
+    lead();
+    send_call(API_ConsumerGroupHeartbeat, 1, beat_of(0, 0, -1));
+    while (studies == 0 || making == NULL) {
+        step();
+    }
+    struct call *call = making;
+    int64_t began_ms = now_ms;
+    overtake_finished_study(call);
+    const struct live_group *live = state_group_by_id(core->state, group("g")->id)->live;
+    ensure(making == call && live->consumer->target_ms == now_ms + 2 * (overtaken_ms - began_ms));
+    coordinator_gone(core, call, now_ms);
+    overtake_finished_study(call);
+    const struct consumer_group_heartbeat_response *response = reply;
+    ensure(making == NULL && response->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
     end();
 }
 
@@ -363,8 +398,17 @@ static void check_slices(void)
     check_gain(false, NULL, 0, 1);
     check_gain(true, NULL, 0, 2);
     check_gain(true, take_step, 6, 2 + 6);
-    check_put_off(1);
-    check_put_off(5);
+    try_ms = LIMIT_PUT_OFF_MS / 8;
+    check_put_off(1, 2 * try_ms);
+    check_put_off(4, LIMIT_PUT_OFF_MS);
+    check_put_off(5, LIMIT_PUT_OFF_MS);
+    check_late_target();
+    try_ms = LIMIT_WAITS_MS - 1;
+    beat_with(true, renew_target_late, 1, 3);
+    end();
+    try_ms++;
+    ensure(beat_with(true, renew_target_late, 1, 2) == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    end();
     check_unwanted_topic();
     ensure(beat_with(true, remove_member, 1, 2) == KAFKA_UNKNOWN_MEMBER_ID);
     end();

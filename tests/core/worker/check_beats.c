@@ -259,7 +259,7 @@ static const struct worker_beat_response *beat_after_study(struct worker *worker
     }
     struct pace pace = {.pause_at = INT64_MAX};
     const void *made = coordinator_make(rig.core, call, &pace);
-    ensure(pace.steps > 0);
+    ensure(pace.steps > 0 && call->passes_queue);
     if (meanwhile != NULL) {
         meanwhile();
     }
