@@ -18,6 +18,7 @@
 #include "server/core/facts/state.h"
 #include "server/core/groups/read.h"
 #include "server/core/limits.h"
+#include "server/core/worker/shard_id.h"
 #include "server/http/answer.h"
 #include "server/http/body.h"
 #include "server/http/clearance.h"
@@ -122,6 +123,30 @@ static int32_t look_up(const struct exchange *exchange, const struct offset_comm
     return -1;
 }
 
+/* Call look_up() first. */
+static struct shard_id shard_of(const struct exchange *exchange,
+                                const struct offset_commit_request_topic *asked)
+{
+    return (struct shard_id){state_topic(exchange_state(exchange), asked->name),
+                             asked->partitions->partition_index};
+}
+
+/* Returns the first item with the same shard as an earlier one, or -1. */
+static int32_t find_repeated(const struct exchange *exchange,
+                             const struct offset_commit_request *request)
+{
+    struct shard_id ids[HTTP_PAGE_ITEMS];
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        ids[i] = shard_of(exchange, &request->topics[i]);
+        for (int32_t k = 0; k < i; k++) {
+            if (ids[k].topic == ids[i].topic && ids[k].partition == ids[i].partition) {
+                return i;
+            }
+        }
+    }
+    return -1;
+}
+
 static bool is_dry_run(const struct exchange *exchange)
 {
     return json_is_true(json_object_get(exchange->json, "dry_run"));
@@ -134,7 +159,8 @@ void group_seek_begin(struct exchange *exchange)
     if (!read_request(exchange, request)) {
         return;
     }
-    if (is_dry_run(exchange) || look_up(exchange, request) >= 0) {
+    if (is_dry_run(exchange) || look_up(exchange, request) >= 0 ||
+        find_repeated(exchange, request) >= 0) {
         exchange_call(exchange, CALL_READ, 0, request);
     } else {
         exchange_call(exchange, API_OffsetCommit, 9, request);
@@ -175,6 +201,15 @@ static void refuse_unknown(struct exchange *exchange,
     }
 }
 
+static void refuse_repeated(struct exchange *exchange,
+                            const struct offset_commit_request_topic *asked)
+{
+    struct span shard = shard_id_write(&exchange->arena, shard_of(exchange, asked));
+    answer_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                 "Two offsets are for the shard %.*s. Remove one. Nothing was changed.",
+                 (int)shard.len, (const char *)shard.data);
+}
+
 /* The answer to a dry run has the offsets that would be replaced, and the names of their shards. */
 static void show_present(struct exchange *exchange,
                          const struct offset_commit_request *request,
@@ -202,9 +237,12 @@ static void show_present(struct exchange *exchange,
 static void show_read(struct exchange *exchange, const struct offset_commit_request *request)
 {
     int32_t unknown = look_up(exchange, request);
+    int32_t repeated = unknown >= 0 ? -1 : find_repeated(exchange, request);
     const struct group_slot *slot = state_group(exchange_state(exchange), request->group_id);
     if (unknown >= 0) {
         refuse_unknown(exchange, &request->topics[unknown], name_of(exchange, unknown));
+    } else if (repeated >= 0) {
+        refuse_repeated(exchange, &request->topics[repeated]);
     } else if (slot != NULL && slot->facts->members_count > 0 &&
                !consumer_has_only_workers(slot->facts)) {
         refuse_for_members(exchange);

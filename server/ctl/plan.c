@@ -152,7 +152,7 @@ static void print(const struct ctl *ctl,
 /* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
 static bool drop_repeated(json_t *plan)
 {
-    json_t *seen = json_object();
+    json_t *seen[2] = {json_object(), json_object()}; /* a name may look like another's number */
     json_t *rows = json_copy(plan);
     bool is_good = true;
     json_array_clear(plan);
@@ -160,9 +160,10 @@ static bool drop_repeated(json_t *plan)
         char key[PLACE_BYTES];
         json_t *row = json_array_get(rows, i);
         snprintf(key, sizeof key, "%s/%s", ctl_text(row, "topic"), plan_shard(row));
-        const json_t *first = json_object_get(seen, key);
+        json_t *of_kind = seen[json_object_get(row, "name") != NULL];
+        const json_t *first = json_object_get(of_kind, key);
         if (first == NULL) {
-            json_object_set(seen, key, row);
+            json_object_set(of_kind, key, row);
             json_array_append(plan, row);
         } else if (json_equal(first, row)) {
             ctl_complain("%s is named more than once; it counts once", key);
@@ -174,6 +175,33 @@ static bool drop_repeated(json_t *plan)
         }
     }
     json_decref(rows);
+    json_decref(seen[0]);
+    json_decref(seen[1]);
+    return is_good;
+}
+
+/* One row may have a shard's name, and another its number. The node notices that only if they are
+ * in the same part. */
+static bool names_each_once(const json_t *plan, const struct present *present)
+{
+    json_t *seen = json_object();
+    bool is_good = true;
+    for (size_t i = 0; i < json_array_size(plan) && is_good; i++) {
+        char key[PLACE_BYTES];
+        const char *name = json_string_value(json_array_get(present->names, i));
+        if (name == NULL) {
+            continue;
+        }
+        snprintf(key, sizeof key, "%s/%s", ctl_text(json_array_get(plan, i), "topic"), name);
+        is_good = json_object_get(seen, key) == NULL;
+        json_object_set_new(seen, key, json_true());
+        if (!is_good) {
+            ctl_complain(
+                "%s has a row with its name and one with its number; remove one. Nothing "
+                "was changed.",
+                key);
+        }
+    }
     json_decref(seen);
     return is_good;
 }
@@ -183,6 +211,9 @@ enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
     struct present present = {.offsets = json_array(), .names = json_array()};
     enum ctl_status status =
         drop_repeated(plan) ? send_parts(ctl, group, plan, &present) : CTL_USAGE;
+    if (status == CTL_OK && !names_each_once(plan, &present)) {
+        status = CTL_USAGE;
+    }
     if (status == CTL_OK && ctl->executes) {
         status = send_parts(ctl, group, plan, NULL);
     }

@@ -106,6 +106,26 @@ class Offsets(ask.AdminTest):
         self.load("json", full)
         self.assertEqual(self.stored("json"), {2: 5, 1: 6})
 
+    def test_a_shard_gets_only_one_offset_however_it_is_named(self):
+        def plan(*items):
+            return json.dumps({"offsets": [{"topic": "bots", "offset": 7 + i, **item}
+                                           for i, item in enumerate(items)]})
+
+        self.begin()
+        others = [f"s{i}" for i in range(500)]
+        self.ctl("shard", "create", "bots", "alice", "0", *others)
+        alice, first = {"name": "alice"}, {"partition": 0}
+        answer = ask.post(self.cluster, 1, "/v1/groups/g/offsets", json.loads(plan(alice, alice)))
+        self.assertEqual(answer.status, 400)
+        self.assertIn("Two offsets are for the shard bots/alice",
+                      self.load("g", plan(alice, first), REFUSED))
+        far_apart = plan(alice, *({"name": name} for name in others), first)
+        self.assertIn("bots/alice has a row with its name and one with its number",
+                      self.load("g", far_apart, USAGE))
+        self.assertEqual(self.stored(), {})
+        self.load("g", plan({"name": "0"}, first))
+        self.assertEqual(self.stored(), {1: 7, 0: 8})
+
     def test_a_group_that_does_not_exist(self):
         self.begin()
         for words in (("export", "g"), ("describe", "g"), ("history", "g"), ("delete", "g"),
@@ -210,13 +230,15 @@ class Offsets(ask.AdminTest):
                               ({"name": "alice"}, 404), ({"name": 1}, 400),
                               ({"metadata": "m" * 4097}, 400), ({"offset": UNBOUNDED}, 400)):
             self.assertEqual(post(good, {**short, **wrong}), status, wrong)
-        self.assertEqual(post(good, *[short] * 500), 400)
+        self.cluster.create_topic("wide", 500)
+        wide = [{**short, "topic": "wide", "partition": p} for p in range(500)]
+        self.assertEqual(post(good, *wide), 400)
         with self.connect() as client:
             self.assertEqual(client.commit("g", {("jobs", 0): UNBOUNDED}),
                              {("jobs", 0): OFFSET_OUT_OF_RANGE})
         self.assertEqual(self.stored(), {})
-        self.assertEqual(post(good, *[short] * 499), 204)
-        self.assertEqual(self.stored(), {0: UNBOUNDED - 1, 1: 1})
+        self.assertEqual(post(good, *wide[1:]), 204)
+        self.assertEqual(self.stored(), {0: UNBOUNDED - 1} | dict.fromkeys(range(1, 500), 1))
 
     def test_the_group_without_a_name(self):
         self.begin()
