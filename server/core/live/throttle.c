@@ -12,6 +12,9 @@
 enum { SUBSCRIPTION_BYTES = 32, COPIED_BYTES = 256, PARTITIONS = 8 };
 /* member_bytes() counts so many bytes for a worker's part, which no step reads. */
 enum { UNREAD_BYTES = 48 };
+/* A worker's step and its answer have only a portion of its shards, which takes at most so many
+ * steps. Its other runs are only passed. */
+enum { PORTION_STEPS = 4 * LIMIT_BEAT_SHARDS, PASSED_RUNS = 64 };
 /* The creator of a group chooses its ring (facts/usage.h). Creators may share one by chance. */
 enum { RINGS = 251 };
 
@@ -109,6 +112,16 @@ static void park(struct coordinator *c, struct live_group *live, struct call *ca
 
 /* ---- Turns ---- */
 
+/* A client that has given up tries again, and its new call stands behind the old ones. If these
+ * took its turns, it would never get an answer. */
+static void drop_abandoned(struct coordinator *c, struct throttle_lane *lane)
+{
+    for (int32_t i = 0; i < LIMIT_SLICE_DUE && lane->waiting.count > 0 && lane->waiting.first->gone;
+         i++) {
+        reply_error(c, take(c, lane->live), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    }
+}
+
 static void rest_is_over(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
@@ -122,6 +135,7 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
     struct throttle_lane *lane = throttle->rings[throttle->turn];
     *lane->ring = lane->next;
     throttle->rest_began_ms = c->now_ms;
+    drop_abandoned(c, lane);
     struct call *call = take(c, lane->live);
     deadline_set(&c->deadlines, deadline, c->now_ms); /* the call adds its cost to this */
     if (call == NULL) {
@@ -228,11 +242,12 @@ int64_t throttle_steps_of_member(const struct group *group, const struct member 
     if (member == NULL) {
         return 0;
     }
-    struct runs target = consumer_target_of(group, member);
+    int64_t runs = consumer_target_of(group, member).count + consumer_count_runs(member);
     int64_t partitions = consumer_partitions_of(group, member);
     size_t bytes = member_bytes(member) - UNREAD_BYTES;
-    return (int64_t)bytes / SUBSCRIPTION_BYTES + partitions / PARTITIONS + target.count +
-           consumer_count_runs(member);
+    int64_t share = partitions / PARTITIONS + runs;
+    int64_t most = consumer_is_worker(member) ? PORTION_STEPS + runs / PASSED_RUNS : share;
+    return (int64_t)bytes / SUBSCRIPTION_BYTES + (share < most ? share : most);
 }
 
 int64_t throttle_steps_of_generation(const struct group *group, const struct member *member)

@@ -17,8 +17,9 @@ void throttle_init(struct coordinator *c);
 void throttle_close(struct coordinator *c);
 
 /* True: the call waits, and is decided anew in its turn. Like a call at the gate, it gets an error
- * if too many wait or its time is up: R11 (deadlines). A call waits here once at most,
- * and not after it has changed something. Its later decisions make other calls wait longer. */
+ * if too many wait or its time is up: R11 (deadlines). So it does if its client has gone when its
+ * turn comes. A call waits here once at most, and not after it has changed something. Its later
+ * decisions make other calls wait longer. */
 bool throttle_holds(struct coordinator *c,
                     struct live_group *live,
                     struct call *call,

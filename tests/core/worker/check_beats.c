@@ -11,6 +11,7 @@
 #include "server/core/consumer/consumer_live.h"
 #include "server/core/facts/fence.h"
 #include "server/core/facts/state.h"
+#include "server/core/live/throttle.h"
 #include "server/core/records/feature_level.h"
 #include "server/core/records/record.h"
 #include "server/core/worker/beat.h"
@@ -279,6 +280,8 @@ static void check_many_runs(void (*meanwhile)(void), int32_t gained)
     workers->request.delta = true;
     gain_all(workers);
     split_runs(workers);
+    int64_t steps = throttle_steps_of_member(the_group(), the_group()->members[0]);
+    ensure(steps > 4 * LIMIT_BEAT_SHARDS && steps < 5 * LIMIT_BEAT_SHARDS); /* one portion counts */
     apply(RECORD_TOPIC_CREATED,
           &(struct record_topic_created){.name = both[1], .uuid = {{8}}, .partitions = 3});
     const struct worker_beat_response *told = beat_after_study(workers, meanwhile);
