@@ -63,6 +63,7 @@ struct call {
     bool is_admitted;        /* it is costly, and has had its turn (live/throttle.h) */
     bool is_hurried;         /* it waits for no news: coordinator_hurry() */
     struct study *study;     /* of a large heartbeat (consumer/study.h); else NULL */
+    int64_t studied_ms;      /* when it was decided again after its last study */
     struct hold *hold;       /* of a beat (consumer/hold.h); else NULL */
     int32_t moved;           /* so many of its groups need no more of Kafka (move_gate.h) */
     uint8_t *fates;          /* of each of them: fate.h; NULL: none has one */

@@ -173,7 +173,6 @@ static const void *compare_with_target(struct coordinator *c, struct call *call)
     study->basis = difference_basis_of(group, member);
     struct topic_view view = topic_view_of(c->state, group, member, study_topics_of(call, member));
     study->has_difference = difference_find_paced(view, &study->difference, call->pace);
-    study->compared_ms += c->now_ms - study->began_ms;
     return study;
 }
 
@@ -211,7 +210,10 @@ bool study_compares(struct coordinator *c,
     if (study->difference.surplus.cap == 0) { /* a call that takes many steps uses them again */
         study->difference.surplus = run_set_new(call->arena, room.surplus);
         study->difference.lacking = run_set_new(call->arena, room.lacking);
-    } else if (call->gone || study->compared_ms >= LIMIT_WAITS_MS) {
+    } else {
+        study->compared_ms += call->studied_ms - study->began_ms;
+    }
+    if (study->compared_ms >= LIMIT_WAITS_MS) {
         reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return true;
     }

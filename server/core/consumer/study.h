@@ -32,7 +32,7 @@ struct study {
     struct reconcile_difference difference;
     struct difference_basis basis; /* what the difference was found for */
     int64_t began_ms;              /* of the last try */
-    int64_t compared_ms;           /* how long all tries have taken */
+    int64_t compared_ms;           /* how long the earlier ones took until their decisions */
 };
 
 /* True: the request has many names or partitions, and the call waits until they are in order. */
@@ -47,8 +47,7 @@ bool study_prepares_step(struct coordinator *c,
 /* True: the member has more than LIMIT_COMPARED_RUNS, and the call waits until it has been compared
  * with its target. It waits again if either changes meanwhile. Other members must not be able to
  * starve it, so the group's next target is put off whenever one has overtaken the comparison.
- * A call tries no more, and gets an error, if its client has gone or its tries have taken
- * LIMIT_WAITS_MS: R11 (deadlines).
+ * A call gets an error once its tries have taken LIMIT_WAITS_MS: R11 (deadlines).
  *
  * The group must be live, and [room] must be the same each time for one call. */
 bool study_compares(struct coordinator *c,

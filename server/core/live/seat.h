@@ -19,12 +19,13 @@ enum seat_kind { SEAT_PENDING, SEAT_CANDIDATE, SEAT_MEMBER };
 
 /* What the leader remembers of a worker's beats (worker/). */
 struct worker_seat {
-    struct hold *hold;        /* the beat that waits for news; NULL: none */
-    uint64_t told;            /* the version of the last answer */
-    int32_t ask_ms;           /* how long the next beat waits while there is something to release */
-    int64_t drained_ms;       /* when its idle beats will count no more: LIMIT_IDLE_BEATS */
-    bool is_warned;           /* the log has said that its share is cut short */
-    struct run_set awaited;   /* what it must release by revoke_due; the runs are on the heap */
+    struct hold *hold;      /* the beat that waits for news; NULL: none */
+    uint64_t throttled;     /* call->sequence of its newest beat that has waited in the throttle */
+    uint64_t told;          /* the version of the last answer */
+    int32_t ask_ms;         /* how long the next beat waits while there is something to release */
+    int64_t drained_ms;     /* when its idle beats will count no more: LIMIT_IDLE_BEATS */
+    bool is_warned;         /* the log has said that its share is cut short */
+    struct run_set awaited; /* what it must release by revoke_due; the runs are on the heap */
     uint64_t awaited_version; /* the worker's version when that was looked at */
 };
 

@@ -35,8 +35,9 @@ struct throttle {
     size_t lanes;                       /* in all rings */
     struct deadline rest;               /* while it is set, no further call is admitted */
     int64_t rest_began_ms;
-    uint64_t charged;   /* the sequence of the call that has last added to the rest */
-    int64_t charged_ms; /* when it did */
+    const struct call *served; /* it is being decided, and has come from a lane; or NULL */
+    uint64_t charged;          /* the sequence of the call that has last added to the rest */
+    int64_t charged_ms;        /* when it did */
     int64_t applied_ms; /* when records of a costly call were applied last, and in which group */
     uint64_t applied_in;
 };
@@ -112,14 +113,17 @@ static void park(struct coordinator *c, struct live_group *live, struct call *ca
 
 /* ---- Turns ---- */
 
-/* A client that has given up tries again, and its new call stands behind the old ones. If these
- * took its turns, it would never get an answer. */
-static void drop_abandoned(struct coordinator *c, struct throttle_lane *lane)
+/* Decides the lane's next call. Returns whether the lane keeps its turn: throttle_drops(). */
+static bool serve(struct coordinator *c, struct throttle_lane *lane)
 {
-    for (int32_t i = 0; i < LIMIT_SLICE_DUE && lane->waiting.count > 0 && lane->waiting.first->gone;
-         i++) {
-        reply_error(c, take(c, lane->live), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    }
+    struct throttle *throttle = c->throttle;
+    struct call *call = take(c, lane->live);
+    call->is_admitted = true;
+    throttle->served = call;
+    call_decide(c, call);
+    bool was_dropped = throttle->served == NULL;
+    throttle->served = NULL;
+    return was_dropped && lane->waiting.count > 0;
 }
 
 static void rest_is_over(void *ctx, struct deadline *deadline)
@@ -135,15 +139,23 @@ static void rest_is_over(void *ctx, struct deadline *deadline)
     struct throttle_lane *lane = throttle->rings[throttle->turn];
     *lane->ring = lane->next;
     throttle->rest_began_ms = c->now_ms;
-    drop_abandoned(c, lane);
-    struct call *call = take(c, lane->live);
     deadline_set(&c->deadlines, deadline, c->now_ms); /* the call adds its cost to this */
-    if (call == NULL) {
+    if (lane->waiting.count == 0) {
         remove_lane(c, lane->live);
-    } else {
-        call->is_admitted = true;
-        call_decide(c, call);
+        return;
     }
+    for (int32_t left = LIMIT_SLICE_DUE; left > 0 && serve(c, lane); left--) {
+    }
+}
+
+bool throttle_drops(struct coordinator *c, struct call *call)
+{
+    if (c->throttle->served != call) {
+        return false;
+    }
+    c->throttle->served = NULL;
+    reply_error(c, call, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    return true;
 }
 
 /* One decision may ask several times, and pays once. The rest has a limit, because calls that never

@@ -17,13 +17,16 @@ void throttle_init(struct coordinator *c);
 void throttle_close(struct coordinator *c);
 
 /* True: the call waits, and is decided anew in its turn. Like a call at the gate, it gets an error
- * if too many wait or its time is up: R11 (deadlines). So it does if its client has gone when its
- * turn comes. A call waits here once at most, and not after it has changed something. Its later
- * decisions make other calls wait longer. */
+ * if too many wait or its time is up: R11 (deadlines). A call waits here once at most,
+ * and not after it has changed something. Its later decisions make other calls wait longer. */
 bool throttle_holds(struct coordinator *c,
                     struct live_group *live,
                     struct call *call,
                     int64_t steps);
+/* For a call whose client has sent it again. True: the call has waited here until now. Then it gets
+ * an error, and the next call of its lane gets its turn. Otherwise a client that gives up sooner
+ * than all lanes are served would get each answer too late. */
+bool throttle_drops(struct coordinator *c, struct call *call);
 /* Whether the call is costly, and another such call has been decided in this millisecond; or the
  * records of one in this group have been applied in it. */
 bool throttle_is_busy(const struct coordinator *c,

@@ -81,13 +81,20 @@ static bool is_throttled(const struct beat *beat)
     if (beat->is_reported || beat->has_portion) {
         return false;
     }
+    struct worker_seat *worker = beat->seat->share->worker;
+    if (beat->call->sequence < worker->throttled && throttle_drops(beat->c, beat->call)) {
+        return true;
+    }
     int64_t steps = request->progress_count + request->released_count + request->finished_count +
                     request->load_count;
     if (has_news(beat) || request->released_count > 0 ||
         !consumer_is_settled(beat->group, beat->member)) {
         steps += throttle_steps_of_member(beat->group, beat->member);
     }
-    return throttle_holds(beat->c, beat->live, beat->call, steps);
+    uint64_t sequence = beat->call->sequence;
+    bool waits = throttle_holds(beat->c, beat->live, beat->call, steps);
+    worker->throttled = waits && sequence > worker->throttled ? sequence : worker->throttled;
+    return waits;
 }
 
 /* Only the holder of a shard knows its load. */

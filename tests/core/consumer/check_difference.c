@@ -340,22 +340,7 @@ static void check_put_off(int times, int64_t ms)
     end();
 }
 
-/* Runs the next study, which takes [try_ms]. Then a target comes before the call is decided. */
-static void overtake_finished_study(struct call *call)
-{
-    making = NULL;
-    now_ms += try_ms;
-    tick();
-    const void *made = coordinator_make(core, call, NULL);
-    overtaken_ms = now_ms;
-    now_ms += 5 * try_ms;
-    aim_at_more(true);
-    coordinator_made(core, call, made, now_ms);
-    drain();
-}
-
-/* Only the time of the try counts, not what the call has waited since. Once its client has gone, it
- * tries no more. */
+/* A target comes while a finished study waits for room in a batch. That wait counts, too. */
 static void check_late_target(void)
 {
     add_scattered(HALF);
@@ -366,14 +351,16 @@ static void check_late_target(void)
         step();
     }
     struct call *call = making;
-    int64_t began_ms = now_ms;
-    overtake_finished_study(call);
+    const void *made = coordinator_make(core, call, NULL);
+    now_ms += try_ms;
+    aim_at_more(true);
+    coordinator_made(core, call, made, now_ms);
+    drain();
     const struct live_group *live = state_group_by_id(core->state, group("g")->id)->live;
-    ensure(making == call && live->consumer->target_ms == now_ms + 2 * (overtaken_ms - began_ms));
-    coordinator_gone(core, call, now_ms);
-    overtake_finished_study(call);
-    const struct consumer_group_heartbeat_response *response = reply;
-    ensure(making == NULL && response->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    ensure(call->is_studying && live->consumer->target_ms == now_ms + 2 * try_ms);
+    while (reply == NULL) {
+        step();
+    }
     end();
 }
 

@@ -289,6 +289,31 @@ static void check_many_runs(void (*meanwhile)(void), int32_t gained)
     end();
 }
 
+/* The worker's client gives up costly beats that wait for their turn, and sends them again. The
+ * last one gets the turn of the first. A beat that need not wait leaves the others in their places.
+ */
+static void check_retries(bool is_last_costly)
+{
+    enum { BEATS = 4, LAST = BEATS - 1 };
+    begin(BEATS, LIMIT_PARTITIONS);
+    workers->request.delta = true;
+    gain_all(workers);
+    rig_tick(&rig, rig.now_ms + LIMIT_REST_MS);
+    struct worker_beat_request request = workers->request;
+    for (int i = 0; i < BEATS; i++) {
+        workers[i].request = request;
+        workers[i].request.version -= i < LAST || is_last_costly;
+        ask(&workers[i], WORKER_CALL_WorkerBeat, &workers[i].request);
+    }
+    ensure(workers[1].told == NULL && !workers[1].call.is_admitted);
+    ensure(await(&workers[1])->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
+    struct worker *served = &workers[is_last_costly ? LAST : LAST - 1];
+    ensure(served->call.is_admitted && await(served)->shards_count == LIMIT_BEAT_SHARDS);
+    await(&workers[0]);
+    await(&workers[LAST]);
+    end();
+}
+
 static void check_limits(void)
 {
     begin(1, LIMIT_BEAT_SHARDS + 1);
@@ -519,6 +544,8 @@ int main(int argc, char **argv)
     check_many_shards();
     check_many_runs(NULL, 3);
     check_many_runs(delete_second_topic, 0);
+    check_retries(true);
+    check_retries(false);
     check_limits();
     check_long_texts();
     check_portions(BEAT_PORTION - 3, 1);
