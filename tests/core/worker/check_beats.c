@@ -295,9 +295,12 @@ static void check_many_runs(void (*meanwhile)(void), int32_t gained)
 static void check_retries(bool is_last_costly)
 {
     enum { BEATS = 4, LAST = BEATS - 1 };
-    begin(BEATS, LIMIT_PARTITIONS);
-    workers->request.delta = true;
+    begin(BEATS + 1, LIMIT_PARTITIONS);
+    struct worker *rival = &workers[BEATS];
+    rival->request.group_id = SPAN_LITERAL("h");
+    rival->request.delta = workers->request.delta = true;
     gain_all(workers);
+    gain_all(rival);
     rig_tick(&rig, rig.now_ms + LIMIT_REST_MS);
     struct worker_beat_request request = workers->request;
     for (int i = 0; i < BEATS; i++) {
@@ -305,10 +308,14 @@ static void check_retries(bool is_last_costly)
         workers[i].request.version -= i < LAST || is_last_costly;
         ask(&workers[i], WORKER_CALL_WorkerBeat, &workers[i].request);
     }
+    rival->request.version--;
+    ask(rival, WORKER_CALL_WorkerBeat, &rival->request);
     ensure(workers[1].told == NULL && !workers[1].call.is_admitted);
     ensure(await(&workers[1])->error_code == KAFKA_COORDINATOR_NOT_AVAILABLE);
     struct worker *served = &workers[is_last_costly ? LAST : LAST - 1];
-    ensure(served->call.is_admitted && await(served)->shards_count == LIMIT_BEAT_SHARDS);
+    ensure(served->call.is_admitted && !rival->call.is_admitted);
+    ensure(await(served)->shards_count == LIMIT_BEAT_SHARDS);
+    await(rival);
     await(&workers[0]);
     await(&workers[LAST]);
     end();
