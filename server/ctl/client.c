@@ -143,7 +143,7 @@ static void set_up(struct client *client,
     client->is_too_long = false;
 }
 
-enum outcome { DONE, REFUSED, TRY_NEXT, LOST, WRONG_PORT, REDIRECTED, DISTRUSTED };
+enum outcome { DONE, REFUSED, TRY_NEXT, LOST, KAFKA_PORT, WORKERS_PORT, REDIRECTED, DISTRUSTED };
 
 /* Takes over the message of an error in JSON. Without one, names the HTTP status. */
 static enum outcome explain(struct client *client, long status)
@@ -164,9 +164,12 @@ static enum outcome explain(struct client *client, long status)
         complain_of(client, client->asked,
                     "its redirection leads from https to http, or is not that of a node");
     }
+    bool is_for_workers = message != NULL && (status == 404 || status == 405) &&
+                          strstr(message, "on this port (workers.listen)") != NULL;
     client->has_answer = true;
     json_decref(json);
     return is_redirected                    ? REDIRECTED
+           : is_for_workers                 ? WORKERS_PORT
            : status == 503 || status == 307 ? TRY_NEXT
            : status == 504                  ? LOST
                                             : REFUSED;
@@ -183,7 +186,7 @@ static enum outcome miss(struct client *client,
     bool is_lost = request->is_change && sent > 0;
     bool was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     if (was_closed && !is_lost && kafka_port_answers(node, CONNECT_TIMEOUT_MS)) {
-        return WRONG_PORT;
+        return KAFKA_PORT;
     }
     /* A node's own answer says more than the silence of another node. */
     const char *advice = credentials_advice_on_failure(code, client->error);
@@ -339,11 +342,13 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
         case DISTRUSTED:
             ctl_complain("%s", client->complaint);
             return CTL_UNREACHABLE;
-        case WRONG_PORT:
+        case KAFKA_PORT:
+        case WORKERS_PORT:
             ctl_complain(
-                "%s is a port for Kafka clients. This command needs the admin "
-                "port (admin.listen, by default %d).",
-                nodes_address(client->nodes.urls[client->at]), CLIENT_PORT);
+                "%s is a port for %s. This command needs the admin port (admin.listen, by default "
+                "%d).",
+                nodes_address(client->nodes.urls[client->at]),
+                outcome == KAFKA_PORT ? "Kafka clients" : "workers", CLIENT_PORT);
             return CTL_USAGE;
         case LOST:
             ctl_complain("%s\nIt may have happened: look before you repeat it.", client->complaint);

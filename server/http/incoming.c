@@ -42,8 +42,9 @@ static void find_route(struct exchange *exchange, struct span path)
         exchange->allow =
             memcpy(arena_alloc(&exchange->arena, sizeof allowed), allowed, strlen(allowed));
         answer_error(exchange, HTTP_STATUS_METHOD_NOT_ALLOWED, KAFKA_INVALID_REQUEST,
-                     "This path has no method %.20s; it has %s. /openapi.json lists all paths.",
-                     exchange->method, allowed);
+                     "This path has no method %.20s on this port (%s.listen); it has %s. "
+                     "/openapi.json lists all paths.",
+                     exchange->method, exchange->port->options.name, allowed);
     } else if (exchange->route == NULL) {
         answer_error(
             exchange, HTTP_STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,

@@ -4,6 +4,7 @@ import unittest
 
 import door
 import ask
+from test_ctl import USAGE, rosterctl
 
 
 class Operator(door.Case):
@@ -26,6 +27,13 @@ class Operator(door.Case):
         self.settle([member], [1])
         self.assertEqual(member.shards["jobs/0"]["offset"], 7)
         self.assertGreater(member.shards["jobs/0"]["owner_epoch"], epoch)
+
+    def test_rosterctl_names_the_mistake_if_it_gets_the_port_for_workers(self):
+        port = self.begin(shards=1).workers(1)
+        for words in (("cluster",), ("shards", "jobs"), ("topic", "create", "t")):
+            done = rosterctl("-b", port, *words)
+            self.assertEqual(done.returncode, USAGE, done)
+            self.assertIn(f"{port} is a port for workers", done.stderr)
 
 
 if __name__ == "__main__":
