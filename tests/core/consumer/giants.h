@@ -129,7 +129,8 @@ static inline void step(void)
             call->is_studying && state_topic(coordinator_state(core), names[1]) == NULL;
         chores++;
         studies += call->is_studying;
-        coordinator_made(core, call, coordinator_make(core, call, &pace), now_ms);
+        const void *made = coordinator_make(core, call, &pace); /* its pauses may move the clock */
+        coordinator_made(core, call, made, now_ms);
         ensure(pace.pause_at > 1000 || has_one_name);
         drain();
     } else if (held_count > 0) {
