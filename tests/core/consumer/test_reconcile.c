@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "server/core/consumer/reconcile.h"
+#include "server/core/limits.h"
 
 enum { OLD = 10, NEW = 11 };
 
@@ -344,4 +345,46 @@ Test(reconcile, the_rest_is_let_go_when_it_has_answered)
     cr_assert_not(step(input, "14", "14").is_changed);
     input.is_let_go = true;
     expect(step(input, "14", "14"), CONSUMER_STABLE, NEW, "14", "");
+}
+
+static struct run_set scattered(int32_t count)
+{
+    struct run_set set = {0};
+    for (int32_t i = 0; i < count; i++) {
+        run_set_push(&set, &arena, (struct run){1, 2 * i, 1});
+    }
+    return set;
+}
+
+/* A member at epoch OLD whose client says that it has nothing. */
+static struct reconcile_input with_empty_report(void)
+{
+    return (struct reconcile_input){
+        .epoch = OLD, .target_epoch = NEW, .is_reported = true, .is_free = is_free};
+}
+
+Test(reconcile, a_surplus_in_doubt_is_revoked_in_portions)
+{
+    for (int32_t more = 0; more <= 1; more++) {
+        struct reconcile_input input = with_empty_report();
+        input.difference.surplus = input.unacknowledged = scattered(LIMIT_STEP_RUNS + more);
+        struct reconcile_outcome outcome = reconcile(&input, &arena);
+        cr_assert_eq(outcome.asked.count, LIMIT_STEP_RUNS);
+        cr_assert_eq(outcome.epoch, more == 0 ? NEW : OLD);
+    }
+}
+
+Test(reconcile, many_revoked_runs_are_freed_in_portions)
+{
+    static struct held_run runs[LIMIT_LOST_RUNS + 1];
+    for (int32_t i = 0; i <= LIMIT_LOST_RUNS; i++) {
+        runs[i] = (struct held_run){.topic = 1, .first = 2 * i, .count = 1};
+    }
+    for (int32_t more = 0; more <= 1; more++) {
+        struct reconcile_input input = with_empty_report();
+        input.state = CONSUMER_UNREVOKED;
+        input.revoking = (struct held_runs){.at = runs, .count = LIMIT_LOST_RUNS + more};
+        input.certain = input.revoking;
+        cr_assert_eq(reconcile(&input, &arena).is_interim, more == 1);
+    }
 }
