@@ -1,10 +1,12 @@
 #include "server/workers/heartbeat_encode.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/core/limits.h"
 #include "server/http/exchange.h"
 #include "server/http/json_writer.h"
 #include "server/http/reject.h"
 #include "server/http/respond.h"
+#include "server/server.h"
 
 enum { STEP_BYTES = 8 };
 
@@ -124,6 +126,10 @@ void heartbeat_encode(struct exchange *exchange,
     }
     json_writer_set_number(out, "version", response->version);
     json_writer_set_number(out, "valid_ms", response->valid_ms);
+    if (request->req.version == 0) {
+        json_writer_set_number(out, "max_text_bytes",
+                               driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
+    }
     if (response->since != 0) {
         json_writer_set_number(out, "since", response->since);
     }

@@ -20,6 +20,18 @@ class Alone(worker_api.Case):
         progress = {name: {**at, "text": name * 500} for name, at in member.shards.items()}
         self.assertEqual(member.send_heartbeat(version=0, offsets=progress)["shards"], progress)
 
+    def test_a_join_returns_the_text_limit(self):
+        member = worker_api.Member(self.begin(settings={"offset.metadata.max.bytes": 50}, shards=1))
+        self.assertEqual(member.send_heartbeat()["max_text_bytes"], 50)
+        self.settle([member], [1])
+        (name, at), = member.shards.items()
+        for size, more, fits in ((50, {}, True), (51, {}, False),
+                                 (43, {"time": 123}, True), (44, {"time": 123}, False)):
+            response = member.send_heartbeat(
+                wait_ms=0, offsets={name: {**at, **more, "text": "x" * size}})
+            self.assertEqual("refused" not in response, fits)
+            self.assertNotIn("max_text_bytes", response)
+
     def test_a_handover_carries_the_progress(self):
         held = self.one.hold()
         self.wait_held(1)
