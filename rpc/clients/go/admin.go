@@ -12,7 +12,7 @@ import (
 )
 
 const watchWait = 5 * time.Second // Bounds how long a watch stays at an unresponsive node.
-const syncBatch = 4000            // This many names of the maximum length fit into a request.
+const maxBatch = 4000             // This many names of the maximum length fit into a request.
 
 // Owner is the member that has a shard.
 type Owner struct {
@@ -25,14 +25,27 @@ type ownersResponse struct {
 	Owners         map[string]*Owner
 }
 
+func (r *ownersResponse) isValid() bool { return r.Version != 0 || r.Owners != nil }
+
 // CreateShards creates the shards, and the topic, unless they exist.
 func (c *Client) CreateShards(ctx context.Context, topic string, names ...string) error {
-	return c.Call(ctx, "POST", pathOf("topics", topic, "shards"), object{"create": names}, nil)
+	return c.changeShards(ctx, topic, "create", names)
 }
 
 // DeleteShards deletes the shards and their offsets, once their owners have released them.
 func (c *Client) DeleteShards(ctx context.Context, topic string, names ...string) error {
-	return c.Call(ctx, "POST", pathOf("topics", topic, "shards"), object{"delete": names}, nil)
+	return c.changeShards(ctx, topic, "delete", names)
+}
+
+// changeShards sends a long list in several requests.
+func (c *Client) changeShards(ctx context.Context, topic, verb string, names []string) error {
+	for {
+		batch := names[:min(len(names), maxBatch)]
+		err := c.Call(ctx, "POST", pathOf("topics", topic, "shards"), object{verb: batch}, nil)
+		if names = names[len(batch):]; err != nil || len(names) == 0 {
+			return err
+		}
+	}
 }
 
 // DeleteShardsAndWait is like DeleteShards, and reports whether all were released within wait.
@@ -95,11 +108,11 @@ func (c *Client) SyncShards(ctx context.Context, topic string, names []string,
 	}
 	existing, err := c.ListShards(ctx, topic)
 	created, deleted = difference(names, existing), difference(existing, names)
-	for i := 0; err == nil && i < len(created); i += syncBatch {
-		err = c.CreateShards(ctx, topic, created[i:min(i+syncBatch, len(created))]...)
+	if err == nil && len(created) > 0 {
+		err = c.CreateShards(ctx, topic, created...)
 	}
-	for i := 0; err == nil && i < len(deleted); i += syncBatch {
-		err = c.DeleteShards(ctx, topic, deleted[i:min(i+syncBatch, len(deleted))]...)
+	if err == nil && len(deleted) > 0 {
+		err = c.DeleteShards(ctx, topic, deleted...)
 	}
 	if err != nil {
 		return nil, nil, err

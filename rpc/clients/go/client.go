@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,6 @@ type Error struct {
 	Message string
 	Name    string `json:"error"` // such as "UNKNOWN_MEMBER_ID"
 	Code    *int   // Kafka's
-	leader  string
 }
 
 func (e *Error) Error() string { return fmt.Sprint(e.Status, ": ", e.Message) }
@@ -38,8 +38,8 @@ type Client struct {
 	failures    atomic.Int64
 	credentials Credentials
 	log         *slog.Logger
-	endpoints   sync.Map     // by URL
-	lastToken   atomic.Value // for the watchdog, which cannot call a token provider
+	endpoints   sync.Map // by URL
+	tokens      tokenSource
 }
 
 // Config configures a Client. Only Nodes is required.
@@ -62,6 +62,10 @@ func NewClientWithConfig(config Config) *Client {
 	}
 	c, urls := &Client{credentials: config.Credentials, log: config.Logger}, []string{}
 	c.credentials.setDefaults()
+	c.tokens.provider = c.credentials.TokenProvider
+	if c.tokens.provider == nil {
+		c.tokens.last = strings.TrimSpace(c.credentials.Token)
+	}
 	for _, node := range config.Nodes {
 		urls = append(urls, c.urlOf(node))
 	}
@@ -118,17 +122,12 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 	} else if err != nil {
 		result.Status, result.Message = 503, err.Error()
 	}
-	if result.Status != 307 && result.Status < 500 {
+	if result.Status/100 == 2 || result.Status/100 == 4 {
 		c.failures.Store(0)
 		return result
 	}
 	c.endpoints.CompareAndSwap(node, via, via.next())
-	next := strings.Fields(result.leader)
-	for _, other := range *c.nodes.Load() {
-		if other != node && other != result.leader {
-			next = append(next, other)
-		}
-	}
+	next := slices.DeleteFunc(slices.Clone(*c.nodes.Load()), func(n string) bool { return n == node })
 	next = append(next, node)
 	c.nodes.Store(&next)
 	result.Status, result.Message = 503, fmt.Sprintf("no leader at %s: %v", node, result)
@@ -153,26 +152,38 @@ func (c *Client) exchange(ctx context.Context, via *endpoint, method, url string
 		return err
 	}
 	request.Header = http.Header{"Content-Type": {"application/json"}, "User-Agent": {"roster-go"}}
-	token, err := c.credentials.authorize(request)
+	token, isStale, err := c.tokens.get(ctx)
 	if err != nil {
 		return err
 	}
-	c.lastToken.Store(token)
+	if err := c.credentials.authorize(request, token); err != nil {
+		return err
+	}
 	reply, err := via.transport.RoundTrip(request)
 	if err != nil {
 		return err
 	}
 	defer reply.Body.Close()
+	if isStale && reply.StatusCode == 401 {
+		return errNoToken
+	}
+	return decode(reply, response, failure)
+}
+
+// decode fails if the reply is not from a node, such as a proxy's empty 200.
+func decode(reply *http.Response, response any, failure *Error) error {
 	if failure.Status = reply.StatusCode; failure.Status >= 300 {
 		response = failure
 	}
-	if err := json.NewDecoder(reply.Body).Decode(&response); err != nil && err != io.EOF {
+	if response == nil {
+		response = new(any)
+	}
+	err := json.NewDecoder(reply.Body).Decode(response)
+	if err != nil && (err != io.EOF || reply.StatusCode == 200) {
 		return fmt.Errorf("status %d with an unreadable body: %w", reply.StatusCode, err)
 	}
-	// Credentials go only where a node sends them, and never from https to http.
-	to, _ := reply.Location()
-	if to != nil && failure.Code != nil && (to.Scheme == "https" || reply.TLS == nil) {
-		failure.leader = to.Scheme + "://" + to.Host
+	if checked, ok := response.(interface{ isValid() bool }); ok && !checked.isValid() {
+		return fmt.Errorf("status %d with a body that is not from Roster", reply.StatusCode)
 	}
 	return nil
 }

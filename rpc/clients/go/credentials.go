@@ -16,8 +16,9 @@ var errCredentials = errors.New("unreadable credentials")
 // Credentials authenticate a client, and imply https. Empty fields default to ROSTER_TOKEN_FILE,
 // ROSTER_USER and so on. Files are read for each use, so they can be renewed.
 type Credentials struct {
-	// TokenProvider returns a bearer token. It is called for each request, possibly concurrently,
-	// and should cache. It takes precedence over Token, TokenFile and User, in that order.
+	// TokenProvider returns a bearer token. It is called for each request, and should cache. While
+	// a call is slow, requests use the previous token. It takes precedence over Token, TokenFile
+	// and User, in that order.
 	TokenProvider                func(context.Context) (string, error)
 	Token, TokenFile             string
 	User, Password, PasswordFile string
@@ -48,13 +49,10 @@ func (c *Credentials) areGiven() bool {
 	return c.TokenProvider != nil || c.Token+c.TokenFile+c.User+c.CAFile+c.CertFile != ""
 }
 
-// authorize sets the Authorization header. It returns the token, unless that is from a file.
-func (c *Credentials) authorize(request *http.Request) (token string, err error) {
-	token, secret := c.Token, c.Password
-	if c.TokenProvider != nil {
-		token, err = c.TokenProvider(request.Context())
-	}
-	switch token = strings.TrimSpace(token); {
+// authorize sets the Authorization header.
+func (c *Credentials) authorize(request *http.Request, token string) (err error) {
+	secret := c.Password
+	switch {
 	case token != "" || c.TokenProvider != nil:
 		request.Header.Set("Authorization", "Bearer "+token)
 	case c.TokenFile != "":
@@ -67,9 +65,9 @@ func (c *Credentials) authorize(request *http.Request) (token string, err error)
 		request.SetBasicAuth(c.User, secret)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", errCredentials, err)
+		return fmt.Errorf("%w: %w", errCredentials, err)
 	}
-	return token, nil
+	return nil
 }
 
 func firstLine(path string) (string, error) {

@@ -14,7 +14,9 @@ func TestAWatchMovesPastTheSilentAndTheStaleAddressOfAName(t *testing.T) {
 	for host, handler := range map[string]http.HandlerFunc{
 		"127.0.0.2": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"127.0.0.3": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) },
-		"127.0.0.4": func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") },
+		"127.0.0.4": func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, `{"version": 1, "owners": {}}`)
+		},
 	} {
 		listener, err := net.Listen("tcp", host+":"+port)
 		if err != nil {

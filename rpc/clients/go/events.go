@@ -1,14 +1,16 @@
 package roster
 
-// What a member tells the application: logs and callbacks. The member's lock is held.
+// What a member tells the application: logs and callbacks.
 
 import (
 	"fmt"
 	"runtime/pprof"
 	"slices"
 	"strings"
+	"time"
 )
 
+const maxStopGrace = 5 * time.Second
 const maxLoggedShards = 10
 const shardLabel = "roster_shard" // the pprof label of a shard's goroutines
 
@@ -21,8 +23,14 @@ func (m *member) notify(callback func()) {
 		if previous != nil {
 			<-previous
 		}
-		callback()
+		m.invoke(callback)
 	}()
+}
+
+func (m *member) invoke(callback func()) {
+	if err := catchPanic(func() error { callback(); return nil }); err != nil {
+		m.log.Error("a callback has failed", "error", err)
+	}
 }
 
 func (m *member) announce(event string, ids []string, callback func([]string)) {
@@ -48,25 +56,37 @@ func (m *member) loseLeader(err error) {
 	}
 }
 
-func (m *member) warnOfRunningWork() {
-	if len(m.running) == 0 {
+// warnIfOverdue runs without the lock, from when work is asked to stop until it has ended.
+func (m *member) warnIfOverdue(id string, ended <-chan struct{}) {
+	m.Lock()
+	grace := m.stopGrace
+	m.Unlock()
+	select {
+	case <-ended:
 		return
+	case <-time.After(grace):
 	}
+	defer m.overdue.Add(-1)
+	if m.overdue.Add(1) <= maxLoggedShards {
+		m.log.Warn("the work has not stopped, and must do so before the lease expires",
+			"shard", id, "waited", grace, "stack", stacksOf(id))
+	}
+	<-ended
+}
+
+func stacksOf(id string) string {
 	var profile strings.Builder
 	pprof.Lookup("goroutine").WriteTo(&profile, 1)
-	ids := sortedKeys(m.running)
-	for _, id := range ids[:min(len(ids), maxLoggedShards)] {
-		label := fmt.Sprintf("%q:%q", shardLabel, id)
-		stacks := slices.DeleteFunc(strings.Split(profile.String(), "\n\n"),
-			func(stack string) bool { return !strings.Contains(stack, label) })
-		m.log.Warn("the work has not stopped, and the lease is about to expire",
-			"shard", id, "stack", strings.Join(stacks, "\n"))
-	}
+	label := fmt.Sprintf("%q:%q", shardLabel, id)
+	stacks := slices.DeleteFunc(strings.Split(profile.String(), "\n\n"),
+		func(stack string) bool { return !strings.Contains(stack, label) })
+	return strings.Join(stacks, "\n")
 }
 
 func (m *member) expireLease() {
 	if m.OnLeaseExpired != nil && len(m.running) > 0 {
-		go m.OnLeaseExpired(sortedKeys(m.running)) // It must not wait for other callbacks.
+		ids := sortedKeys(m.running)
+		go m.invoke(func() { m.OnLeaseExpired(ids) }) // It must not wait for other callbacks.
 	}
 }
 

@@ -1,6 +1,8 @@
 package roster
 
 import (
+	"fmt"
+	"runtime/debug"
 	"strings"
 	"time"
 )
@@ -12,6 +14,16 @@ const (
 	maxErrorBytes = 512
 	maxFailures   = 100 // per heartbeat, to bound its size
 )
+
+// catchPanic calls the application's code, and turns a panic into an error.
+func catchPanic(call func() error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())
+		}
+	}()
+	return call()
+}
 
 // failures counts the consecutive failures of the work on one shard.
 type failures struct {

@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"reflect"
@@ -49,7 +47,9 @@ func TestOwnersAreSeenAndAFlushedOffsetOutlastsASession(t *testing.T) {
 		if first := shard.Saved(); shard.Name == "alice" {
 			expect(t, shard.Flush(), nil)
 			shard.ReportLoad(math.NaN())
-			shard.Save(roster.OffsetAndMetadata{Offset: 7, Text: strings.Repeat("x", 5000)})
+			shard.Save(saved)
+			expect(t, shard.Flush(), nil)
+			shard.Save(roster.OffsetAndMetadata{Offset: 6})
 			expect(t, shard.Flush() != nil, true)
 			shard.ReportLoad(math.Inf(1))
 			shard.Save(saved)
@@ -149,45 +149,6 @@ func TestWhatIsSavedAfterAReleaseIsNotFlushed(t *testing.T) {
 		}
 	}()
 	expect(t, worker.Run(ctx), nil)
-}
-
-func TestRefusedOffsetDoesNotUndoAFinish(t *testing.T) {
-	_, worker := start(t)
-	ctx, stop := context.WithCancel(background)
-	worker.Work = func(_ context.Context, shard *roster.Shard) error {
-		defer stop()
-		shard.Finish()
-		shard.Save(roster.OffsetAndMetadata{Offset: 1, Text: strings.Repeat("x", 5000)})
-		expect(t, shard.Flush() == nil || shard.IsMine(), false)
-		return nil
-	}
-	expect(t, worker.Run(ctx), nil)
-}
-
-func TestALeaderThatFailsIsNotAskedAgainAtOnce(t *testing.T) {
-	var asked []string // The list has each node once, however it was spelt.
-	var lock sync.Mutex
-	serve := func(name, leader string) string {
-		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			lock.Lock()
-			defer lock.Unlock()
-			if asked = append(asked, name); leader == "" {
-				w.WriteHeader(503)
-			} else if len(asked) == 1 {
-				w.Header().Set("Location", "http://"+leader+"/v1/")
-				w.WriteHeader(307)
-				w.Write([]byte(`{"code": 41}`))
-			}
-		}))
-		t.Cleanup(node.Close)
-		return node.Listener.Addr().String()
-	}
-	leader := serve("leader", "")
-	client := roster.NewClient(serve("other", leader), leader)
-	expect(t, client.Call(background, "GET", "/v1/", nil, nil), nil)
-	lock.Lock()
-	defer lock.Unlock()
-	expect(t, asked, []string{"other", "leader", "other"})
 }
 
 func TestAWatchdogTakesOnlyWholeLines(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"math"
 	"net/url"
 	"os"
-	"runtime/debug"
 	"runtime/pprof"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,12 +27,15 @@ type shardOffset struct {
 }
 
 type response struct {
-	Version int64
-	ValidMs int64 `json:"valid_ms"`
-	Shards  map[string]shardOffset
-	Release map[string]int64
-	Refused map[string]string
+	Version      int64
+	ValidMs      *int64 `json:"valid_ms"`
+	MaxTextBytes *int   `json:"max_text_bytes"`
+	Shards       map[string]shardOffset
+	Release      map[string]int64
+	Refused      map[string]string
 }
+
+func (r *response) isValid() bool { return r.ValidMs != nil }
 
 // member implements the client rules in docs/reference/workers.md. It unlocks only to wait.
 type member struct {
@@ -42,6 +45,9 @@ type member struct {
 	ctx               context.Context // It ends for leaving.
 	hasJoined         bool
 	hasLeader         bool
+	hasBacklog        bool          // Some offsets did not fit into the last heartbeat.
+	stopGrace         time.Duration // how long work may take to stop without a warning
+	overdue           atomic.Int32  // how many shards are past that
 	log               *slog.Logger
 	process           string
 	path              string
@@ -87,9 +93,7 @@ func (m *member) runSession(ctx context.Context) error {
 	for len(m.running) > 0 {
 		m.changed.Wait()
 	}
-	if !m.isDone() {
-		m.heartbeat() // Offsets are committed even after 410.
-	}
+	m.commitLastOffsets()
 	m.stopTimers()
 	m.announce("revoked", sortedKeys(m.shards), m.OnRevoked)
 	clear(m.shards)
@@ -121,9 +125,7 @@ func (m *member) heartbeatLoop() error {
 		if outcome.Status == 410 {
 			break
 		}
-		m.Unlock()
-		time.Sleep(backoff)
-		m.Lock()
+		m.backOff()
 	}
 	return nil
 }
@@ -152,6 +154,10 @@ func (m *member) heartbeat() (outcome *Error) {
 		wait, lost = 0, nil
 	}
 	heartbeat, result, done := m.report(wait), new(response), make(chan *Error, 1)
+	if m.hasBacklog {
+		heartbeat["wait_ms"], wait, lost = 0, 0, nil
+		m.wakeup()
+	}
 	m.Unlock()
 	go func() {
 		done <- m.Client.attempt(context.Background(), "PUT", m.path, heartbeat, result, wait+timeout)
@@ -173,30 +179,29 @@ func (m *member) heartbeat() (outcome *Error) {
 }
 
 func (m *member) report(wait time.Duration) object {
-	saved, finished, released, load, failing := object{}, object{}, object{}, object{}, object{}
+	m.sentSeq++
+	var saved object
+	saved, m.hasBacklog = m.nextOffsets()
+	finished, released, load, failing := object{}, object{}, object{}, object{}
 	for id, s := range m.shards {
-		if s.savedSeq > m.ackedSeq {
-			saved[id] = shardOffset{s.OwnerEpoch, s.saved}
-		}
-		if s.isFinished && m.running[id] == nil {
+		if s.isFinished && m.mayRelease(id) {
 			finished[id] = s.OwnerEpoch
 		}
 		if 0 <= s.load && s.load <= math.MaxFloat64 {
 			load[id] = min(s.load, 1<<53) // Larger ones could be encoded as overlong integers.
 		}
 		if s.failures.mustReport && len(failing) < maxFailures {
-			failing[id] = s.failures.report(s.OwnerEpoch, m.sentSeq+1)
+			failing[id] = s.failures.report(s.OwnerEpoch, m.sentSeq)
 		}
 	}
 	for id, epoch := range m.lastResponse.Release {
-		if m.running[id] == nil {
+		if m.mayRelease(id) {
 			released[id] = epoch
 		}
 	}
 	if now() >= m.leaseEnd {
 		m.lastResponse.Version = 0
 	}
-	m.sentSeq++
 	return object{"topics": m.Topics, "version": m.lastResponse.Version,
 		"address": orNull(m.Address), "session_ms": orNull(m.Session.Milliseconds()),
 		"capacity": orNull(m.Capacity), "name": orNull(m.Name), "rack": orNull(m.Rack),
@@ -215,10 +220,10 @@ func orNull[T comparable](value T) any {
 
 func (m *member) renewLease(sent, valid time.Duration) {
 	m.stopAt, m.leaseEnd = sent+valid*2/3, sent+valid
+	m.stopGrace = min(valid/6, maxStopGrace)
 	m.stopTimers()
 	m.timers = []*time.Timer{
 		time.AfterFunc(m.stopAt-now(), m.unlessRenewed(m.pause)),
-		time.AfterFunc((m.stopAt+m.leaseEnd)/2-now(), m.unlessRenewed(m.warnOfRunningWork)),
 		time.AfterFunc(m.leaseEnd-now(), m.unlessRenewed(m.expireLease))}
 }
 
@@ -241,7 +246,10 @@ func (m *member) stopTimers() {
 }
 
 func (m *member) applyResponse(result response, sent time.Duration) {
-	m.renewLease(sent, time.Duration(result.ValidMs)*time.Millisecond)
+	m.renewLease(sent, time.Duration(*result.ValidMs)*time.Millisecond)
+	if result.MaxTextBytes != nil {
+		m.maxTextBytes.Store(result.MaxTextBytes)
+	}
 	if m.ackedSeq == 0 {
 		m.log.Info("joined")
 	} else if !m.hasLeader {
@@ -254,6 +262,7 @@ func (m *member) applyResponse(result response, sent time.Duration) {
 		result.Shards = m.lastResponse.Shards
 	}
 	m.lastResponse, m.ackedSeq, m.hasJoined = result, m.sentSeq, true
+	m.ackOffsets(true)
 	m.stopLostShards()
 	m.startIdleShards()
 	m.updateWatchdog()
@@ -273,7 +282,7 @@ func (m *member) stopLostShards() {
 			continue
 		} else if m.running[id] != nil {
 			m.running[id]()
-		} else if s.savedSeq <= m.ackedSeq {
+		} else if !s.isUnacked() {
 			delete(m.shards, id)
 			revoked = append(revoked, id)
 		}
@@ -303,15 +312,15 @@ func (m *member) startIdleShards() {
 
 func (m *member) run(s *Shard) {
 	var err error
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())
-		}
+	ended := make(chan struct{})
+	defer func() { // The work may call runtime.Goexit.
+		close(ended)
 		m.onWorkDone(s, err)
 	}()
+	context.AfterFunc(s.ctx, func() { m.warnIfOverdue(s.ID, ended) })
 	if s.IsMine() {
 		pprof.Do(s.ctx, pprof.Labels(shardLabel, s.ID), func(ctx context.Context) {
-			if err = m.Work(ctx, s); errors.Is(err, ctx.Err()) {
+			if err = catchPanic(func() error { return m.Work(ctx, s) }); errors.Is(err, ctx.Err()) {
 				err = nil
 			}
 		})
@@ -351,7 +360,6 @@ func (m *member) updateWatchdog() {
 	if len(m.running) == 0 || m.OnLeaseExpired != nil {
 		killAt = never
 	}
-	token, _ := m.Client.lastToken.Load().(string)
 	m.watchdog.update(watchdogMessage{KillAt: killAt, Nodes: *m.Client.nodes.Load(),
-		Shards: summarize(sortedKeys(m.running)), Token: token})
+		Shards: summarize(sortedKeys(m.running)), Token: m.Client.tokens.latest()})
 }

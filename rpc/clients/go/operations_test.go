@@ -150,7 +150,7 @@ func TestAnInvalidValueFailsOnlyItsCall(t *testing.T) {
 	ctx, stop := context.WithCancel(background)
 	worker.Work = func(_ context.Context, shard *roster.Shard) error {
 		defer stop()
-		longest := strings.Repeat("x", 32767)
+		longest := strings.Repeat("x", 4096)
 		expect(t, shard.Save(roster.OffsetAndMetadata{Offset: 1 << 62, Text: longest}), nil)
 		for _, invalid := range []roster.OffsetAndMetadata{
 			{Offset: -1}, {Text: "\x00"}, {Text: "\xff"}, {Text: longest + "x"}} {

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-const maxTextBytes = 32767 // The cluster's limit is configurable, and at most this.
+const defaultMaxTextBytes = 4096
 
 // OffsetAndMetadata is where work on a shard resumes.
 type OffsetAndMetadata struct {
@@ -28,6 +28,8 @@ type Shard struct {
 	ctx                   context.Context
 	saved                 OffsetAndMetadata
 	savedSeq, rejectedSeq int
+	queuedSeq             int // the first heartbeat that could have carried an unacknowledged offset
+	sentSeq, ackedSeq     int // the last heartbeats that carried an offset of this shard
 	load                  float64
 	isFinished            bool
 	failures              failures
@@ -46,6 +48,17 @@ func (s *Shard) isMine() bool {
 	return s.ctx.Err() == nil && !s.isFinished && now() < s.member.stopAt
 }
 
+// Sleep waits for the duration, but wakes early when the work must stop. It returns IsMine().
+func (s *Shard) Sleep(duration time.Duration) bool {
+	s.member.Lock()
+	isMine, done := s.isMine(), s.ctx.Done()
+	s.member.Unlock()
+	if isMine {
+		sleep(done, duration)
+	}
+	return s.IsMine()
+}
+
 // Saved returns what was saved last, here or by an earlier owner.
 func (s *Shard) Saved() OffsetAndMetadata {
 	s.member.Lock()
@@ -53,11 +66,15 @@ func (s *Shard) Saved() OffsetAndMetadata {
 	return s.saved
 }
 
-// Save sets the offset to resume from. The next heartbeat commits it, before any handover.
-// It fails, and changes nothing, if a value is invalid.
+// Save sets the offset to resume from. A heartbeat commits it, before any handover.
+// It fails, and changes nothing, if a value is invalid or the text exceeds the cluster's limit.
 func (s *Shard) Save(p OffsetAndMetadata) error {
 	if p.Offset < 0 {
 		return fmt.Errorf("the offset of %s must not be negative", s.ID)
+	}
+	maxTextBytes := defaultMaxTextBytes
+	if limit := s.member.maxTextBytes.Load(); limit != nil {
+		maxTextBytes = *limit
 	}
 	if len(p.Text) > maxTextBytes || !utf8.ValidString(p.Text) || strings.ContainsRune(p.Text, 0) {
 		return fmt.Errorf("the text of %s must be at most %d bytes of UTF-8 without NUL",
@@ -65,6 +82,9 @@ func (s *Shard) Save(p OffsetAndMetadata) error {
 	}
 	s.member.Lock()
 	defer s.member.Unlock()
+	if !s.isUnacked() {
+		s.queuedSeq = s.member.sentSeq + 1
+	}
 	s.saved, s.savedSeq = p, s.member.sentSeq+1
 	if s.member.shards[s.ID] != s {
 		s.rejectedSeq = s.savedSeq // Already released, so this is never sent.
@@ -78,10 +98,10 @@ func (s *Shard) Flush() error {
 	defer s.member.Unlock()
 	heartbeat := s.savedSeq
 	s.member.wakeup()
-	for s.member.ackedSeq < heartbeat && now() < s.member.stopAt {
+	for max(s.ackedSeq, s.rejectedSeq) < heartbeat && now() < s.member.stopAt {
 		s.member.changed.Wait()
 	}
-	if s.member.ackedSeq < heartbeat || s.rejectedSeq >= heartbeat {
+	if s.ackedSeq < heartbeat || s.rejectedSeq >= heartbeat {
 		return errors.New("the offset is not confirmed")
 	}
 	return nil

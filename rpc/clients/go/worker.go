@@ -33,6 +33,7 @@ type Worker struct {
 	Rack     string        // as for a Kafka consumer
 
 	// These callbacks run one at a time and in order, concurrently with heartbeats and Work.
+	// A panic in a callback is logged.
 	OnAssigned   func(shards []string)
 	OnRevoked    func(shards []string) // after their work has stopped
 	OnLeaderLost func()                // once per outage, when a heartbeat reaches no leader
@@ -44,7 +45,8 @@ type Worker struct {
 	current      atomic.Pointer[member]
 	endState     atomic.Pointer[State]
 	lastError    atomic.Pointer[error]
-	lastCallback chan struct{} // closed when all callbacks so far have returned
+	maxTextBytes atomic.Pointer[int] // the cluster's limit, once it is known
+	lastCallback chan struct{}       // closed when all callbacks so far have returned
 }
 
 // Run works until ctx ends, hands all shards over, and returns nil. It retries through outages.

@@ -13,14 +13,11 @@ import (
 	"roster"
 )
 
-func work(ctx context.Context, shard *roster.Shard) error {
+func work(_ context.Context, shard *roster.Shard) error {
 	for offset := shard.Saved().Offset; shard.IsMine(); offset++ {
 		fmt.Println(shard.Name, "is at", offset)
 		shard.Save(roster.OffsetAndMetadata{Offset: offset + 1})
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+		shard.Sleep(time.Second)
 	}
 	return nil
 }
