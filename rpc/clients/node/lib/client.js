@@ -10,11 +10,21 @@ const RETRY_MS = 10000; // A request is retried for this long.
 const TIMEOUT_MS = 3000; // Per attempt, in addition to any long poll.
 const MAX_WAIT_MS = 25000; // The longest long poll that a node allows.
 const WATCH_WAIT_MS = 5000; // Bounds how long a watch stays at an unresponsive node.
-const SYNC_BATCH = 4000; // This many names of the maximum length fit into a request.
+const MAX_NAMES = 4000; // This many names of the maximum length fit into a request.
 const DEFAULT_LOGGER = {
   info: debuglog('roster'),
   warn: (message) => process.emitWarning(message, 'Roster'),
 };
+
+// How Roster's successful response to a request differs from a proxy's own.
+const SUCCESSES = [
+  [/^PUT \/v1\/groups\/[^/]+\/members\//,
+    (result) => Number.isInteger(result.valid_ms) && Number.isInteger(result.version)],
+  [/^DELETE \/v1\/(groups\/[^/]+\/members|topics\/[^/]+\/shards)\//, (_, status) => status !== 200],
+  [/^GET \/v1\/groups\/[^/]+\/owners/, (result) => 'owners' in result],
+  [/^GET \/v1\/topics\/[^/]+\/shards$/, (result) => 'shards' in result],
+  [/^POST \/v1\/topics\/[^/]+\/shards$/, (result) => 'created' in result],
+];
 
 const pathOf = (...parts) => `/v1/${parts.map(encodeURIComponent).join('/')}`;
 
@@ -43,11 +53,11 @@ class Client {
   }
 
   async createShards(topic, names) {
-    await this.call('POST', pathOf('topics', topic, 'shards'), { create: names });
+    await this.#changeShards(topic, 'create', names);
   }
 
   async deleteShards(topic, names, { waitMs } = {}) {
-    await this.call('POST', pathOf('topics', topic, 'shards'), { delete: names });
+    await this.#changeShards(topic, 'delete', names);
     if (!waitMs) return false;
     const deadline = performance.now() + waitMs;
     for (let i = 0; i < names.length;) {
@@ -58,6 +68,14 @@ class Client {
       else if (left === 0) return false;
     }
     return true;
+  }
+
+  async #changeShards(topic, action, names) {
+    if (!Array.isArray(names)) throw new TypeError('names must be an array');
+    for (let i = 0; i < names.length; i += MAX_NAMES) {
+      const body = { [action]: names.slice(i, i + MAX_NAMES) };
+      await this.call('POST', pathOf('topics', topic, 'shards'), body);
+    }
   }
 
   async listShards(topic) {
@@ -83,12 +101,8 @@ class Client {
     const wanted = new Set(names), existing = new Set(await this.listShards(topic));
     const created = [...wanted].filter((name) => !existing.has(name));
     const deleted = [...existing].filter((name) => !wanted.has(name));
-    for (let i = 0; i < created.length; i += SYNC_BATCH) {
-      await this.createShards(topic, created.slice(i, i + SYNC_BATCH));
-    }
-    for (let i = 0; i < deleted.length; i += SYNC_BATCH) {
-      await this.deleteShards(topic, deleted.slice(i, i + SYNC_BATCH));
-    }
+    await this.createShards(topic, created);
+    await this.deleteShards(topic, deleted);
     return { created, deleted };
   }
 
@@ -129,18 +143,19 @@ class Client {
     const [node] = this.nodes;
     const endpoint = this.#endpoints.get(node) ?? new Endpoint(node, this.credentials);
     this.#endpoints.set(node, endpoint);
-    let message, leaders = [];
+    let message, redirects = [];
     try {
       const reply = await endpoint.send(method, path, content, timeoutMs, signal);
-      const result = parse(reply);
+      const result = parse(`${method} ${path.split('?')[0]}`, reply);
       if (reply.status !== 307 && reply.status < 500) {
         this.#failures = 0;
         return [reply.status, result];
       }
       message = `${node}: status ${reply.status} ${result.message ?? ''}`;
+      // A port with TLS redirects plain requests to https.
       // Credentials go only where a node sends them, and never from https to http.
       const to = 'code' in result && reply.location && new URL(reply.location);
-      if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) leaders = [to.origin];
+      if (to && (to.protocol === 'https:' || node.startsWith(to.protocol))) redirects = [to.origin];
     } catch (error) {
       if (signal?.aborted) return [503, { message: 'aborted' }];
       if (error instanceof CredentialsError || /^ERR_OSSL_/.test(error.code)) {
@@ -149,20 +164,26 @@ class Client {
       message = `${node}: ${error.message || error.code}`;
     }
     if (this.#endpoints.get(node) === endpoint) this.#endpoints.set(node, endpoint.next());
-    this.nodes = [...new Set([...leaders, ...this.nodes.filter((other) => other !== node), node])];
+    this.nodes = [...new Set([...redirects, ...this.nodes.filter((other) => other !== node), node])];
     await sleep(Math.min(20 * this.#failures++, 250));
     if (this.#failures % 100 === 10) this.logger.warn(`no leader answers: ${message}`);
     return [503, { message }];
   }
 }
 
-// A proxy's error page is not JSON, and counts as a failure of that node.
-function parse({ status, text }) {
+// A response that is not Roster's, such as a proxy's page, counts as a failure of that node.
+function parse(request, { status, text }) {
+  let result;
   try {
-    return JSON.parse(text || '{}');
+    result = { ...JSON.parse(text || '{}') };
   } catch {
     throw new Error(`status ${status} with a body that is not JSON`);
   }
+  const isForeign = ([pattern, isValid]) => pattern.test(request) && !isValid(result, status);
+  if (status < 300 && SUCCESSES.some(isForeign)) {
+    throw new Error(`status ${status} with a body that is not Roster's`);
+  }
+  return result;
 }
 
-module.exports = { TIMEOUT_MS, MAX_WAIT_MS, Client, RosterError, pathOf };
+module.exports = { RETRY_MS, TIMEOUT_MS, MAX_WAIT_MS, Client, RosterError, pathOf };

@@ -3,7 +3,10 @@
 // request, so they can be renewed.
 
 const { readFileSync } = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
 
+const PROVIDER_WAIT_MS = 250; // After this, requests use the previous token.
+const PROVIDER_TIMEOUT_MS = 10000; // After this, a provider that has not returned is called again.
 const VARIABLES = {
   tokenFile: 'ROSTER_TOKEN_FILE', user: 'ROSTER_USER', password: 'ROSTER_PASSWORD',
   passwordFile: 'ROSTER_PASSWORD_FILE', caFile: 'ROSTER_CA_FILE', certFile: 'ROSTER_CERT_FILE',
@@ -18,6 +21,7 @@ class Credentials {
   #settings = {};
   #token;
   #lastToken;
+  #refresh; // the pending call of the provider
 
   constructor({ token, ...given }) {
     for (const name of Object.keys(given)) {
@@ -47,7 +51,7 @@ class Credentials {
 
   async headers() {
     const { tokenFile, user, password = '', passwordFile } = this.#settings;
-    if (this.#token) return { Authorization: `Bearer ${await this.#fetchToken()}` };
+    if (this.#token) return { Authorization: `Bearer ${await this.#currentToken()}` };
     if (tokenFile) return { Authorization: `Bearer ${firstLine(tokenFile).trim()}` };
     if (!user) return {};
     const pair = `${user}:${passwordFile ? firstLine(passwordFile) : password}`;
@@ -58,6 +62,18 @@ class Credentials {
     const { caFile, certFile, keyFile = certFile } = this.#settings;
     // In a list, an empty file trusts nobody. Alone it would select the system's authorities.
     return { ca: caFile && [read(caFile)], cert: read(certFile), key: read(keyFile) };
+  }
+
+  async #currentToken() {
+    if (!this.#refresh || performance.now() > this.#refresh.startedAt + PROVIDER_TIMEOUT_MS) {
+      const token = this.#fetchToken().finally(() => {
+        if (this.#refresh?.token === token) this.#refresh = undefined;
+      });
+      const timeout = sleep(PROVIDER_WAIT_MS, null, { ref: false });
+      this.#refresh = { token, timeout, startedAt: performance.now() };
+    }
+    const { token, timeout } = this.#refresh;
+    return await Promise.race([token, timeout]) ?? this.#lastToken ?? token;
   }
 
   async #fetchToken() {

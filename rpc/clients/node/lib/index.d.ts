@@ -14,7 +14,10 @@ export interface Owner {
 
 /** Credentials default to ROSTER_TOKEN_FILE, ROSTER_USER and so on. They imply https. */
 export interface ClientOptions {
-  /** A bearer token, or a provider that is called for each request and should cache. */
+  /**
+   * A bearer token, or a provider that is called for each request and should cache. While a call
+   * takes longer than 250 ms, requests use the previous token.
+   */
   token?: string | (() => string | Promise<string>);
   tokenFile?: string;
   user?: string;
@@ -69,7 +72,10 @@ export interface Shard {
   isMine(): boolean;
   /** Sleeps, but wakes early when the work must stop. Resolves to isMine(). */
   sleep(ms: number): Promise<boolean>;
-  /** Sets the offset to resume from. The next heartbeat commits it, before any handover. */
+  /**
+   * Sets the offset to resume from. A heartbeat commits it, before any handover. Throws if `text`
+   * exceeds the cluster's limit, by default 4,096 bytes of UTF-8.
+   */
   save(offset: number, text?: string, timeMs?: number): void;
   /** Waits until the saved offset is committed. Resolves to false if unconfirmed. */
   flush(): Promise<boolean>;

@@ -6,25 +6,29 @@ const { EventEmitter, once } = require('node:events');
 const { hostname } = require('node:os');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { inspect } = require('node:util');
-const { TIMEOUT_MS, MAX_WAIT_MS, RosterError, pathOf } = require('./client');
+const { RETRY_MS, TIMEOUT_MS, MAX_WAIT_MS, RosterError, pathOf } = require('./client');
 const { BACKOFF_MS } = require('./failures');
+const { OffsetQueue } = require('./offsets');
 const { Watchdog, now } = require('./watchdog');
 const { Shard } = require('./shard');
 
 const MAX_FAILURES = 100; // per heartbeat, to bound its size
 const MAX_LOGGED_SHARDS = 10;
+const MAX_STOP_MS = 5000; // With a long session, work is overdue this long after it must stop.
 const ABANDONED = Object.freeze({}); // the result of a long poll that wakeup() has ended
+const RETRIABLE = [404, 409, 429], DENIED = [401, 403];
 const CALLBACKS = ['onAssigned', 'onRevoked', 'onLeaderLost', 'onLeaseExpired'];
 const OPTIONS = ['address', 'capacity', 'name', 'rack', 'releaseMs', 'sessionMs', 'start'];
 
 class Member extends EventEmitter {
   latest = { shards: {} }; // from the last response
-  sentSeq = 0;
-  ackedSeq = 0; // the number of the last answered heartbeat
+  pending = new OffsetQueue();
+  maxTextBytes = 4096; // until the cluster reports its limit
   stopAt = 0; // the lease
   leaseEnd = 0;
   shards = new Map();
   running = new Map(); // what stops the work on each shard that has any
+  overdue = new Set(); // the shards whose work is slow to stop
   isLeaving = false;
   hasLeader = false;
   callbacks = {};
@@ -54,8 +58,8 @@ class Member extends EventEmitter {
         this.hasJoined ||= status === 200;
         if (status === 200 || status === 503) continue;
         const error = new RosterError(status, result);
-        const isRetriable = [404, 409, 410, 429].includes(status)
-          || ([401, 403].includes(status) && this.hasJoined);
+        const isRetriable = status === 410 || RETRIABLE.includes(status)
+          || (DENIED.includes(status) && this.hasJoined);
         if (!isRetriable || error.error === 'FENCED_INSTANCE_ID') throw error;
         this.warn(`a heartbeat was refused: ${error.message}`, error);
         if (status === 410) break;
@@ -66,7 +70,7 @@ class Member extends EventEmitter {
       this.pause();
       while (this.running.size > 0) await once(this, 'change');
       try {
-        if (!this.isDone()) await this.heartbeat(); // Offsets are committed even after 410.
+        await this.commitFinalOffsets();
       } finally {
         this.timers.forEach(clearTimeout);
         this.revoke([...this.shards.keys()]);
@@ -76,9 +80,23 @@ class Member extends EventEmitter {
     }
   }
 
+  // A removed member can still commit, although the response is 410.
+  async commitFinalOffsets() {
+    for (let deadline = now() + RETRY_MS; !this.isDone() && now() < deadline;) {
+      const batch = this.pending.batch(), [status] = await this.heartbeat(batch);
+      if (status === 410) this.pending.remove(batch);
+      if (this.pending.size === 0) return;
+      if (status === 200 || status === 410) deadline = now() + RETRY_MS;
+      else if (RETRIABLE.includes(status) || DENIED.includes(status)) await sleep(BACKOFF_MS);
+      else if (status !== 503) break;
+    }
+    const ids = [...this.pending].map(({ id }) => id);
+    if (ids.length > 0) this.warn(`the final offsets of ${summarize(ids)} are unconfirmed`);
+  }
+
   state() {
     if (this.isLeaving) return 'leaving';
-    if (this.ackedSeq === 0) return 'joining';
+    if (this.leaseEnd === 0) return 'joining';
     return now() < this.stopAt ? 'active' : 'paused';
   }
 
@@ -111,15 +129,16 @@ class Member extends EventEmitter {
     this.endLongPoll?.([503, ABANDONED]);
   }
 
-  async heartbeat() {
+  async heartbeat(batch = this.pending.batch()) {
+    const { offsets, isPartial } = batch;
     const sent = now(), leftMs = Math.min(Math.max(this.stopAt - sent, 0), 2 * MAX_WAIT_MS);
-    const waitMs = this.isUrgent ? 0 : Math.floor(leftMs / 2);
+    const waitMs = this.isUrgent || isPartial ? 0 : Math.floor(leftMs / 2);
     const timeoutMs = waitMs + (leftMs ? Math.max(leftMs / 4, 1000) : TIMEOUT_MS);
-    const offsets = {}, finished = {}, load = {}, released = { ...this.latest.release };
-    for (const id of this.running.keys()) delete released[id];
+    const finished = {}, load = {}, released = { ...this.latest.release };
     for (const [id, shard] of this.shards) {
-      if (shard.savedSeq > this.ackedSeq) offsets[id] = shard.saved;
-      if (shard.isFinished && !this.running.has(id)) finished[id] = shard.ownerEpoch;
+      const isOffsetDeferred = this.pending.has(shard) && !(id in offsets);
+      if (this.running.has(id) || isOffsetDeferred) delete released[id];
+      else if (shard.isFinished) finished[id] = shard.ownerEpoch;
       load[id] = shard.load;
     }
     const heartbeat = JSON.stringify({
@@ -130,12 +149,11 @@ class Member extends EventEmitter {
       wait_ms: waitMs,
       leaving: this.isLeaving && !this.backMs,
     });
-    this.sentSeq++;
     const [status, result] = await new Promise((resolve) => {
-      Object.assign(this, { isUrgent: false, endLongPoll: waitMs ? resolve : null });
+      Object.assign(this, { isUrgent: isPartial, endLongPoll: waitMs ? resolve : null });
       this.client.attempt('PUT', this.path, heartbeat, timeoutMs).then(resolve);
     });
-    if (status === 200) this.applyResponse(result, sent);
+    if (status === 200) this.applyResponse(result, sent, batch);
     else this.wakeup();
     if (status === 503 && result !== ABANDONED) this.loseLeader(new RosterError(status, result));
     return [status, result];
@@ -159,44 +177,47 @@ class Member extends EventEmitter {
   }
 
   renewLease(sent, validMs) {
-    Object.assign(this, { stopAt: sent + validMs * 2 / 3, leaseEnd: sent + validMs });
+    Object.assign(this, { validMs, stopAt: sent + validMs * 2 / 3, leaseEnd: sent + validMs });
     this.updateWatchdog();
     const at = (time, action) => setTimeout(action, Math.max(time - now(), 1)).unref();
     this.timers.forEach(clearTimeout);
     this.timers = [
       at(this.stopAt, () => this.pause()),
-      at((this.stopAt + this.leaseEnd) / 2, () => this.warnOfRunningWork()),
       at(this.leaseEnd, () => {
         if (this.running.size > 0) this.notify('onLeaseExpired', [...this.running.keys()].sort());
       })];
   }
 
-  warnOfRunningWork() {
-    for (const id of [...this.running.keys()].slice(0, MAX_LOGGED_SHARDS)) {
-      const { stack } = this.shards.get(id).lastCall;
-      this.warn(`the work on ${id} has not stopped, and the lease is about to expire; ${stack}`);
-    }
+  // Work has a third of the lease to stop. The warning comes after half of that.
+  warnIfOverdue({ id, lastCall }, stopper) {
+    if (this.running.get(id) !== stopper) return;
+    const graceMs = Math.round(Math.min(this.validMs / 6, MAX_STOP_MS));
+    setTimeout(() => {
+      if (this.running.get(id) !== stopper || this.overdue.add(id).size > MAX_LOGGED_SHARDS) return;
+      this.warn(`the work on ${id} has not stopped within ${graceMs} ms; ${lastCall.stack}`);
+    }, graceMs).unref();
   }
 
   // Renews the lease, stops work on revoked shards, and starts work on assigned ones.
-  applyResponse(response, sent) {
+  applyResponse(response, sent, batch) {
     const { valid_ms: validMs, version, shards = this.latest.shards, release, refused } = response;
+    const isFirst = this.leaseEnd === 0;
     this.renewLease(sent, validMs);
-    if (!this.hasLeader) this.info(this.ackedSeq ? 'reached a leader again' : 'joined');
+    if (!this.hasLeader) this.info(isFirst ? 'joined' : 'reached a leader again');
     this.hasLeader = true;
     this.latest = { version, shards: this.isLeaving ? {} : shards, release };
-    this.ackedSeq = this.sentSeq;
+    this.maxTextBytes = response.max_text_bytes ?? this.maxTextBytes;
+    this.pending.acknowledge(batch, refused);
     const revoked = [];
     for (const [id, shard] of this.shards) {
       shard.failures.acknowledged();
       if (refused?.[id]) {
         this.warn(`the offset of ${id} was rejected: ${refused[id]}`);
-        shard.rejectedSeq = this.sentSeq;
         shard.isFinished &&= this.running.has(id); // Not sent while work runs.
       }
       if (this.latest.shards[id]?.owner_epoch === shard.ownerEpoch) continue;
       if (this.running.has(id)) this.running.get(id).abort();
-      else if (shard.savedSeq <= this.ackedSeq) revoked.push(id);
+      else if (!this.pending.has(shard)) revoked.push(id);
     }
     this.revoke(revoked);
     this.assign(Object.keys(this.latest.shards).filter((id) => !this.shards.has(id)));
@@ -225,6 +246,7 @@ class Member extends EventEmitter {
 
   async run(shard, stopper = new AbortController()) {
     shard.signal = stopper.signal;
+    shard.signal.addEventListener('abort', () => this.warnIfOverdue(shard, stopper));
     this.running.set(shard.id, stopper);
     if (this.running.size <= MAX_LOGGED_SHARDS) this.updateWatchdog();
     let failure;
@@ -240,8 +262,9 @@ class Member extends EventEmitter {
     const backoffMs = shard.failures.ended(failure);
     if (shard.isMine() || shard.isFinished) shard.restartAt = now() + backoffMs;
     if (!shard.isMine() || failure) this.wakeup();
-    stopper.abort();
     this.running.delete(shard.id);
+    this.overdue.delete(shard.id);
+    stopper.abort();
     if (this.running.size <= MAX_LOGGED_SHARDS) this.updateWatchdog();
     this.emit('change');
   }

@@ -7,11 +7,11 @@ const { Failures } = require('./failures');
 const { now } = require('./watchdog');
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
-const MAX_TEXT_BYTES = 32767; // The cluster's limit is configurable, and at most this.
 
 exports.Shard = class Shard {
   #member;
-  savedSeq = 0; // numbers of heartbeats
+  savedSeq = 0; // counts the calls of save()
+  ackedSeq = 0;
   rejectedSeq = -1;
   restartAt = 0;
   failures = new Failures();
@@ -43,23 +43,26 @@ exports.Shard = class Shard {
     if (typeof text !== 'string' || /[\0\p{Surrogate}]/u.test(text)) {
       throw new TypeError('text must be a string without NUL or unpaired surrogates');
     }
-    if (Buffer.byteLength(text) > MAX_TEXT_BYTES) {
-      throw new RangeError(`text must have at most ${MAX_TEXT_BYTES} bytes`);
-    }
     if (!Number.isSafeInteger(timeMs ?? 0)) {
       throw new TypeError('timeMs must be an integer, such as Date.now()');
     }
+    // The cluster stores the time as a prefix of the text.
+    const limit = this.#member.maxTextBytes - ((timeMs ?? -1) < 0 ? 0 : `ts=${timeMs} `.length);
+    if (Buffer.byteLength(text) > limit) {
+      throw new RangeError(`text must have at most ${limit} bytes`);
+    }
     const saved = { owner_epoch: this.ownerEpoch, offset, text, time: timeMs };
-    Object.assign(this, { offset, text, timeMs, saved, savedSeq: this.#member.sentSeq + 1 });
+    Object.assign(this, { offset, text, timeMs, saved, savedSeq: this.savedSeq + 1 });
     // No heartbeat takes the offset of a shard that is given up.
-    if (this.#member.shards.get(this.id) !== this) this.rejectedSeq = this.savedSeq;
+    if (this.#member.shards.get(this.id) === this) this.#member.pending.add(this);
+    else this.ackedSeq = this.rejectedSeq = this.savedSeq;
   }
 
   async flush() {
-    const member = this.#member, heartbeat = this.savedSeq;
+    const member = this.#member, seq = this.savedSeq;
     member.wakeup();
-    while (member.ackedSeq < heartbeat && now() < member.stopAt) await once(member, 'change');
-    return member.ackedSeq >= heartbeat && this.rejectedSeq < heartbeat;
+    while (this.ackedSeq < seq && now() < member.stopAt) await once(member, 'change');
+    return this.ackedSeq >= seq && this.rejectedSeq < seq;
   }
 
   finish() {

@@ -32,7 +32,9 @@ test('owners are seen, and a flushed offset outlasts a session', async (t) => {
     if (shard.name === 'alice') {
       const { offset, text, timeMs } = shard;
       let isRight = await shard.flush();
-      shard.save(offset, 'x'.repeat(5000));
+      shard.save(7);
+      isRight &&= await shard.flush();
+      shard.save(6);
       isRight &&= !await shard.flush();
       shard.save(7, TEXT, 1700);
       shard.reportLoad(1.5);
@@ -95,8 +97,10 @@ test('what is saved after a release is not flushed', async (t) => {
 
 test('a refused offset does not undo a finish', async (t) => {
   const said = [], worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
+    shard.save(2);
+    await shard.flush();
     shard.finish();
-    shard.save(1, 'x'.repeat(5000));
+    shard.save(1);
     said.push(await shard.flush() || shard.isMine());
     worker.stop();
   }, { sessionMs: 300000 });
@@ -155,9 +159,9 @@ test('an invalid value fails only its call', async (t) => {
   const worker = new Worker((await start(t)).client, GROUP, ['bots'], async (shard) => {
     worker.stop();
     for (const values of [[-1], [1, new Date()], [1, '\ud83d'], [1, '\0'], [1, '', 1700n],
-      [1, 'x'.repeat(32768)]]) assert.throws(() => shard.save(...values), /must/);
+      [1, 'é'.repeat(2048) + 'x']]) assert.throws(() => shard.save(...values), /must/);
     for (const load of [1n, '1']) assert.throws(() => shard.reportLoad(load), /must/);
-    shard.save(1, 'x'.repeat(32767));
+    shard.save(1, 'é'.repeat(2048));
     shard.reportLoad(NaN);
     await shard.flush();
   }, { sessionMs: 300000 });
@@ -225,6 +229,105 @@ test('onLeaseExpired replaces the kill, after a warning', async (t) => {
   await worker.run();
   assert.deepEqual(expired, ['bots/alice']);
   assert.match(log.join(), /bots\/alice has not stopped.*hang/s);
+});
+
+// Runs a worker on `count` shards of a fake node. `respond` may replace a heartbeat's response.
+async function runAtFake(t, { count = 1, respond = () => {}, ...options }, work) {
+  const ids = Array.from({ length: count }, (_, i) => `bots/${i}`);
+  const each = (value) => Object.fromEntries(ids.map((id) => [id, value]));
+  const url = await serve(t, async (request, response) => {
+    const body = (await request.toArray()).join('');
+    if (request.method === 'DELETE') return response.writeHead(204).end();
+    if (body.length > 2 ** 20) return response.writeHead(413).end();
+    const heartbeat = JSON.parse(body), [status, result] = respond(heartbeat) ?? [200, {
+      version: 1, valid_ms: 300000, max_text_bytes: 8000,
+      ...heartbeat.leaving ? { release: each(1) } : { shards: each({ owner_epoch: 1 }) },
+    }];
+    await sleep(10);
+    response.writeHead(status).end(JSON.stringify(result));
+  });
+  const worker = new Worker(new Client([url], options), GROUP, ['bots'], (s) => work(s, worker));
+  await worker.run();
+  return worker;
+}
+
+test('the limit of a text comes from the cluster', async (t) => {
+  const ended = await runAtFake(t, {}, (shard, worker) => {
+    worker.stop();
+    shard.save(1, 'x'.repeat(8000));
+    assert.throws(() => shard.save(1, 'x'.repeat(8001)), /8000 bytes/);
+    shard.save(1, 'x'.repeat(7992), 1700);
+    assert.throws(() => shard.save(1, 'x'.repeat(7993), 1700), /7992 bytes/);
+  });
+  assert.ifError(ended.status().lastError);
+});
+
+test('large offsets are sent in turn, and before their release', async (t) => {
+  const count = 300, text = 'x'.repeat(8000), stored = new Map(), early = [], shards = [];
+  const respond = ({ offsets, released, leaving }) => {
+    for (const [id, { offset }] of Object.entries(offsets)) stored.set(id, offset);
+    early.push(...Object.keys(released).filter((id) => stored.get(id) !== 2));
+    if (!leaving) shards.forEach((shard) => shard.isMine() && shard.save(1, text));
+  };
+  await runAtFake(t, { count, respond }, async (shard, worker) => {
+    shards.push(shard);
+    shard.save(1, text);
+    if (await shard.flush() && stored.size === count) worker.stop();
+    await shard.sleep(Infinity);
+    shard.save(2, text);
+  });
+  assert.deepEqual([early, [...stored.values()]], [[], Array(count).fill(2)]);
+});
+
+test('the final offsets after 410 are retried', async (t) => {
+  const count = 100, stored = new Set(), statuses = [410, 503];
+  const respond = ({ version, offsets }) => {
+    if (statuses.length === 0) Object.keys(offsets).forEach((id) => stored.add(id));
+    if (version) return [statuses.shift() ?? 410, {}];
+  };
+  await runAtFake(t, { count, respond }, async (shard, worker) => {
+    await shard.sleep(Infinity);
+    shard.save(1, 'x'.repeat(8000));
+    worker.stop();
+  });
+  assert.equal(stored.size, count);
+});
+
+test('a hung token provider does not stall requests', async (t) => {
+  const tokens = ['first'], proxy = await startProxy(t, await start(t));
+  const client = new Client([proxy.url], { token: () => tokens.pop() ?? new Promise(() => {}) });
+  for (let i = 0; i < 3; i++) await client.listShards('bots');
+  assert.equal(proxy.requests.at(-1).authorization, 'Bearer first');
+});
+
+test("a proxy's own 200 acknowledges nothing", async (t) => {
+  const replies = [[200], [200, { ok: true }], [200, null], [204], undefined];
+  const respond = ({ offsets }) => offsets['bots/0'] && replies.shift();
+  await runAtFake(t, { respond }, (shard, worker) => {
+    shard.save(1);
+    worker.stop();
+  });
+  assert.equal(replies.length, 0);
+  const proxy = await serve(t, (_, response) => response.end()), node = await start(t);
+  await new Client([proxy, node.workers]).createShards('new', ['eve']);
+  assert.deepEqual(await new Client([proxy, node.workers]).listShards('new'), ['eve']);
+});
+
+test('a hung handover is reported while the lease lasts', async (t) => {
+  const log = [], logger = { info() {}, warn: (line) => log.push(line) };
+  await runAtFake(t, { logger }, async (_, worker) => {
+    worker.stop();
+    await sleep(6000); // Timers fire in order, so the warning comes first.
+  });
+  assert.match(log.join(), /bots\/0 has not stopped/);
+});
+
+test('many names are created and deleted in batches', async (t) => {
+  const proxy = await startProxy(t), client = new Client([proxy.url]);
+  proxy.reply = [200, '{"created": 0, "deleted": 0}'];
+  await client.createShards('bots', Array(4001).fill('a'));
+  await client.deleteShards('bots', Array(4001).fill('a'));
+  assert.deepEqual(proxy.requests.map((r) => (r.create ?? r.delete).length), [4000, 1, 4000, 1]);
 });
 
 test('a worker whose name is taken ends', async (t) => {
