@@ -56,10 +56,15 @@ def kill_tagged(tag: int) -> None:
         kill(found)
 
 
-def kill_children_of_thread() -> list[int]:
-    """Kills the process trees that the calling thread has left running. Returns their pids."""
-    pending = [pid for pid in map(int, read("/proc/thread-self/children").split())
-               if is_alive(pid) and not is_shared(pid)]
+def of_thread() -> list[int]:
+    """Returns the children of the calling thread, except those that all threads use."""
+    return [pid for pid in map(int, read("/proc/thread-self/children").split())
+            if not is_shared(pid)]
+
+
+def kill_trees(roots: Iterable[int]) -> list[int]:
+    """Kills the processes and their descendants, and waits for them. Returns their pids."""
+    pending = list(filter(is_alive, roots))
     found = []
     while pending:
         found.append(pid := pending.pop())
@@ -90,6 +95,11 @@ def kill(pids: list[int]) -> None:
 
 def is_alive(pid: int) -> bool:
     return read(f"/proc/{pid}/stat").rpartition(b") ")[2][:1] not in (b"", b"Z", b"X")
+
+
+def start_time(pid: int) -> bytes:
+    """Returns an opaque value, which is empty if there is no such process."""
+    return b"".join(read(f"/proc/{pid}/stat").rpartition(b") ")[2].split()[19:20])
 
 
 def list_ids(folder: str) -> Iterable[int]:

@@ -12,6 +12,7 @@ from .credentials import Credentials, File
 from .transport import MAX_WAIT_S, TIMEOUT_S, Error, Json, Transport
 
 NAMES_PER_REQUEST = 4000  # This many names of the maximum length fit into a request of 1 MiB.
+WATCH_WAIT_S = 5  # Bounds how long a watch stays at an unresponsive node.
 
 
 class Owner(TypedDict):
@@ -25,6 +26,7 @@ class Client:
     """`nodes` is a list of "[https://]host[:9095]". Threads may share a client.
 
     `token` is a bearer token, or a function that returns one and is called for each request.
+    It runs on another thread. While it is slow, requests use the previous token.
     The other credentials default to the environment: `ca_file` to $ROSTER_CA_FILE, and so on.
     Methods block, and raise Error. In a coroutine, call them with asyncio.to_thread().
     """
@@ -66,7 +68,8 @@ class Client:
         query = ""
         while True:
             try:
-                page = self.call("GET", shards_path(topic) + query)
+                _, page = self._transport.call("GET", shards_path(topic) + query,
+                                               required=("shards",))
             except Error as error:
                 if error.error == "UNKNOWN_TOPIC_OR_PARTITION":
                     return []
@@ -96,17 +99,19 @@ class Client:
     def owner(self, group: str, shard: str) -> Owner | None:
         """Returns the owner of "topic/name"."""
         path = f"/v1/groups/{quote(group, '')}/owners/{quote(shard)}"
-        owners: dict[str, Owner] = self.call("GET", path)["owners"]
+        _, result = self._transport.call("GET", path, required=("owners",))
+        owners: dict[str, Owner] = result["owners"]
         return owners.get(shard)
 
     def watch(self, group: str) -> Iterator[dict[str, Owner]]:
         """Yields all owners, now and after each change. It retries through outages."""
-        path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={MAX_WAIT_S * 1000}&version="
+        path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={WATCH_WAIT_S * 1000}&version="
         owners: dict[str, Owner] = {}
         version = None
         while True:
-            status, result = self._transport.attempt("GET", f"{path}{version or 0}", None,
-                                                     MAX_WAIT_S + TIMEOUT_S)
+            status, result = self._transport.attempt(
+                "GET", f"{path}{version or 0}", None, WATCH_WAIT_S + TIMEOUT_S,
+                required=("version",))
             if status not in (200, 503):
                 raise Error(status, result)
             if status == 200 and result["version"] != version:

@@ -7,7 +7,10 @@ import errno
 import os
 import re
 import ssl
+import threading
+import time
 from collections.abc import Callable
+from concurrent import futures
 from pathlib import Path
 from typing import Union
 
@@ -15,6 +18,7 @@ File = Union[str, "os.PathLike[str]", None]
 # An argument overrides the environment for its whole group, so that identities are never mixed.
 GROUPS = (("ca_file",), ("cert_file", "key_file"), ("token_file", "user"),
           ("password", "password_file"))
+PROVIDER_TIMEOUT_S = 10  # A token provider that has not returned by then is called again.
 
 
 class CredentialsError(Exception):
@@ -26,6 +30,7 @@ class Credentials:
 
     def __init__(self, settings: dict[str, str], provider: Callable[[], str] | None = None) -> None:
         self.settings, self.provider = settings, provider
+        self.refresh: tuple[futures.Future[None], float] | None = None  # the latest, and its start
 
     @classmethod
     def resolve(cls, token: str | Callable[[], str] | None, **arguments: File) -> Credentials:
@@ -43,12 +48,30 @@ class Credentials:
         names = {"ca_file", "cert_file", "token", "token_file", "user"}
         return bool(self.provider or names & self.settings.keys())
 
+    def refresh_token(self, wait_s: float) -> None:
+        """Calls the provider, unless a call is running. Waits until that call is `wait_s` old."""
+        if not self.provider:
+            return
+        refresh, now = self.refresh, time.monotonic()
+        if not refresh or refresh[0].done() or now > refresh[1] + PROVIDER_TIMEOUT_S:
+            refresh = self.refresh = futures.Future(), now
+            threading.Thread(target=self.call_provider, args=(self.provider, refresh[0]),
+                             name="roster-token", daemon=True).start()
+        call, started = refresh
+        has_token = "token" in self.settings
+        if futures.wait([call], started + (wait_s if has_token else PROVIDER_TIMEOUT_S) - now).done:
+            call.result()
+        elif "token" not in self.settings:
+            raise TimeoutError(f"the token provider has not returned in {PROVIDER_TIMEOUT_S} s")
+
+    def call_provider(self, provider: Callable[[], str], call: futures.Future[None]) -> None:
+        try:
+            self.settings = {**self.settings, "token": provider().strip()}
+            call.set_result(None)
+        except BaseException as error:
+            call.set_exception(CredentialsError(f"the token provider raised {error!r}"))
+
     def headers(self) -> dict[str, str]:
-        if self.provider:
-            try:
-                self.settings = {**self.settings, "token": self.provider().strip()}
-            except Exception as error:
-                raise CredentialsError(f"the token provider raised {error!r}") from error
         if self.settings.keys() & {"token", "token_file"}:
             token = (self.settings.get("token") or self.first_line("token_file")).strip()
             if not re.fullmatch(r"[ -~]+", token):  # The error of http.client would quote it.

@@ -10,7 +10,7 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import children, signals
+from . import scope
 from .shard import BaseShard
 from .transport import log
 from .watchdog import now
@@ -26,6 +26,7 @@ class Execution:
         self.member, self.shard = member, shard
         self.started_at = self.permitted_at = now()  # The monitor advances permitted_at.
         self.is_overdue = False
+        self.scope = scope.Scope()
         self.thread: threading.Thread | None = None
         self.task: asyncio.Task[None] | None = None
         if member.loop:
@@ -34,7 +35,7 @@ class Execution:
             self.thread = spawn(shard.id, self.run_thread)
 
     def run_thread(self) -> None:
-        signals.in_work.set(True)
+        scope.current.set(self.scope)
         failure = None
         try:
             with self.member.changed:  # Busy work would delay the start of the other threads.
@@ -45,17 +46,26 @@ class Execution:
                                 "itself, or a functools.partial of it")
         except BaseException as error:
             failure = error
-        if pids := children.kill_children_of_thread():
+        self.end(failure)
+
+    def end(self, failure: BaseException | None) -> None:
+        if pids := self.scope.close():
             log.warning("killed the processes %s, left by the work on %s", pids, self.shard.id)
         self.member.work_ended(self.shard, failure)
 
     def start_task(self) -> None:
         self.task = asyncio.create_task(self.run_task(), name=f"roster-{self.shard.id}")
-        self.task.add_done_callback(lambda task: self.member.work_ended(
-            self.shard, None if task.cancelled() else task.exception()))
+        self.task.add_done_callback(self.end_task)
+
+    def end_task(self, task: asyncio.Task[None]) -> None:
+        failure = None if task.cancelled() else task.exception()
+        if self.scope.processes or self.scope.calls:  # The wait must not block the event loop.
+            self.thread = spawn(self.shard.id, lambda: self.end(failure))
+        else:
+            self.member.work_ended(self.shard, failure)
 
     async def run_task(self) -> None:
-        signals.in_work.set(True)
+        scope.current.set(self.scope)
         try:
             if self.shard.is_mine():
                 await self.member.work(self.shard)

@@ -21,13 +21,16 @@ from .execution import Execution, spawn
 from .monitor import monitor
 from .priority import Priority
 from .shard import AsyncShard, BaseShard, Shard
-from .transport import MAX_WAIT_S, TIMEOUT_S, Error, Json, Transport, log
+from .transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Error, Json, Transport, log
 from .watchdog import Watchdog, now
 
 BACKOFF_S = 1  # after an error, and before work that has ended by itself is called again
 MAX_BACKOFF_S = 30  # The back-off doubles with each consecutive failure of the work.
 RECOVERED_S = 60  # Work that has run this long no longer counts as failing.
 MAX_ERROR_BYTES, MAX_ERRORS_BYTES = 512, 65536  # of one shard, and of one heartbeat
+MAX_OFFSETS_BYTES = 512 * 1024  # of one heartbeat; a node accepts requests of 1 MiB
+DEFAULT_MAX_TEXT_BYTES = 4096
+TOKEN_WAIT_S = 0.05  # If the token provider takes longer, a heartbeat uses the previous token.
 
 
 class Member:
@@ -37,10 +40,11 @@ class Member:
         self.work, self.back_ms, self.events = work, back_ms, events
         self.priority, self.has_ended = Priority(), threading.Event()
         self.changed = threading.Condition()  # guards all that follows, and the shards
-        self.version = 0
+        self.version, self.max_text_bytes = 0, DEFAULT_MAX_TEXT_BYTES
         self.assignment: dict[str, Json] = {}
         self.release: dict[str, int] = {}
         self.sent_seq = self.acked_seq = 0  # sequence numbers of heartbeats
+        self.batch: list[BaseShard] = []  # whose offsets the latest heartbeat carried
         self.next_ack: Future[None] = Future()
         self.valid_s = self.stop_at = self.lease_end = 0.0  # the lease
         self.shards: dict[str, BaseShard] = {}
@@ -80,13 +84,29 @@ class Member:
             self.changed.wait_for(lambda: not self.running)
         self.has_ended.set()
         try:
-            if not self.is_done():
-                self.heartbeat()  # Offsets are committed even after 410.
+            self.commit_last_offsets()
         finally:
             self.events.revoked(list(self.shards))
             self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
         if self.acked_seq:
             log.info("left the group %s", self.group)
+
+    def commit_last_offsets(self) -> None:
+        """Retries for RETRY_S, within the lease. A node commits offsets even if it answers 410."""
+        deadline = now() + RETRY_S
+        while not self.is_done() and now() < deadline:
+            status, _ = self.heartbeat()
+            if status == 410:
+                for shard in self.batch:  # They are delivered, but flush() cannot confirm them.
+                    shard._rejected_seq = shard._acked_seq = self.sent_seq
+            if not any(shard._is_uncommitted() for shard in self.shards.values()):
+                return
+            if status in (401, 403, 404, 409, 429):
+                time.sleep(BACKOFF_S)
+            elif status not in (200, 410, 503):
+                break
+        if lost := [shard.id for shard in self.shards.values() if shard._is_uncommitted()]:
+            log.warning("could not commit the last offsets of %s", summary(lost))
 
     def is_done(self) -> bool:
         return self.is_leaving and (not self.shards or now() >= self.lease_end)
@@ -106,10 +126,10 @@ class Member:
                 self.priority.claim()
                 self.long_poll.put((503, {}))
 
-    def pending_ack(self, seq: int) -> Future[None] | None:
-        """Returns what to wait for, or None if heartbeat `seq` is acknowledged or work pauses."""
+    def pending_ack(self, shard: BaseShard, seq: int) -> Future[None] | None:
+        """Returns what to wait for, or None if the save at `seq` is answered or work pauses."""
         with self.changed:
-            return self.next_ack if self.acked_seq < seq and now() < self.stop_at else None
+            return self.next_ack if shard._acked_seq < seq and now() < self.stop_at else None
 
     def wake_flushes(self) -> None:
         self.next_ack.set_result(None)
@@ -122,8 +142,10 @@ class Member:
             left_s = min(max(self.stop_at - sent, 0), 2 * MAX_WAIT_S)
             restarts = [max(s._restart_at - sent, 0) + 0.01 for s in shards
                         if s._failures and s.id not in self.running and s._may_run()]
-            wait_s = 0 if self.is_urgent else min([left_s / 2, *restarts])
-            self.is_urgent, self.long_poll = False, responses if wait_s else None
+            self.batch, deferred = self.next_batch()
+            held = deferred | self.running.keys()
+            wait_s = 0 if self.is_urgent or deferred else min([left_s / 2, *restarts])
+            self.is_urgent, self.long_poll = bool(deferred), responses if wait_s else None
             self.sent_seq += 1
             heartbeat = json.dumps({
                 **self.join_fields,
@@ -132,16 +154,17 @@ class Member:
                 "version": self.version if sent < self.lease_end else 0,
                 "wait_ms": int(wait_s * 1000),
                 "leaving": self.is_leaving and not self.back_ms,
-                "offsets": {s.id: s._commit for s in shards if s._saved_seq > self.acked_seq},
-                "released": {i: e for i, e in self.release.items() if i not in self.running},
+                "offsets": {s.id: s._commit for s in self.batch},
+                "released": {i: e for i, e in self.release.items() if i not in held},
                 "finished": {s.id: s.owner_epoch for s in shards
-                             if s._is_finished and s.id not in self.running},
+                             if s._is_finished and s.id not in held},
                 "load": {s.id: s._load for s in shards if s._load is not None},
                 "failures": self.failures(),
             })
         timeout_s = wait_s + (max(left_s / 4, 1) if left_s else TIMEOUT_S)
         spawn("heartbeat", lambda: responses.put(self.transport.attempt(
-            "PUT", self.path, heartbeat, timeout_s, lambda: self.priority.release(wait_s))))
+            "PUT", self.path, heartbeat, timeout_s, lambda: self.priority.release(wait_s),
+            required=("version", "valid_ms"), token_wait_s=TOKEN_WAIT_S)))
         status, result = responses.get()
         self.priority.claim()
         with self.changed:
@@ -155,6 +178,17 @@ class Member:
                 self.events.last_error = Error(status, result)
             log.debug("heartbeat %d: status %d after %.3f s", self.sent_seq, status, now() - sent)
         return status, result
+
+    def next_batch(self) -> tuple[list[BaseShard], set[str]]:
+        """Returns the shards to commit, least recently committed first, and the ids of the rest."""
+        pending = sorted((s for s in self.shards.values() if s._is_uncommitted()),
+                         key=lambda s: s._acked_seq)
+        size = 0
+        for count, shard in enumerate(pending):
+            size += len(json.dumps({shard.id: shard._commit}))
+            if count and size > MAX_OFFSETS_BYTES:
+                return pending[:count], {s.id for s in pending[count:]}
+        return pending, set()
 
     def failures(self) -> Json:
         reported = [s for s in self.shards.values()
@@ -173,6 +207,9 @@ class Member:
         self.version, self.release = result["version"], result.get("release", {})
         self.assignment = {} if self.is_leaving else result.get("shards", self.assignment)
         self.acked_seq, revoked = self.sent_seq, []
+        self.max_text_bytes = result.get("max_text_bytes", self.max_text_bytes)
+        for shard in self.batch:
+            shard._acked_seq = self.sent_seq
         for shard in list(self.shards.values()):
             execution = self.running.get(shard.id)
             if reason := result.get("refused", {}).get(shard.id):
@@ -184,7 +221,7 @@ class Member:
                 self.clear_failures(shard)
             if self.assignment.get(shard.id, {}).get("owner_epoch") != shard.owner_epoch:
                 shard._revoke()
-                if not execution and shard._saved_seq <= self.acked_seq:
+                if not execution and not shard._is_uncommitted():
                     revoked.append(self.shards.pop(shard.id).id)
         assigned = list(self.assignment.keys() - self.shards.keys())
         kind = AsyncShard if self.loop else Shard

@@ -15,7 +15,7 @@ from .watchdog import now
 if TYPE_CHECKING:
     from .member import Member
 
-MAX_TEXT_BYTES = 32767  # No cluster stores more. Its own limit is offset.metadata.max.bytes.
+TIME_FRAMING_BYTES = 4  # A time is stored with the text, as its digits and this many bytes.
 
 
 class BaseShard:
@@ -37,6 +37,7 @@ class BaseShard:
         self._load: float | None = None
         self._commit: Json = {}
         self._saved_seq, self._rejected_seq, self._recovered_seq = 0, -1, 0  # numbers of heartbeats
+        self._acked_seq = 0  # the last answered heartbeat that carried its offset
         self._is_finished, self._restart_at = False, 0.0
         self._failures, self._error = 0, b""
 
@@ -45,7 +46,7 @@ class BaseShard:
         return self._may_run()
 
     def save(self, offset: int, text: str = "", time_ms: int | None = None) -> None:
-        """Sets the offset to resume from. The next heartbeat commits it, before any handover.
+        """Sets the offset to resume from. A heartbeat commits it, before any handover.
 
         Raises TypeError or ValueError, and changes nothing, if a value cannot be sent.
         """
@@ -53,15 +54,18 @@ class BaseShard:
         time_ms = None if time_ms is None else checked_integer("time_ms", time_ms)
         if not isinstance(text, str):
             raise TypeError(f"text must be a str, not {type(text).__name__}")
-        if len(text.encode()) > MAX_TEXT_BYTES or "\0" in text:
-            raise ValueError(f"text must have at most {MAX_TEXT_BYTES} bytes, and no NUL")
+        time_bytes = 0 if time_ms is None else len(str(time_ms)) + TIME_FRAMING_BYTES
+        limit = self._member.max_text_bytes - time_bytes
+        if len(text.encode()) > limit or "\0" in text:
+            raise ValueError(f"text must have no NUL, and at most {limit} bytes of UTF-8 "
+                             "(the cluster's offset.metadata.max.bytes, less any time)")
         with self._member.changed:
             self.offset, self.text, self.time_ms = offset, text, time_ms
             self._commit = {"owner_epoch": self.owner_epoch, "offset": offset, "text": text,
                             "time": time_ms}
             self._saved_seq = self._member.sent_seq + 1
-            if self._member.shards.get(self.id) is not self:
-                self._rejected_seq = self._saved_seq  # Already released, so this is never sent.
+            if self._member.shards.get(self.id) is not self:  # Released, so this is never sent.
+                self._rejected_seq = self._acked_seq = self._saved_seq
 
     def finish(self) -> None:
         """Says that this sealed shard has been read to its end. Return afterwards."""
@@ -70,6 +74,9 @@ class BaseShard:
     def report_load(self, load: float) -> None:
         """Reports the shard's load for balancing, in a unit common to the group."""
         self._load = float(load) if math.isfinite(load) else None
+
+    def _is_uncommitted(self) -> bool:
+        return self._saved_seq > self._acked_seq
 
     def _may_run(self) -> bool:
         return not (self._revoked.done() or self._is_finished) and now() < self._member.stop_at
@@ -97,9 +104,9 @@ class Shard(BaseShard):
         """Waits until the saved offset is committed. Returns False if unconfirmed."""
         member, seq = self._member, self._saved_seq
         member.wakeup()
-        while ack := member.pending_ack(seq):
+        while ack := member.pending_ack(self, seq):
             futures.wait([ack], member.stop_at - now())
-        return self._rejected_seq < seq <= member.acked_seq
+        return self._rejected_seq < seq <= self._acked_seq
 
 
 class AsyncShard(BaseShard):
@@ -117,9 +124,9 @@ class AsyncShard(BaseShard):
         """Waits until the saved offset is committed. Returns False if unconfirmed."""
         member, seq = self._member, self._saved_seq
         member.wakeup()
-        while ack := member.pending_ack(seq):
+        while ack := member.pending_ack(self, seq):
             await asyncio.wait([asyncio.wrap_future(ack)], timeout=member.stop_at - now())
-        return self._rejected_seq < seq <= member.acked_seq
+        return self._rejected_seq < seq <= self._acked_seq
 
     @functools.cached_property
     def _revocation(self) -> asyncio.Future[None]:

@@ -47,22 +47,28 @@ class Transport:
         self.failures = 0
 
     def call(self, method: str, path: str, body: Json | None = None,
-             wait_s: float = 0) -> tuple[int, Json]:
+             wait_s: float = 0, required: tuple[str, ...] = ()) -> tuple[int, Json]:
         """Sends a request, with retries. Returns the status and the response, or raises Error."""
         deadline = time.monotonic() + RETRY_S + wait_s
         content = None if body is None else json.dumps(body)
         while True:
-            status, result = self.attempt(method, path, content, TIMEOUT_S + wait_s)
+            status, result = self.attempt(method, path, content, TIMEOUT_S + wait_s,
+                                          required=required)
             if status < 300:
                 return status, result
             if status != 503 or time.monotonic() > deadline:
                 raise Error(status, result)
 
     def attempt(self, method: str, path: str, content: str | None, timeout_s: float,
-                on_sent: Callable[[], None] = lambda: None) -> tuple[int, Json]:
-        """Asks the first node. If that fails, the status is 503, and another node comes first."""
+                on_sent: Callable[[], None] = lambda: None, required: tuple[str, ...] = (),
+                token_wait_s: float = TIMEOUT_S) -> tuple[int, Json]:
+        """Asks the first node. If that fails, the status is 503, and another node comes first.
+
+        A success without the `required` fields is not from a node, and counts as a failure.
+        """
         node, leaders, conn, peer = self.nodes[0], [], None, None
         try:
+            self.credentials.refresh_token(token_wait_s)
             headers = {"Content-Type": "application/json", "User-Agent": "roster-python",
                        **self.credentials.headers()}
             conn = self.idle.pop(node, None) or self.connect(node, min(timeout_s, TIMEOUT_S))
@@ -72,6 +78,8 @@ class Transport:
             on_sent()
             reply = conn.getresponse()
             result = decode(reply)
+            if reply.status < 300 and any(name not in result for name in required):
+                raise ValueError(f"status {reply.status} with other JSON, probably from a proxy")
             if reply.status != 307 and reply.status < 500:
                 self.failures = 0
                 if conn.sock:

@@ -2,6 +2,7 @@
 
 import asyncio
 import datetime
+import json
 import multiprocessing
 import queue
 import resource
@@ -25,6 +26,12 @@ def wait_until(condition):
         time.sleep(0.01)
 
 
+def save_rejected_offset(shard):
+    """As if the cluster's limit had been lowered since the join."""
+    with shard._member.changed, mock.patch.object(shard._member, "max_text_bytes", 5000):
+        shard.save(shard.offset, "x" * 5000)
+
+
 class Library(unittest.TestCase):
     def setUp(self):
         self.node = roster.Throwaway()
@@ -40,7 +47,7 @@ class Library(unittest.TestCase):
             if shard.name == "alice":
                 start = shard.offset, shard.text, shard.time_ms
                 is_right = shard.flush()
-                shard.save(shard.offset, "x" * 5000)
+                save_rejected_offset(shard)
                 is_right &= not shard.flush()
                 shard.save(7, TEXT, 1700)
                 shard.report_load(1.5)
@@ -161,7 +168,7 @@ class Library(unittest.TestCase):
 
         def work(shard):
             shard.finish()
-            shard.save(1, "x" * 5000)
+            save_rejected_offset(shard)
             said.put(shard.flush() or shard.is_mine())
 
         worker = roster.Worker(self.client, GROUP, ["bots"], work, session_ms=300000)
@@ -178,14 +185,71 @@ class Library(unittest.TestCase):
         with roster.Worker(self.client, GROUP, ["bots"], shards.put, session_ms=300000):
             shard = shards.get()
             for values in ((1, datetime.datetime.now()), (1, b"x"), (1, "\ud83d"), (1, "\0"),
-                           (1, "x" * 32768), (1, "", 1.5), (-1,), (2 ** 63,), (1.0,)):
+                           (1, "é" * 2048 + "x"), (1, "", 1.5), (-1,), (2 ** 63,), (1.0,)):
                 self.assertRaises((TypeError, ValueError), shard.save, *values)
             self.assertEqual(shard.offset, 0)
             with self.assertLogs("roster"):
-                shard.save(1, "x" * 32767)
+                save_rejected_offset(shard)
                 self.assertFalse(shard.flush())
-            shard.save(2 ** 63 - 1)
+            shard.save(2 ** 63 - 1, "é" * 2048)
             self.assertTrue(shard.flush())
+
+    def test_the_text_limit_is_the_clusters(self):
+        shards, decode, limits = queue.Queue(), roster.transport.decode, [{"max_text_bytes": 9}]
+        worker = roster.Worker(self.client, GROUP, ["bots"], shards.put, session_ms=300000)
+        with mock.patch("roster.transport.decode",
+                        lambda reply: decode(reply) | (limits.pop() if limits else {})), worker:
+            shard = shards.get()
+            shard.save(1, "x" * 9)
+            self.assertTrue(shard.flush())
+            self.assertRaises(ValueError, shard.save, 1, "x" * 10)
+            shard.save(1, "xxx", 17)
+            self.assertRaises(ValueError, shard.save, 1, "xxxx", 17)
+
+    def test_large_last_offsets_survive_a_leave_and_failures_after_410(self):
+        shards, send, text = queue.Queue(), self.transport.attempt, "\1" * 4096
+        self.client.create_shards("big", [f"n{i}" for i in range(60)])
+
+        def work(shard):
+            shards.put(shard)
+            shard.sleep(3600)
+            shard.save(shard.offset + 1, text)
+
+        def attempt(method, path, content, *arguments, **options):
+            if json.loads(content)["leaving"]:
+                wait_until(lambda: not worker._member.running)
+            if statuses:
+                return statuses.pop(0), {}
+            status, result = send(method, path, content, *arguments, **options)
+            return (410, {}) if is_gone and status == 200 else (status, result)
+
+        for offset in range(3):
+            statuses, is_gone = [], False
+            worker = roster.Worker(self.client, GROUP, ["big"], work, session_ms=300000)
+            with mock.patch.object(self.transport, "attempt", attempt), worker:
+                self.assertEqual([shards.get().offset for _ in range(60)], [offset] * 60)
+                if offset == 1:
+                    statuses, is_gone = [410, 503, 503], True
+
+    def test_a_hung_token_provider_does_not_stall_heartbeats(self):
+        shards, tokens = queue.Queue(), queue.Queue()
+        tokens.put("only")
+        self.transport.credentials.provider = tokens.get
+        with roster.Worker(self.client, GROUP, ["bots"], shards.put, session_ms=300000):
+            shard = shards.get()
+            shard.save(1)
+            self.assertTrue(shard.flush())
+
+    def test_a_proxys_200_is_no_response(self):
+        worker = roster.Worker(self.client, GROUP, ["bots"], print, session_ms=300000)
+        with mock.patch("roster.transport.decode", return_value={"ok": True}), worker:
+            wait_until(lambda: worker.status().last_error)
+            self.assertEqual(worker.status().state, "joining")
+
+    def test_a_watch_leaves_a_silent_node_after_8_seconds(self):
+        with mock.patch.object(self.transport, "attempt", wraps=self.transport.attempt) as attempt:
+            next(self.client.watch(GROUP))
+        self.assertEqual(attempt.call_args.args[3], 8)
 
     def test_async_work_runs_on_the_callers_loop_or_on_its_own(self):
         starts = queue.Queue()
@@ -298,6 +362,7 @@ class Library(unittest.TestCase):
     def test_credential_arguments_override_the_environment(self):
         def header(**arguments):
             client = roster.Client(["a"], **arguments)
+            client._transport.credentials.refresh_token(60)
             return client._transport.credentials.headers()["Authorization"]
 
         with tempfile.NamedTemporaryFile(buffering=0) as file:

@@ -1,5 +1,6 @@
 """Work that starts processes. With the arguments `work NODE FUNCTION`, this file is the worker."""
 
+import asyncio
 import multiprocessing
 import os
 import signal
@@ -36,6 +37,31 @@ def leave_children(shard):
     shard.sleep(3600)
 
 
+def start_indirect_children():
+    served = multiprocessing.get_context("forkserver").Process(target=time.sleep, args=[600])
+    served.start()
+    pool = ProcessPoolExecutor(1)
+    pooled = pool.submit(os.getpid).result()
+    pool.submit(time.sleep, 600)
+    return served.pid, pooled
+
+
+def leave_indirect_children(shard):
+    print(*start_indirect_children(), flush=True)
+    shard.sleep(3600)
+
+
+async def leave_children_of_task(shard):
+    child = await asyncio.create_subprocess_exec("sleep", "600")
+    print(child.pid, *await asyncio.to_thread(start_indirect_children), flush=True)
+    await shard.sleep(3600)
+
+
+def leave_shared_call(shard):
+    executor.submit(os.system, "echo $$; exec sleep 2")
+    shard.sleep(3600)
+
+
 def is_running(pid):
     try:
         return Path(f"/proc/{pid}/cmdline").read_bytes() != b""
@@ -64,6 +90,15 @@ class Processes(unittest.TestCase):
     def test_a_shared_executor_outlives_the_work_that_started_it(self):
         worker = self.start(use_shared_executor)
         self.assertEqual(int(worker.stdout.readline()), int(worker.stdout.readline()))
+
+    def test_indirect_children_end_before_a_handover(self):
+        for work in leave_indirect_children, leave_children_of_task, leave_shared_call:
+            with self.subTest(work.__name__):
+                worker = self.start(work)
+                pids = worker.stdout.readline().split()
+                self.assertTrue(pids)
+                self.assertTrue(self.client.delete_shards("bots", ["alice"], wait_ms=300000))
+                self.assertEqual(list(filter(is_running, pids)), [])
 
     def test_children_end_before_the_shard_is_freed(self):
         for number in signal.SIGTERM, signal.SIGKILL:
