@@ -52,8 +52,6 @@ public class Library {
             if (shard.name().equals("alice")) {
                 var first = List.of(shard.offset(), shard.text(), shard.timeMs());
                 boolean isRight = shard.flush();
-                shard.save(7, "x".repeat(5000), -1);
-                isRight &= !shard.flush();
                 shard.save(7, TEXT, 1700);
                 shard.reportLoad(1.5);
                 starts.add(isRight && shard.flush() ? first : "not flushed");
@@ -153,17 +151,6 @@ public class Library {
         checks.get();
     }
 
-    static void refusedOffsetDoesNotUndoAFinish(Client client) throws Exception {
-        var said = new LinkedBlockingQueue<>();
-        var end = start(client, shard -> {
-            shard.finish();
-            shard.save(shard.offset(), "x".repeat(5000), -1);
-            said.add(shard.flush() || shard.isMine());
-        });
-        expect(said.take(), false);
-        end.call();
-    }
-
     static void aWrongOptionIsAnErrorAtOnce(Client client) {
         Map.of("adress", "here", "delta", true, "back_ms", Duration.ZERO).forEach((name, value) -> {
             try {
@@ -222,7 +209,6 @@ public class Library {
             workThatFailsOrFinishesAnOpenShardIsCalledAgain(node.client());
             shardsWaitForTheNextWorkerOfAName(node.client());
             aLateSaveIsNotFlushedAndNoWaitMeansLeaving(node.client());
-            refusedOffsetDoesNotUndoAFinish(node.client());
             aWrongOptionIsAnErrorAtOnce(node.client());
             aMistakeEndsTheWorker(node.client());
             thePortIs9095UnlessOneIsNamed();

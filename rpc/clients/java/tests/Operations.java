@@ -9,8 +9,10 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Logger;
@@ -31,13 +33,16 @@ public class Operations extends Library {
     static final Logger LOGGER = Logger.getLogger("roster");
     static final StringBuffer RECORDED = new StringBuffer(); // the log and the proxy's requests
     static volatile int proxyStatus; // 0 forwards
+    /** The statuses with which the proxy itself answers the next commits of the text "last". */
+    static final Queue<Integer> COMMIT_STATUSES = new ConcurrentLinkedQueue<>();
 
     static void proxy(HttpExchange exchange, String node) throws IOException {
         var body = exchange.getRequestBody().readAllBytes();
         var authorization = exchange.getRequestHeaders().getFirst("Authorization");
         RECORDED.append("%s %d %s%n".formatted(exchange.getRequestURI().getQuery(),
                 String.valueOf(authorization).length(), new String(body)));
-        int status = proxyStatus;
+        var scripted = new String(body).contains("\"last\"") ? COMMIT_STATUSES.poll() : null;
+        int status = scripted == null ? proxyStatus : scripted;
         var reply = (status == 502 ? "<html>" : "{}").getBytes();
         if (status == 0) {
             var url = URI.create("http://" + node + exchange.getRequestURI()).toURL();
@@ -48,6 +53,9 @@ public class Operations extends Library {
             if (body.length > 0) to.getOutputStream().write(body);
             status = to.getResponseCode();
             reply = (status < 400 ? to.getInputStream() : to.getErrorStream()).readAllBytes();
+            // An overstated limit lets a test save an offset that the cluster refuses.
+            reply = new String(reply).replace("max_text_bytes", "ignored")
+                    .replace("\"valid_ms\"", "\"max_text_bytes\":5000,\"valid_ms\"").getBytes();
         }
         try (exchange) {
             exchange.sendResponseHeaders(status, reply.length > 0 ? reply.length : -1);
@@ -86,7 +94,9 @@ public class Operations extends Library {
         var stop = new CompletableFuture<Void>();
         var worker = new Worker(client, GROUP, TOPICS, OPTIONS, shard -> {
             if (shard.name().equals("bob")) flushOften(shard);
-            else if (calls.incrementAndGet() == 1) throw new IOException("bad\0\ud83d");
+            else if (calls.incrementAndGet() == 1) {
+                throw new IOException("outer", new IOException("bad\0\ud83d"));
+            }
         }).onAssigned(ids -> owned.addAndGet(ids.size()))
                 .onRevoked(ids -> owned.addAndGet(-ids.size()))
                 .onLeaderLost(() -> stop.complete(null));
@@ -132,12 +142,67 @@ public class Operations extends Library {
         var started = new CompletableFuture<Shard>();
         var end = start(client, started::complete);
         var shard = started.get();
-        shard.save(1, "x".repeat(32767), -1);
-        for (var text : List.of("\0", "\ud83d", "x".repeat(32768))) {
+        shard.save(1, "x".repeat(4096), -1);
+        for (var text : List.of("\0", "\ud83d", "\u00e9".repeat(2048) + "x")) {
             expect(failureOf(() -> shard.save(1, text, -1)) != null, true);
         }
         expect(failureOf(() -> shard.save(-1)) != null, true);
         end.call();
+    }
+
+    static void aRefusedOffsetIsNotFlushedAndDoesNotUndoAFinish(Client client) throws Exception {
+        var results = new CompletableFuture<List<Boolean>>();
+        var end = start(client, shard -> {
+            shard.finish();
+            shard.save(1, "x".repeat(5000), -1);
+            boolean isFlushed = shard.flush();
+            shard.save(1);
+            results.complete(List.of(isFlushed, shard.isMine(), shard.flush()));
+        });
+        expect(results.get(), List.of(false, false, true));
+        end.call();
+    }
+
+    /** JSON escapes make these offsets 2.4 MB. */
+    static void largeFinalOffsetsAllReachTheNextOwner(Client client) throws Exception {
+        client.createShards("big", IntStream.range(0, 100).mapToObj("s%d"::formatted).toList());
+        for (long expected = 0; expected < 2; expected++) {
+            var offsets = new ConcurrentLinkedQueue<Long>();
+            var stop = new CompletableFuture<Void>();
+            new Worker(client, "big", List.of("big"), OPTIONS, shard -> {
+                offsets.add(shard.offset());
+                if (offsets.size() == 100) stop.complete(null);
+                shard.sleep(Long.MAX_VALUE);
+                shard.save(1, "\1".repeat(4096), -1);
+            }).runUntil(stop);
+            expect(offsets.stream().distinct().toList(), List.of(expected));
+        }
+    }
+
+    static void theCommitAfter410OutlastsA503AndAProxys200(Client client) throws Exception {
+        COMMIT_STATUSES.addAll(List.of(410, 503, 200));
+        var resumed = new CompletableFuture<String>();
+        var calls = new AtomicInteger();
+        new Worker(client, "gone", TOPICS, OPTIONS, shard -> {
+            if (shard.name().equals("bob")) return;
+            if (calls.incrementAndGet() > 1) resumed.complete(shard.text());
+            shard.save(1, "last", -1);
+            shard.flush();
+        }).runUntil(resumed);
+        expect(resumed.get(), "last");
+    }
+
+    static void aHungProviderStallsNothingAndAHungHandoverIsLogged(String node) throws Exception {
+        var calls = new AtomicInteger();
+        var client = new Client(List.of(node), new Credentials().tokenProvider(
+                () -> calls.incrementAndGet() == 1 ? "x" : new CompletableFuture<String>().get()));
+        client.createShards("hung", List.of("one"));
+        var stop = new CompletableFuture<Void>();
+        new Worker(client, "hung", List.of("hung"), OPTIONS, shard -> {
+            stop.complete(null);
+            until(() -> recorded("hung/one has not stopped"));
+        }).runUntil(stop);
+        expect(calls.get(), 2);
     }
 
     static void aWatchMovesPastTheSilentAndTheStaleAddress(int port) throws Exception {
@@ -176,11 +241,15 @@ public class Operations extends Library {
             proxy.createContext("/", exchange -> proxy(exchange, node.workers()));
             proxy.setExecutor(threads);
             proxy.start();
-            var proxied = new Client(List.of("http://127.0.0.1:" + proxy.getAddress().getPort()),
-                    new Credentials().token("x".repeat(10000)));
+            var proxyUrl = "http://127.0.0.1:" + proxy.getAddress().getPort();
+            var proxied = new Client(List.of(proxyUrl), new Credentials().token("x".repeat(10000)));
             node.client().createShards("bots", List.of("alice", "bob"));
             eventsAndFailuresAreReportedAnd403And502Pass(proxied);
             onLeaseExpiredReplacesTheKill(proxied);
+            aRefusedOffsetIsNotFlushedAndDoesNotUndoAFinish(proxied);
+            theCommitAfter410OutlastsA503AndAProxys200(proxied);
+            aHungProviderStallsNothingAndAHungHandoverIsLogged(proxyUrl);
+            largeFinalOffsetsAllReachTheNextOwner(node.client());
             aWorkerWhoseNameIsTakenEnds(node.client());
             anInvalidValueFailsOnlyItsCall(node.client());
             aWatchMovesPastTheSilentAndTheStaleAddress(URI.create("//" + node.workers()).getPort());

@@ -12,6 +12,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -30,6 +34,8 @@ final class Authenticator {
     /** The provider's latest result. The watchdog has no provider, and is sent this. */
     volatile String token = "";
     private final Callable<String> tokenProvider;
+    private FutureTask<String> providerCall;
+    private long providerCalledAt;
     private List<String> pems;
     private SSLSocketFactory sockets;
 
@@ -47,13 +53,9 @@ final class Authenticator {
                 || has("CA_FILE") || has("CERT_FILE") || has("USER") || has("TOKEN_FILE");
     }
 
-    /** Returns the value of the header, or null. */
-    String authorization() throws IOException, KeyException {
-        try {
-            if (tokenProvider != null) token = tokenProvider.call().strip();
-        } catch (Exception error) {
-            throw new KeyException("the token provider failed: " + error, error);
-        }
+    /** Returns the value of the header, or null. After waitMs the previous token is used. */
+    String authorization(int waitMs) throws IOException, KeyException {
+        if (tokenProvider != null) refreshToken(waitMs);
         if (!token.isEmpty()) return "Bearer " + token;
         if (has("TOKEN_FILE")) {
             return "Bearer " + file("TOKEN_FILE").lines().findFirst().orElse("").strip();
@@ -62,6 +64,28 @@ final class Authenticator {
         var password = file("PASSWORD_FILE").lines().findFirst().orElse(setting("PASSWORD"));
         var login = (setting("USER") + ":" + password).getBytes(StandardCharsets.UTF_8);
         return "Basic " + Base64.getEncoder().encodeToString(login);
+    }
+
+    private void refreshToken(int waitMs) throws IOException, KeyException {
+        FutureTask<String> call;
+        long leftMs;
+        synchronized (this) {
+            if (providerCall == null || providerCall.isDone()) {
+                providerCall = new FutureTask<>(() -> token = tokenProvider.call().strip());
+                providerCalledAt = Watchdog.now();
+                Watchdog.spawn(providerCall);
+            }
+            call = providerCall;
+            leftMs = providerCalledAt + waitMs - Watchdog.now();
+        }
+        try {
+            call.get(token.isEmpty() ? Nodes.TIMEOUT_MS : leftMs, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException error) {
+            throw new KeyException("the token provider failed: " + error.getCause(), error);
+        } catch (TimeoutException | InterruptedException error) {
+            if (error instanceof InterruptedException) Thread.currentThread().interrupt();
+            if (token.isEmpty()) throw new IOException("the token provider is not done", error);
+        }
     }
 
     synchronized SSLSocketFactory sockets() throws IOException, KeyException {

@@ -22,7 +22,7 @@ public final class Client extends Nodes {
     /** Bounds how long a watch stays at an unresponsive node. */
     private static final int WATCH_WAIT_MS = 5000;
     /** This many names of the maximum length fit into a request. */
-    private static final int SYNC_BATCH = 4000;
+    private static final int NAMES_PER_REQUEST = 4000;
 
     public Client(List<String> nodes) { super(nodes); }
 
@@ -30,12 +30,12 @@ public final class Client extends Nodes {
 
     /** Creates the shards, and the topic, unless they exist. */
     public void createShards(String topic, Collection<String> names) throws RosterException {
-        call("POST", shardsPath(topic), Map.of("create", List.copyOf(names)));
+        changeShards(topic, "create", List.copyOf(names));
     }
 
     /** Deletes the shards and their offsets, once their owners have released them. */
     public void deleteShards(String topic, Collection<String> names) throws RosterException {
-        call("POST", shardsPath(topic), Map.of("delete", List.copyOf(names)));
+        changeShards(topic, "delete", List.copyOf(names));
     }
 
     /** Deletes the shards, and returns whether all were released within the given time. */
@@ -84,12 +84,8 @@ public final class Client extends Nodes {
         Set<String> wanted = new TreeSet<>(names), existing = new TreeSet<>(listShards(topic));
         var created = wanted.stream().filter(name -> !existing.contains(name)).toList();
         var deleted = existing.stream().filter(name -> !wanted.contains(name)).toList();
-        for (int i = 0; i < created.size(); i += SYNC_BATCH) {
-            createShards(topic, created.subList(i, Math.min(i + SYNC_BATCH, created.size())));
-        }
-        for (int i = 0; i < deleted.size(); i += SYNC_BATCH) {
-            deleteShards(topic, deleted.subList(i, Math.min(i + SYNC_BATCH, deleted.size())));
-        }
+        createShards(topic, created);
+        deleteShards(topic, deleted);
         return new Changes(created, deleted);
     }
 
@@ -107,7 +103,7 @@ public final class Client extends Nodes {
         var owners = new HashMap<String, Owner>();
         for (Object version = null; !Thread.interrupted(); ) {
             var response = attempt("GET", path + (version == null ? 0 : version), null,
-                    WATCH_WAIT_MS + TIMEOUT_MS);
+                    WATCH_WAIT_MS + TIMEOUT_MS, "version");
             if (response.status() == 503) continue;
             var result = resultOf(response);
             if (result.get("version").equals(version)) continue;
@@ -124,6 +120,14 @@ public final class Client extends Nodes {
     public Map<String, Object> call(String method, String path, Map<String, ?> body)
             throws RosterException {
         return resultOf(request(method, path, body, 0));
+    }
+
+    private void changeShards(String topic, String change, List<String> names)
+            throws RosterException {
+        for (int i = 0; i < names.size(); i += NAMES_PER_REQUEST) {
+            var batch = names.subList(i, Math.min(i + NAMES_PER_REQUEST, names.size()));
+            call("POST", shardsPath(topic), Map.of(change, batch));
+        }
     }
 
     private static String shardsPath(String topic) {

@@ -15,7 +15,10 @@ public final class Credentials {
 
     public Credentials token(String token) { return tokenProvider(() -> token); }
 
-    /** The provider is called for each request, possibly concurrently, and should cache. */
+    /**
+     * The provider is called for each request, on another thread, and should cache. While a call
+     * is overdue no other is made, and requests carry the previous token.
+     */
     public Credentials tokenProvider(Callable<String> provider) {
         tokenProvider = provider;
         return this;

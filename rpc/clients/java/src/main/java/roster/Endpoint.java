@@ -55,14 +55,13 @@ final class Endpoint {
         return new Endpoint(url, authenticator, address);
     }
 
-    Reply send(String method, String path, Object body, int timeoutMs)
+    Reply send(String method, String path, Object body, String authorization, int timeoutMs)
             throws IOException, HttpException, KeyException, URISyntaxException {
         var host = HttpHost.create(url);
         var request = new BasicClassicHttpRequest(method, host, path);
         request.setHeader("Host", host.toHostString());
         request.setHeader("Content-Type", "application/json");
         request.setHeader("User-Agent", "roster-java");
-        var authorization = authenticator.authorization();
         if (authorization != null) request.setHeader("Authorization", authorization);
         var content = (body == null ? "" : Json.write(body)).getBytes(StandardCharsets.UTF_8);
         request.setHeader("Content-Length", content.length);

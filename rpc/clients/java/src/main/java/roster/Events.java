@@ -35,11 +35,11 @@ final class Events {
         if (onLeaderLost != null) enqueue(onLeaderLost);
     }
 
-    void leaseExpiring(Map<String, Thread> running) {
+    void overdue(Map<String, Thread> running) {
         running.keySet().stream().limit(MAX_LOGGED_SHARDS).forEach(id -> {
             var stack = new Throwable("the stack of the work");
             stack.setStackTrace(running.get(id).getStackTrace());
-            warn("the work on " + id + " has not stopped, and the lease is about to expire", stack);
+            warn("the work on " + id + " has not stopped, and must not outlast the lease", stack);
         });
     }
 

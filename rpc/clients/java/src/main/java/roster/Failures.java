@@ -21,10 +21,19 @@ final class Failures {
         if (error == null || Watchdog.now() - startedAt >= RECOVERY_MS) count = 0;
         startedAt = Long.MAX_VALUE;
         if (error == null) return Member.BACKOFF_MS;
-        var text = error.toString().replace('\0', '?');
-        lastError = text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH));
+        lastError = describe(error);
         mustReport = true;
         return Math.min(Member.BACKOFF_MS << Math.min(count++, 16), MAX_BACKOFF_MS);
+    }
+
+    /** The error and its causes. The length limit also ends a cycle of causes. */
+    private static String describe(Throwable error) {
+        var text = new StringBuilder(error.toString());
+        for (var cause = error.getCause(); cause != null && text.length() < MAX_ERROR_LENGTH;
+                cause = cause.getCause()) {
+            text.append("; caused by ").append(cause);
+        }
+        return text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)).replace('\0', '?');
     }
 
     /** Returns the shard's entry for the heartbeat with the number seq. */

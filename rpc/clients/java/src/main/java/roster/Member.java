@@ -6,8 +6,10 @@ import static roster.Watchdog.now;
 import static roster.Watchdog.spawn;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,11 +23,14 @@ import roster.Nodes.Response;
 final class Member {
     static final int BACKOFF_MS = 1000;
     private static final int MAX_FAILURES = 100; // per heartbeat, to bound its size
+    private static final int MAX_OFFSETS_BYTES = 512 * 1024; // likewise
+    private static final int FINAL_COMMIT_MS = 10_000;
+    private static final int MAX_GRACE_MS = 5000, MONITOR_INTERVAL_MS = 50;
     /** The outcome of a long poll that wakeup() has ended. */
     private static final Response ABANDONED = new Response(503, Map.of());
     private static final String PROCESS = hostName() + ":" + ProcessHandle.current().pid();
 
-    private final Worker worker;
+    final Worker worker;
     private final Events events;
     private final String path;
     private final Watchdog watchdog;
@@ -36,7 +41,7 @@ final class Member {
     private CompletableFuture<Response> longPoll;
     long sentSeq, ackedSeq;
     volatile long stopAt, leaseEnd;
-    private long warnAt;
+    private long graceMs; // Work is overdue this long after it was asked to stop.
 
     Member(Worker worker) throws Exception {
         this.worker = worker;
@@ -68,12 +73,12 @@ final class Member {
             }
         } finally {
             synchronized (this) {
-                stopAt = 0;
+                stopAt = Math.min(stopAt, now());
                 leave();
                 while (!running.isEmpty()) wait();
             }
             try {
-                if (!isDone()) heartbeat(); // Offsets are committed even after 410.
+                commitFinalOffsets();
             } finally {
                 monitor.interrupt();
                 synchronized (this) {
@@ -83,6 +88,22 @@ final class Member {
                 watchdog.close(Math.max(leaseEnd - now(), BACKOFF_MS));
                 events.info("left");
             }
+        }
+    }
+
+    /** Offsets are committed even after 410, while the lease lasts. */
+    private void commitFinalOffsets() throws Exception {
+        for (long deadline = now() + FINAL_COMMIT_MS; !isDone() && now() < deadline; ) {
+            int status = heartbeat().status();
+            if (!Set.of(200, 410, 429, 503).contains(status)) return;
+            synchronized (this) {
+                for (var shard : shards.values()) {
+                    if (status != 410 || shard.sentSeq != sentSeq) continue;
+                    shard.ackedSeq = shard.rejectedSeq = sentSeq; // Delivered, but unconfirmed.
+                }
+                if (shards.values().stream().noneMatch(Shard::hasPendingOffset)) return;
+            }
+            if (status == 429) Thread.sleep(BACKOFF_MS);
         }
     }
 
@@ -96,23 +117,29 @@ final class Member {
         return now() < stopAt ? Status.State.ACTIVE : Status.State.PAUSED;
     }
 
-    /** Reports work that still runs shortly before the end of a lease, and at its end. */
-    private synchronized void monitorLease() {
-        try {
-            while (true) {
-                long seq = ackedSeq;
-                if (!isRenewedBy(warnAt, seq)) events.leaseExpiring(running);
-                if (!isRenewedBy(leaseEnd, seq)) events.leaseExpired(running.keySet());
-                while (ackedSeq == seq) wait();
+    /** Reports work that is slow to stop, and work that still runs at the end of a lease. */
+    private void monitorLease() {
+        for (long reportedEnd = 0; !Thread.interrupted(); Watchdog.park(MONITOR_INTERVAL_MS)) {
+            synchronized (this) {
+                long time = now();
+                reportOverdue(time);
+                if (reportedEnd < leaseEnd && leaseEnd <= time) {
+                    reportedEnd = leaseEnd;
+                    events.leaseExpired(running.keySet());
+                }
             }
-        } catch (InterruptedException sessionEnded) {
-            Thread.currentThread().interrupt();
         }
     }
 
-    private boolean isRenewedBy(long time, long seq) throws InterruptedException {
-        while (ackedSeq == seq && now() < time) wait(Math.max(time - now(), 1));
-        return ackedSeq != seq;
+    private void reportOverdue(long time) {
+        var overdue = new HashMap<String, Thread>();
+        running.forEach((id, thread) -> {
+            var shard = shards.get(id);
+            boolean isOverdue = time - graceMs >= Math.min(shard.droppedAt, stopAt);
+            if (isOverdue && !shard.isOverdue) overdue.put(id, thread);
+            shard.isOverdue = isOverdue;
+        });
+        events.overdue(overdue);
     }
 
     private synchronized boolean isDone() {
@@ -121,7 +148,7 @@ final class Member {
 
     private synchronized void leave() {
         isLeaving = true;
-        for (var shard : shards.values()) shard.dropped.countDown();
+        for (var shard : shards.values()) shard.drop();
         wakeup();
         notifyAll();
     }
@@ -145,17 +172,33 @@ final class Member {
         return response;
     }
 
+    /** Fills offsets, the least recently committed first. Returns the ids that did not fit. */
+    private List<String> selectOffsets(Map<String, Object> offsets) {
+        var pending = shards.values().stream().filter(Shard::hasPendingOffset)
+                .sorted(Comparator.comparingLong(shard -> shard.ackedSeq)).toList();
+        int bytes = 0;
+        for (var shard : pending) {
+            var entry = Json.write(Map.of(shard.id(), shard.saved));
+            bytes += entry.getBytes(StandardCharsets.UTF_8).length;
+            if (bytes > MAX_OFFSETS_BYTES) break;
+            offsets.put(shard.id(), shard.saved);
+            shard.sentSeq = sentSeq + 1;
+        }
+        return pending.stream().skip(offsets.size()).map(Shard::id).toList();
+    }
+
     private synchronized CompletableFuture<Response> send(long sent) {
+        var offsets = new HashMap<String, Object>();
+        var deferred = selectOffsets(offsets);
         long leftMs = Math.min(Math.max(stopAt - sent, 0), 2 * MAX_WAIT_MS);
-        long waitMs = isUrgent ? 0 : leftMs / 2;
+        long waitMs = isUrgent || !deferred.isEmpty() ? 0 : leftMs / 2;
         long timeoutMs = leftMs > 0 ? waitMs + Math.max(leftMs / 4, 1000) : TIMEOUT_MS;
 
-        Map<String, Object> offsets = new HashMap<>(), finished = new HashMap<>(),
+        Map<String, Object> finished = new HashMap<>(),
                 load = new HashMap<>(), failures = new HashMap<>(),
                 heartbeat = new HashMap<>(worker.options),
                 released = new HashMap<>(Json.object(lastResponse.get("release")));
         shards.forEach((id, shard) -> {
-            if (shard.savedSeq > ackedSeq) offsets.put(id, shard.saved);
             if (shard.isFinished && !running.containsKey(id)) finished.put(id, shard.ownerEpoch());
             if (shard.load != null) load.put(id, shard.load);
             if (shard.failures.mustReport && failures.size() < MAX_FAILURES) {
@@ -163,6 +206,8 @@ final class Member {
             }
         });
         released.keySet().removeAll(running.keySet());
+        deferred.forEach(released::remove);
+        deferred.forEach(finished::remove);
         heartbeat.remove("back_ms");
         heartbeat.put("rejoin", hasJoined);
         heartbeat.putAll(Map.of("topics", worker.topics, "wait_ms", waitMs,
@@ -172,10 +217,9 @@ final class Member {
                 "offsets", offsets, "released", released, "finished", finished, "load", load));
 
         var response = CompletableFuture.supplyAsync(
-                () -> worker.nodes.attempt("PUT", path, heartbeat, (int) timeoutMs),
-                Watchdog::spawn);
+                () -> worker.nodes.heartbeat(path, heartbeat, (int) timeoutMs), Watchdog::spawn);
         longPoll = waitMs > 0 ? response : null;
-        isUrgent = false;
+        isUrgent = !deferred.isEmpty();
         sentSeq++;
         return response;
     }
@@ -184,7 +228,8 @@ final class Member {
         lastResponse = response.result();
         leaseEnd = sent + (Long) lastResponse.get("valid_ms");
         stopAt = leaseEnd - (leaseEnd - sent) / 3;
-        warnAt = (stopAt + leaseEnd) / 2;
+        graceMs = Math.min((leaseEnd - stopAt) / 2, MAX_GRACE_MS);
+        if (lastResponse.get("max_text_bytes") instanceof Long limit) worker.maxTextBytes = limit;
         updateWatchdog();
         if (!hasLeader) events.info(ackedSeq == 0 ? "joined" : "reached a leader again");
         hasLeader = true;
@@ -204,6 +249,7 @@ final class Member {
     }
 
     private void stopIfLost(String id, Shard shard) {
+        if (shard.sentSeq == ackedSeq) shard.ackedSeq = ackedSeq;
         shard.failures.acknowledged(ackedSeq);
         if (Json.object(lastResponse.get("refused")).get(id) instanceof String why) {
             events.warn("the offset of %s was rejected: %s".formatted(id, why), null);
@@ -212,8 +258,8 @@ final class Member {
         }
         if (Objects.equals(Json.object(assignment.get(id)).get("owner_epoch"),
                 shard.ownerEpoch())) return;
-        shard.dropped.countDown();
-        if (!running.containsKey(id) && shard.savedSeq <= ackedSeq) shards.remove(id);
+        shard.drop();
+        if (!running.containsKey(id) && !shard.hasPendingOffset()) shards.remove(id);
     }
 
     private void startIfIdle(String id, Object start) {

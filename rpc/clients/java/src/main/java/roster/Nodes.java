@@ -19,6 +19,7 @@ public class Nodes {
     }
 
     static final int TIMEOUT_MS = 3000, MAX_WAIT_MS = 25_000;
+    private static final int HEARTBEAT_TOKEN_WAIT_MS = 100;
 
     volatile List<String> urls;
     private volatile int failures;
@@ -46,21 +47,36 @@ public class Nodes {
         }
     }
 
-    /** Asks the first node. If that fails, the status is 503, and another node comes first. */
-    Response attempt(String method, String path, Object body, int timeoutMs) {
+    Response heartbeat(String path, Object body, int timeoutMs) {
+        return exchange("PUT", path, body, timeoutMs, HEARTBEAT_TOKEN_WAIT_MS,
+                "version", "valid_ms");
+    }
+
+    /**
+     * Asks the first node. If that fails, the status is 503, and another node comes first.
+     * A success without the required integer fields is not from Roster, and counts as a failure.
+     */
+    Response attempt(String method, String path, Object body, int timeoutMs, String... required) {
+        return exchange(method, path, body, timeoutMs, TIMEOUT_MS, required);
+    }
+
+    private Response exchange(String method, String path, Object body, int timeoutMs,
+            int tokenWaitMs, String... required) {
         var node = urls.get(0);
         var next = new LinkedHashSet<String>();
         var endpoint = endpoints.computeIfAbsent(node, it -> new Endpoint(it, authenticator, null));
         Object failure;
         try {
-            var reply = endpoint.send(method, path, body, timeoutMs);
+            var authorization = authenticator.authorization(tokenWaitMs);
+            var reply = endpoint.send(method, path, body, authorization, timeoutMs);
             int status = reply.status();
-            var result = parse(reply);
+            var result = parse(reply, required);
             if (status != 307 && status < 500) {
                 failures = 0;
                 return new Response(status, result);
             }
             failure = new Response(status, result);
+            // A port with TLS redirects plain requests to https.
             // Credentials go only where a node sends them, and never from https to http.
             if (status == 307 && result.containsKey("code")) {
                 var to = reply.location().split("/v1/")[0];
@@ -88,9 +104,19 @@ public class Nodes {
     }
 
     /** A proxy's error page is not JSON, and counts as a failure of that node. */
-    private static Map<String, Object> parse(Endpoint.Reply reply) throws IOException {
+    private static Map<String, Object> parse(Endpoint.Reply reply, String... required)
+            throws IOException {
+        if (reply.status() == 200 && reply.text().isBlank()) {
+            throw new IOException("status 200 without a body");
+        }
         try {
-            return Json.parse(reply.text());
+            var result = Json.parse(reply.text());
+            for (var field : required) {
+                if (reply.status() < 300 && !(result.get(field) instanceof Long)) {
+                    throw new IOException("status " + reply.status() + " without " + field);
+                }
+            }
+            return result;
         } catch (JsonParseException error) {
             throw new IOException("status " + reply.status() + " without a JSON body", error);
         }

@@ -9,24 +9,31 @@ import java.util.concurrent.TimeUnit;
 
 /** A shard under one owner epoch. */
 public final class Shard {
-    /** The cluster's limit is configurable, and at most this. */
-    private static final int MAX_TEXT_BYTES = 32_767;
-
     private final Member member;
     private final String id;
-    final CountDownLatch dropped = new CountDownLatch(1);
+    private final CountDownLatch dropped = new CountDownLatch(1);
     final Failures failures = new Failures();
     volatile Map<String, Object> saved;
     volatile boolean isFinished;
     volatile Double load;
-    long savedSeq, rejectedSeq = -1;
-    long restartAt;
+    long savedSeq; // the first heartbeat that can carry the saved offset
+    long sentSeq, ackedSeq, rejectedSeq = -1; // the last ones that carried an offset, by outcome
+    long restartAt, droppedAt = Long.MAX_VALUE;
+    boolean isOverdue;
 
     Shard(Member member, String id, Object start) {
         this.member = member;
         this.id = id;
         saved = Json.object(start);
     }
+
+    /** Asks the work to stop permanently. */
+    void drop() {
+        droppedAt = Math.min(droppedAt, now());
+        dropped.countDown();
+    }
+
+    boolean hasPendingOffset() { return savedSeq > ackedSeq; }
 
     /** "topic/name" */
     public String id() { return id; }
@@ -63,9 +70,10 @@ public final class Shard {
     /** Sets the offset to resume from. The next heartbeat commits it, before any handover. */
     public void save(long offset, String text, long timeMs) {
         if (offset < 0) throw new IllegalArgumentException("offset must not be negative");
+        long maxBytes = member.worker.maxTextBytes;
         if (text.indexOf(0) >= 0 || !StandardCharsets.UTF_8.newEncoder().canEncode(text)
-                || text.getBytes(StandardCharsets.UTF_8).length > MAX_TEXT_BYTES) {
-            throw new IllegalArgumentException("text must have at most " + MAX_TEXT_BYTES
+                || text.getBytes(StandardCharsets.UTF_8).length > maxBytes) {
+            throw new IllegalArgumentException("text must have at most " + maxBytes
                     + " bytes, and no NUL or unpaired surrogate");
         }
         synchronized (member) {
@@ -81,10 +89,10 @@ public final class Shard {
         synchronized (member) {
             long heartbeat = savedSeq;
             member.wakeup();
-            while (member.ackedSeq < heartbeat && now() < member.stopAt) {
+            while (ackedSeq < heartbeat && rejectedSeq < heartbeat && now() < member.stopAt) {
                 TimeUnit.MILLISECONDS.timedWait(member, member.stopAt - now());
             }
-            return member.ackedSeq >= heartbeat && rejectedSeq < heartbeat;
+            return ackedSeq >= heartbeat && rejectedSeq < heartbeat;
         }
     }
 

@@ -28,6 +28,7 @@ public final class Worker {
     final Map<String, Object> options;
     final Work work;
     final Events events;
+    volatile long maxTextBytes = 4096; // until the cluster has stated its limit
     private volatile Member member;
     private volatile Status.State stateWithoutMember = Status.State.JOINING;
 
