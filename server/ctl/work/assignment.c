@@ -218,11 +218,14 @@ void assignment_apply(struct worker *worker, json_t *response)
 
 /* ---- Leaving ---- */
 
-void assignment_ack_final(struct worker *worker)
+bool assignment_ack_final(struct worker *worker)
 {
+    bool is_complete = true;
     for (struct task *task = worker->tasks; task != NULL; task = task->next) {
         handle_commit_result(task, NULL);
+        is_complete &= !task_is_unsaved(task);
     }
+    return is_complete;
 }
 
 void assignment_revoke(struct worker *worker)

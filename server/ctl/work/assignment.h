@@ -26,8 +26,9 @@ void assignment_report(struct worker *worker, json_t *heartbeat);
 /* Applies the successful response to the heartbeat of the last assignment_report(). */
 void assignment_apply(struct worker *worker, json_t *response);
 
-/* Acknowledges the final heartbeat of a fenced member: its offsets are stored despite the 410. */
-void assignment_ack_final(struct worker *worker);
+/* Acknowledges a heartbeat of a fenced member: its offsets are stored despite the 410. Returns
+ * false if offsets remain for which it had no room. */
+bool assignment_ack_final(struct worker *worker);
 
 /* Revokes all tasks, which stops their commands. */
 void assignment_revoke(struct worker *worker);

@@ -62,6 +62,17 @@ static bool has_error(const struct transport_response *response, const char *nam
     return error != NULL && strcmp(error, name) == 0;
 }
 
+static bool is_assignment(const struct transport_response *response)
+{
+    return json_is_integer(json_object_get(response->body, "version")) &&
+           json_is_integer(json_object_get(response->body, "valid_ms"));
+}
+
+static bool is_shard(const struct transport_response *response)
+{
+    return json_is_integer(json_object_get(response->body, "partition"));
+}
+
 static bool is_wrong_port(const struct transport_response *response)
 {
     if (response->status == STATUS_NOT_FOUND) {
@@ -70,16 +81,21 @@ static bool is_wrong_port(const struct transport_response *response)
     return response->was_closed && kafka_port_answers(response->node, PROBE_MS);
 }
 
+static bool is_retriable(const struct worker *worker, long status)
+{
+    /* Credentials and ACLs that have worked may be in the middle of a rotation. */
+    return status == STATUS_NOT_FOUND || status == STATUS_REQUEST_TIMEOUT ||
+           status == STATUS_CONFLICT || status == STATUS_TOO_MANY_REQUESTS ||
+           ((status == STATUS_UNAUTHORIZED || status == STATUS_FORBIDDEN) &&
+            worker->has_ever_joined);
+}
+
 static void handle_error(struct worker *worker, const struct transport_response *response)
 {
     struct member *member = &worker->member;
     const char *group = worker->options.group;
     long status = response->status;
-    /* Credentials and ACLs that have worked may be in the middle of a rotation. */
-    if (status == STATUS_NOT_FOUND || status == STATUS_REQUEST_TIMEOUT ||
-        status == STATUS_CONFLICT || status == STATUS_TOO_MANY_REQUESTS ||
-        ((status == STATUS_UNAUTHORIZED || status == STATUS_FORBIDDEN) &&
-         worker->has_ever_joined)) {
+    if (is_retriable(worker, status)) {
         log_dedup_warn(&error_log, clock_boottime_ms(),
                        "waiting group=%s status=%ld reason=\"%s\"%s", group, status,
                        response->message, status == STATUS_NOT_FOUND ? topic_hint : "");
@@ -116,6 +132,16 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
                  json_integer_value(json_object_get(response, "valid_ms")));
 }
 
+/* A member that stays FENCED sends another heartbeat, until its lease expires. */
+static void handle_final_commit(struct worker *worker, long status)
+{
+    if (is_retriable(worker, status)) {
+        worker->member.retry_at_ms += REFUSED_PAUSE_MS;
+    } else if (status == STATUS_GONE ? assignment_ack_final(worker) : status != 0) {
+        worker->member.state = MEMBER_LEAVING;
+    }
+}
+
 static void handle_leave(struct worker *worker, const struct transport_response *response)
 {
     struct member *member = &worker->member;
@@ -143,10 +169,7 @@ static void on_response(void *ctx, const struct transport_response *response)
     if (member->state == MEMBER_LEAVING) {
         handle_leave(worker, response);
     } else if (member->state == MEMBER_FENCED) {
-        member->state = response->status == 0 ? MEMBER_FENCED : MEMBER_LEAVING;
-        if (response->status == STATUS_GONE) {
-            assignment_ack_final(worker);
-        }
+        handle_final_commit(worker, response->status);
     } else if (!worker->has_ever_joined && is_wrong_port(response)) {
         log_event(LOG_LEVEL_ERROR,
                   "wrong_port node=%s hint=\"rosterctl work needs the port for workers "
@@ -156,7 +179,7 @@ static void on_response(void *ctx, const struct transport_response *response)
     } else if (member->state == MEMBER_CREATING &&
                (!member->has_failed || response->status == STATUS_FORBIDDEN)) {
         member->state = MEMBER_ACTIVE; /* another user may create the shard */
-    } else if (!member->has_failed && json_object_get(response->body, "valid_ms") != NULL) {
+    } else if (!member->has_failed) {
         handle_heartbeat(worker, response->body);
     } else if (response->status != 0) {
         handle_error(worker, response);
@@ -180,7 +203,9 @@ static void create_shard(struct worker *worker)
 {
     char *path = transport_path("/v1/topics/", worker->options.topics[0], "/shards/leader");
     json_t *body = json_object();
-    send_request(worker, (struct transport_request){.method = "PUT", .path = path, .body = body},
+    send_request(worker,
+                 (struct transport_request){
+                     .method = "PUT", .path = path, .body = body, .is_valid = is_shard},
                  ASSIGNMENT_URGENT);
     json_decref(body);
     free(path);
@@ -193,7 +218,9 @@ static void leave(struct worker *worker)
     ensure(asprintf(&path, "%s?back_ms=%lld", worker->member.path,
                     comes_back ? (long long)worker->options.back_ms : 0) > 0);
     worker->member.state = MEMBER_LEAVING;
-    send_request(worker, (struct transport_request){.method = "DELETE", .path = path},
+    send_request(worker,
+                 (struct transport_request){
+                     .method = "DELETE", .path = path, .is_valid = transport_is_no_content},
                  ASSIGNMENT_URGENT);
     free(path);
 }
@@ -243,8 +270,11 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
                         json_boolean(worker->is_stopping && options->back_ms == 0));
     assignment_report(worker, body);
     member->sent_ms = now_ms;
-    struct transport_request request = {
-        .method = "PUT", .path = member->path, .body = body, .wait_ms = wait_ms};
+    struct transport_request request = {.method = "PUT",
+                                        .path = member->path,
+                                        .body = body,
+                                        .wait_ms = wait_ms,
+                                        .is_valid = is_assignment};
     send_request(worker, request, wait_ms == 0 ? ASSIGNMENT_URGENT : urgency);
     json_decref(body);
 }

@@ -34,7 +34,7 @@ struct transport {
     /* A superseded request runs to completion, so that its connection can be reused. */
     struct transfer transfers[2];
     size_t newest;
-    struct transport_request request; /* of the newest; only done and ctx are valid */
+    struct transport_request request; /* of the newest; only the callbacks and ctx are valid */
     struct backoff pause;
     int64_t timeout_min_ms;
     int64_t timeout_ms;
@@ -83,7 +83,8 @@ static void describe(char *text,
     const char *hint = credentials_hint_on_failure(code, transfer->error);
     const char *name = json_string_value(json_object_get(response->body, "error"));
     if (code == CURLE_OK && message == NULL) {
-        snprintf(text, size, "HTTP status %ld", response->status);
+        snprintf(text, size, "HTTP status %ld%s", response->status,
+                 response->status / 100 == 2 ? ", but not from Roster" : "");
     } else if (code == CURLE_OK) {
         snprintf(text, size, "%s%s%s%s", name == NULL ? "" : name, name == NULL ? "" : ": ",
                  message, credentials_hint_on_status(response->status));
@@ -115,12 +116,14 @@ static void deliver_response(struct transport *transport,
     response.message = log_sentence(&sentence, span_from_cstr(text));
     response.was_closed = code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR;
     adapt_timeout(transport, code == CURLE_OPERATION_TIMEDOUT);
-    if (code != CURLE_OK || response.status >= 500) {
+    bool has_failed = code != CURLE_OK || response.status >= 500 ||
+                      (response.status / 100 == 2 && !transport->request.is_valid(&response));
+    if (has_failed) {
         log_dedup_warn(&transport->failure_log, clock_boottime_ms(),
                        "request_failed node=%s reason=\"%s\"", nodes_address(transport->node),
                        response.message);
     }
-    if (code != CURLE_OK || response.status >= 500 || location != NULL) {
+    if (has_failed || location != NULL) {
         response.status = 0;
         response.pause_ms = backoff_next(&transport->pause);
     }
@@ -284,6 +287,11 @@ void transport_send(struct transport *transport, const struct transport_request 
         free(text);
     }
     ensure(curl_multi_add_handle(transport->multi, curl) == CURLM_OK);
+}
+
+bool transport_is_no_content(const struct transport_response *response)
+{
+    return response->status == 204;
 }
 
 char *transport_path(const char *before, const char *name, const char *after)

@@ -30,6 +30,8 @@ struct transport_request {
     const char *path;
     const json_t *body; /* NULL: none */
     int64_t wait_ms;    /* long-poll timeout */
+    /* Whether a 2xx response is a node's. Any other comes from a proxy, and counts as none. */
+    bool (*is_valid)(const struct transport_response *response);
     /* Called from the loop, never from inside transport_send(). It must not call into the client.
      */
     void (*done)(void *ctx, const struct transport_response *response);
@@ -43,6 +45,9 @@ void transport_free(struct transport *transport);
 
 /* Copies [request]. It supersedes a request in flight, whose done() is then never called. */
 void transport_send(struct transport *transport, const struct transport_request *request);
+
+/* An is_valid() for requests whose success is 204. */
+bool transport_is_no_content(const struct transport_response *response);
 
 /* Returns [before], the escaped [name] and [after] as one string, which the caller frees. */
 char *transport_path(const char *before, const char *name, const char *after);

@@ -125,8 +125,11 @@ static bool leave(const struct nodes *nodes, const char *member, int64_t session
     char *path;
     ensure(asprintf(&path, "%s?cause=crash", member) > 0);
     struct transport *transport = transport_new(uv_default_loop(), nodes, TIMEOUT_MS);
-    const struct transport_request request = {
-        .method = "DELETE", .path = path, .done = on_response, .ctx = &has_left};
+    const struct transport_request request = {.method = "DELETE",
+                                              .path = path,
+                                              .is_valid = transport_is_no_content,
+                                              .done = on_response,
+                                              .ctx = &has_left};
     int64_t until_ms = clock_boottime_ms() + session_ms;
     while (!has_left && clock_boottime_ms() < until_ms) {
         transport_send(transport, &request);

@@ -76,7 +76,9 @@ class Coordinator(http.server.ThreadingHTTPServer):
             self.events.append(Event(kind, came, path.split("/")[-1], query, body))
             if kind == "denied":
                 return deny, {"error": self.error, "message": self.message}
-            if kind != "heartbeat":
+            if kind == "shard":
+                return 201, {"partition": 0}
+            if kind == "leave":
                 return 204, None
             refused = self.store(body)
         while (body["version"] == self.version

@@ -82,6 +82,28 @@ class Lifecycle(fixtures.WorkTest):
         self.wait(lambda: self.coordinator.offsets == {"jobs/0": 5}, "it is not saved")
         worker.wait_log("offset_ignored shard=jobs/0 offset=4")
 
+    def test_final_offsets_need_retries_and_several_heartbeats(self):
+        shards = {f"jobs/{i}": 1 for i in range(16)}
+        self.coordinator.valid_ms = 3600_000
+        self.coordinator.assign(shards)
+        text = "\x01" * 4000  # six times as long in JSON
+        worker = self.work(f"trap 'until [ -e $T/go ]; do sleep 0.05; done; echo offset 7 {text}; "
+                           "exit' TERM; echo x >$T/started$ROSTER_SHARD; " + FOREVER,
+                           "--stop-timeout", "30000")
+        for i in range(len(shards)):
+            worker.wait_trace(f"started{i}")
+        self.coordinator.deny = 410
+        worker.wait_log("fenced group=g")
+        self.coordinator.deny = 429
+        (worker.traces / "go").touch()
+        self.wait(lambda: any("offsets" in event.body for event in self.coordinator.of("denied")),
+                  "no final commit")
+        with self.coordinator.lock:
+            self.coordinator.deny, self.coordinator.events = 410, []
+        self.wait(lambda: self.coordinator.of("leave"), "it does not leave")
+        self.assertEqual({shard for event in self.coordinator.of("denied")
+                          for shard in event.body.get("offsets", ())}, shards.keys())
+
     def test_full_heartbeats(self):
         """The worker never saw these shards. One heartbeat releases 5,000, or 256 KiB of them."""
         for count, width, most in ((5000, 4, 5000), (5001, 4, 5000), (1025, 250, 1024)):
