@@ -123,7 +123,7 @@ class Checker:
         with self.up_to_date():
             member = self.members[call.member]
             member.is_removed |= status == 410 and not member.is_deleted
-            if status != 200:
+            if status != 200 or "valid_ms" not in (body or ()):
                 return
             member.lease_end = max(member.lease_end, call.came_at + body["valid_ms"] / 1000)
             for shard, start in body.get("shards", {}).items():

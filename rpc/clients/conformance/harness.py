@@ -24,6 +24,10 @@ class UnexpectedExit(Violation):
     """A worker with a short session has exited, which is correct if the machine stalled."""
 
 
+class Unsupported(Exception):
+    """This machine cannot run the scenario."""
+
+
 class Worker:
     """One process of the program under test."""
 
@@ -32,19 +36,21 @@ class Worker:
         self.proxy = self.add_node(intercept)
         self.process, self.is_short, self.may_end = None, False, False
 
-    def add_node(self, intercept):
+    def add_node(self, intercept, host="127.0.0.1"):
         harness = self.harness
         return harness.enter_context(
-            Proxy(harness.node["workers"], harness.checker, self.name, intercept))
+            Proxy(harness.node["workers"], harness.checker, self.name, intercept, host))
 
-    def start(self, mode="plain", is_short=False, nodes=None, topic=TOPIC):
+    def start(self, mode="plain", is_short=False, nodes=None, topic=TOPIC, wrapper=()):
+        """`wrapper` is a command that execs its remaining arguments."""
         self.is_short, folder = is_short, self.harness.folder
         arguments = [",".join(nodes or [self.proxy.address]), GROUP, topic,
                      str(SHORT_SESSION_MS if is_short else LONG_SESSION_MS), mode]
         self.harness.checker.log(f"{self.name} starts with {' '.join(arguments)}")
         with open(folder / "steps", "ab") as steps, open(folder / "errors", "ab") as errors:
             self.process = subprocess.Popen(
-                self.harness.command + arguments, stdin=subprocess.DEVNULL, stdout=steps,
+                [*wrapper, *self.harness.command, *arguments],
+                stdin=subprocess.DEVNULL, stdout=steps,
                 stderr=errors, start_new_session=True, env={**os.environ, "SCENARIO": str(folder)})
         return self
 

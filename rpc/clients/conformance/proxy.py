@@ -34,6 +34,7 @@ class Request:
         self.proxy, self.worker, self.came_at = proxy, proxy.worker, time.monotonic()
         self.method, self.path, self.content = request.command, request.path, content
         self.content_type = request.headers["Content-Type"]
+        self.authorization = request.headers["Authorization"]
         self.query = dict(parse_qsl(urlsplit(self.path).query))
         named = re.match(r"/v1/groups/[^/]+/members/([^/?]+)", self.path)
         self.member, self.heartbeat = named and named[1], {}
@@ -117,10 +118,10 @@ class Proxy(http.server.ThreadingHTTPServer):
     """`intercept(call)` returns the response, or None to hang up. A scenario may replace it."""
     request_queue_size = 128
 
-    def __init__(self, node, checker, worker, intercept):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, node, checker, worker, intercept, host):
+        super().__init__((host, 0), Handler)
         self.node, self.checker, self.worker, self.intercept = node, checker, worker, intercept
-        self.address = f"127.0.0.1:{self.server_port}"
+        self.address = f"{host}:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
 
     def __exit__(self, *_):

@@ -16,8 +16,9 @@ RULES = {
     "pause": "Ask the work to stop at two thirds of the lease, but keep heartbeating. The watchdog "
              "spares a worker in which nothing runs.",
     "resync": "Say version 0 once the lease has run out. After the first 200, add `rejoin`.",
-    "retry": "Follow a 307. After a 5xx with any body, a broken connection or a timeout, ask the "
-             "next node. After joining, also retry a 401 or 403.",
+    "retry": "Follow a 307. After a 5xx with any body, a 200 that is not Roster's, a broken "
+             "connection or a timeout, ask the next node. "
+             "After joining, also retry a 401 or 403.",
     "gone": "After a 410 stop all work, DELETE the member, and join with a new UUID. After "
             "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success.",

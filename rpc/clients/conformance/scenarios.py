@@ -2,13 +2,16 @@
 
 import contextlib
 import pathlib
+import shutil
 import signal
+import socket
 import statistics
+import subprocess
 import time
 
 from proxy import Request, Response, error_response
 from rules import Violation
-from harness import SHORT_SESSION_MS, TOPIC
+from harness import SHORT_SESSION_MS, TOPIC, Unsupported
 
 SCENARIOS = {}
 ROUNDS = 3
@@ -168,6 +171,42 @@ def silent(harness):
 
 
 @scenario
+def dns(harness):
+    """The node's name has three addresses. The first drops packets, and the second refuses."""
+    ips, hosts = ("127.0.0.4", "127.0.0.5", "127.0.0.6"), harness.folder / "hosts"
+    hosts.write_text("".join(f"{ip} roster.test\n" for ip in ips)
+                     + f"127.0.0.1 localhost {socket.gethostname()}\n")
+    wrapper = ["unshare", "--map-root-user", "--mount", "/bin/sh", "-c",
+               'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+    if not shutil.which("unshare") or subprocess.call([*wrapper, "true"]) != 0:
+        raise Unsupported("It needs unshare(1) and user namespaces.")
+    a = harness.worker()
+    port = a.add_node(Request.forward, ips[-1]).server_port
+    harness.enter_context(socket.create_server((ips[0], port), backlog=0))
+    harness.enter_context(socket.create_connection((ips[0], port)))  # fills the backlog
+    a.start(nodes=[f"roster.test:{port}"], wrapper=wrapper).await_shards(4, "retry").kill()
+
+
+@scenario
+def token(harness):
+    """`ROSTER_TOKEN_FILE` names a token of 10 KB. The worker and its watchdog send it."""
+    secret, path, deletes = "e30." + "aZ09_-" * 1706, harness.folder / "token", []
+
+    def intercept(call):
+        if call.authorization != f"Bearer {secret}":
+            harness.checker.fail("join", f"A has sent a {call.method} without the whole token.")
+        if call.method == "DELETE":
+            deletes.append(call)
+        return call.forward()
+
+    path.write_text(secret + "\n")
+    a = harness.worker(intercept)
+    a.start(nodes=[f"http://{a.proxy.address}"], wrapper=["env", f"ROSTER_TOKEN_FILE={path}"])
+    a.await_shards(4, "join").kill()
+    harness.wait(lambda: deletes, "watchdog", "the DELETE of A arrives")
+
+
+@scenario
 def removed(harness):
     """A member whose work is slow to stop gets 410. Its successor's first heartbeat gets 401."""
     def intercept(call):
@@ -226,6 +265,16 @@ def proxy(harness):
     """A reverse proxy responds with 502, 503 and 504, with bodies that are not Roster's."""
     bodies = "<html><h1>Bad Gateway</h1></html>", "", {"error": {"reason": "no upstream"}}, None
     survives(harness, [Response(status, body) for status in (502, 503, 504) for body in bodies])
+
+
+@scenario
+def empty(harness):
+    """A reverse proxy responds with 200, with no body or one that is not Roster's."""
+    bodies = "", "<html><h1>Maintenance</h1></html>", {}, {"status": "ok"}, [], None
+    survives(harness, [Response(200, body) for body in bodies])
+    b = harness.worker()
+    b.start(nodes=[b.add_node(lambda _call: Response(200, "")).address, b.proxy.address])
+    b.await_shards(5, "retry")
 
 
 @scenario

@@ -5,7 +5,7 @@ add_test(NAME libraries.processes
     COMMAND /usr/bin/python3 ${clients}/python/tests/test_processes.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends. `run` plays all.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
-    killed)
+    killed dns token empty)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
     -- /usr/bin/python3 ${clients}/python/tests/counter.py)
@@ -14,7 +14,7 @@ set_tests_properties(libraries.page libraries.python libraries.processes librari
     PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 # tests/integration/work covers the other rules for `rosterctl work`.
-set(scenarios removed ousted denied proxy failing late killed)
+set(scenarios removed ousted denied proxy failing late killed dns token empty)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.work COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
