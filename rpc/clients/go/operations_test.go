@@ -153,7 +153,8 @@ func TestAnInvalidValueFailsOnlyItsCall(t *testing.T) {
 		longest := strings.Repeat("x", 4096)
 		expect(t, shard.Save(roster.OffsetAndMetadata{Offset: 1 << 62, Text: longest}), nil)
 		for _, invalid := range []roster.OffsetAndMetadata{
-			{Offset: -1}, {Text: "\x00"}, {Text: "\xff"}, {Text: longest + "x"}} {
+			{Offset: -1}, {Text: "\x00"}, {Text: "\xff"}, {Text: longest + "x"},
+			{Text: longest[4:], TimeMs: 1}} {
 			expect(t, shard.Save(invalid) != nil, true)
 		}
 		return nil

@@ -76,6 +76,9 @@ func (s *Shard) Save(p OffsetAndMetadata) error {
 	if limit := s.member.maxTextBytes.Load(); limit != nil {
 		maxTextBytes = *limit
 	}
+	if p.TimeMs > 0 { // The time is stored in front of the text.
+		maxTextBytes -= len(fmt.Sprintf("ts=%d ", p.TimeMs))
+	}
 	if len(p.Text) > maxTextBytes || !utf8.ValidString(p.Text) || strings.ContainsRune(p.Text, 0) {
 		return fmt.Errorf("the text of %s must be at most %d bytes of UTF-8 without NUL",
 			s.ID, maxTextBytes)

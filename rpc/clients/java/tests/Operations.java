@@ -147,6 +147,7 @@ public class Operations extends Library {
             expect(failureOf(() -> shard.save(1, text, -1)) != null, true);
         }
         expect(failureOf(() -> shard.save(-1)) != null, true);
+        expect(failureOf(() -> shard.save(1, "x".repeat(4092), 1)) != null, true);
         end.call();
     }
 

@@ -71,6 +71,7 @@ public final class Shard {
     public void save(long offset, String text, long timeMs) {
         if (offset < 0) throw new IllegalArgumentException("offset must not be negative");
         long maxBytes = member.worker.maxTextBytes;
+        if (timeMs >= 0) maxBytes -= ("ts=" + timeMs + " ").length(); // stored before the text
         if (text.indexOf(0) >= 0 || !StandardCharsets.UTF_8.newEncoder().canEncode(text)
                 || text.getBytes(StandardCharsets.UTF_8).length > maxBytes) {
             throw new IllegalArgumentException("text must have at most " + maxBytes
