@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +27,8 @@ type Error struct {
 	Message string
 	Name    string `json:"error"` // such as "UNKNOWN_MEMBER_ID"
 	Code    *int   // Kafka's
+
+	redirect string // A port with TLS redirects plain requests to https.
 }
 
 func (e *Error) Error() string { return fmt.Sprint(e.Status, ": ", e.Message) }
@@ -127,7 +128,12 @@ func (c *Client) attempt(ctx context.Context, method, path string, body, respons
 		return result
 	}
 	c.endpoints.CompareAndSwap(node, via, via.next())
-	next := slices.DeleteFunc(slices.Clone(*c.nodes.Load()), func(n string) bool { return n == node })
+	next := strings.Fields(result.redirect)
+	for _, other := range *c.nodes.Load() {
+		if other != node && other != result.redirect {
+			next = append(next, other)
+		}
+	}
 	next = append(next, node)
 	c.nodes.Store(&next)
 	result.Status, result.Message = 503, fmt.Sprintf("no leader at %s: %v", node, result)
@@ -184,6 +190,11 @@ func decode(reply *http.Response, response any, failure *Error) error {
 	}
 	if checked, ok := response.(interface{ isValid() bool }); ok && !checked.isValid() {
 		return fmt.Errorf("status %d with a body that is not from Roster", reply.StatusCode)
+	}
+	// Credentials go only where a node sends them, and never from https to http.
+	to, _ := reply.Location()
+	if to != nil && failure.Code != nil && (to.Scheme == "https" || reply.TLS == nil) {
+		failure.redirect = to.Scheme + "://" + to.Host
 	}
 	return nil
 }

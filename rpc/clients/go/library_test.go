@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"reflect"
@@ -149,6 +151,34 @@ func TestWhatIsSavedAfterAReleaseIsNotFlushed(t *testing.T) {
 		}
 	}()
 	expect(t, worker.Run(ctx), nil)
+}
+
+func TestALeaderThatFailsIsNotAskedAgainAtOnce(t *testing.T) {
+	var asked []string // The list has each node once, however it was spelt.
+	var lock sync.Mutex
+	serve := func(name, leader string) string {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			lock.Lock()
+			defer lock.Unlock()
+			if asked = append(asked, name); leader == "" {
+				w.WriteHeader(503)
+			} else if len(asked) == 1 {
+				w.Header().Set("Location", "http://"+leader+"/v1/")
+				w.WriteHeader(307)
+				w.Write([]byte(`{"code": 41}`))
+			} else {
+				w.Write([]byte("{}"))
+			}
+		}))
+		t.Cleanup(node.Close)
+		return node.Listener.Addr().String()
+	}
+	leader := serve("leader", "")
+	client := roster.NewClient(serve("other", leader), leader)
+	expect(t, client.Call(background, "GET", "/v1/", nil, nil), nil)
+	lock.Lock()
+	defer lock.Unlock()
+	expect(t, asked, []string{"other", "leader", "other"})
 }
 
 func TestAWatchdogTakesOnlyWholeLines(t *testing.T) {
