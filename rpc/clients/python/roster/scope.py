@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextvars
 import functools
 import subprocess
+import threading
 import weakref
 from collections.abc import Callable
 from concurrent import futures
@@ -18,6 +19,7 @@ from typing import Any
 from . import children
 
 current: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("roster.scope", default=None)
+install_lock, is_installed = threading.Lock(), threading.Event()
 
 
 class Scope:
@@ -81,7 +83,13 @@ def wrap(owner: type, name: str, hook: Callable[[Scope, Any, Any], Any]) -> None
     setattr(owner, name, wrapper)
 
 
-wrap(subprocess.Popen, "__init__", start_process)
-wrap(BaseProcess, "start", start_process)
-wrap(futures.ProcessPoolExecutor, "__init__", create_executor)
-wrap(futures.ProcessPoolExecutor, "submit", submit)
+def install() -> None:
+    """Wraps the methods, once per process. A worker calls this when it starts."""
+    with install_lock:
+        if is_installed.is_set():
+            return
+        wrap(subprocess.Popen, "__init__", start_process)
+        wrap(BaseProcess, "start", start_process)
+        wrap(futures.ProcessPoolExecutor, "__init__", create_executor)
+        wrap(futures.ProcessPoolExecutor, "submit", submit)
+        is_installed.set()

@@ -91,6 +91,10 @@ class Processes(unittest.TestCase):
         worker = self.start(use_shared_executor)
         self.assertEqual(int(worker.stdout.readline()), int(worker.stdout.readline()))
 
+    def test_an_import_wraps_nothing(self):
+        subprocess.run([sys.executable, "-c", "from subprocess import Popen; old = Popen.__init__; "
+                        "from roster import Worker; assert Popen.__init__ is old"], check=True)
+
     def test_indirect_children_end_before_a_handover(self):
         for work in leave_indirect_children, leave_children_of_task, leave_shared_call:
             with self.subTest(work.__name__):
