@@ -23,6 +23,7 @@ add_library(core STATIC
     state/apply/apply_consumer_target.c
     state/apply/apply_generation.c
     state/apply/apply_group.c
+    state/apply/apply_group_policy.c
     state/apply/apply_kafka.c
     state/apply/apply_offset_sync.c
     state/apply/apply_shard_names.c
@@ -124,6 +125,8 @@ add_library(core STATIC
     state/group/group_edit.c
     state/group/group_index.c
     state/group/group_cutover.c
+    state/group/group_policy.c
+    state/group/group_policy_edit.c
     state/group/group_shards.c
     state/group/group_subscribes.c
     state/group/group_version.c

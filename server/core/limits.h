@@ -69,6 +69,18 @@ enum {
     LIMIT_KAFKA_TEXT_BYTES = 255, /* of a cluster id, a host, a rack and a feature's name */
     LIMIT_KAFKA_BATCH = 250,      /* none: topics added or deleted per log entry */
 
+    /* A group's policy (state/group/group_policy.h). Apply uses these, so they must never change.
+     */
+    LIMIT_PAUSES = 1000,                /* paused shards and topics: POLICY_VIOLATION */
+    LIMIT_PINS = 1000,                  /* POLICY_VIOLATION */
+    LIMIT_DRAINS = 10000,               /* POLICY_VIOLATION */
+    LIMIT_PAUSE_REASON_BYTES = 256,     /* also a pin's member: INVALID_REQUEST */
+    LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
+
+    /* Warm-up before a handover. */
+    LIMIT_PREPARE_MS = 3600000, /* INVALID_REQUEST */
+    LIMIT_PREPARE_SHARDS = 100, /* none: shards that a worker is asked to prepare at a time */
+
     /* Load balancing (group/consumer/balance.h). */
     LIMIT_CALM_ROUNDS = 2,          /* without moves after a join or a failover */
     LIMIT_PINNED_ROUNDS = 10,       /* before a moved shard may move again */

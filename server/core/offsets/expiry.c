@@ -13,6 +13,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/offsets/expiry_batch.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/records/record.h"
 
 enum {
@@ -86,11 +87,12 @@ static bool scan_rows(struct coordinator *c, const struct group_slot *slot, int3
     return has_ended;
 }
 
-static bool is_in_use(const struct group_slot *slot)
+static bool is_in_use(const struct state *state, const struct group_slot *slot)
 {
     const struct group *group = slot->committed;
     return runtime_phase(slot) != GROUP_EMPTY || group->pending_count > 0 ||
-           group_cutover_needs_mirror(group, NULL) || group_shards_starts_latest(group);
+           group_cutover_needs_mirror(group, NULL) || group_shards_starts_latest(group) ||
+           group_policy_exists(state, group);
 }
 
 static void scan_group(struct coordinator *c, const struct group_slot *slot, struct buf *records)
@@ -101,7 +103,7 @@ static void scan_group(struct coordinator *c, const struct group_slot *slot, str
     uint32_t first_row = expiry->row;
     bool has_ended = scan_rows(c, slot, &expired);
     bool is_deleted = expiry->pass == PASS_REGULAR && has_ended &&
-                      (uint32_t)expired == group->offsets.count && !is_in_use(slot);
+                      (uint32_t)expired == group->offsets.count && !is_in_use(c->state, slot);
     expiry->group = has_ended ? 0 : group->id;
     if (!has_ended && expired > 0) {
         expiry->row = first_row; /* removal moves other rows into these positions */

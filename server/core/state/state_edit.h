@@ -10,6 +10,7 @@
 #include "server/core/containers/hash.h"
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/offsets/offset_row.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/security/acls.h"
@@ -231,6 +232,14 @@ void group_shards_set(struct cow *cow, struct group *group, struct group_shards 
 void group_shards_drop(struct cow *cow, struct group_shards *shards); /* accepts NULL */
 /* Aborts if a set is not sorted, or if the hash is wrong. */
 void group_shards_check(const struct group *group);
+
+/* ---- group/group_policy_edit.c ---- */
+
+/* Replaces the group's policy with a deep copy of the valid [rules]. */
+void group_policy_set(struct cow *cow, struct group *group, struct policy_rules rules);
+void group_policy_drop(struct cow *cow, struct group_policy *policy); /* accepts NULL */
+/* Removes the rules that are not live. Returns whether there were any. */
+bool group_policy_prune(struct state *state, struct group *group);
 
 /* ---- topic/lineage_edit.c ---- */
 

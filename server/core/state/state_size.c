@@ -1,5 +1,7 @@
 #include "server/core/state/state_size.h"
 
+#include "server/core/state/group/group_policy.h"
+
 _Static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
                    sizeof(struct span) == STATE_SIZE_NAME,
                "member.bytes includes the size of a member's protocols and topics");
@@ -63,6 +65,7 @@ int64_t state_size_of_members(const struct group *group)
     int64_t size = (int64_t)(group->bytes - group->name.len + group_protocol_name(group).len);
     size += group->members_count * overhead(consumer != NULL);
     size += (int64_t)group->pending_count * STATE_SIZE_MEMBER;
+    size += group_ext(group)->policy == NULL ? 0 : group_ext(group)->policy->size;
     if (shards != NULL) {
         size += state_size_of_ranges(group_shards_ranges(shards), 0);
     }

@@ -26,6 +26,7 @@ enum {
     STATE_SIZE_RANGE = 128,   /* a partition range in a consumer group */
     STATE_SIZE_OWNER = 12,    /* each partition in such a range */
     STATE_SIZE_USER = 256,
+    STATE_SIZE_RULE = 96, /* a setting, pause, pin or drain */
 };
 
 static inline int64_t state_size_of_topic(struct span name, int64_t partitions)
@@ -36,6 +37,11 @@ static inline int64_t state_size_of_topic(struct span name, int64_t partitions)
 static inline int64_t state_size_of_acl(const struct acl *acl)
 {
     return STATE_SIZE_ACL + (int64_t)(acl->name.len + acl->principal.len + acl->host.len);
+}
+
+static inline int64_t state_size_of_rule(const struct policy_rule *rule)
+{
+    return STATE_SIZE_RULE + (int64_t)(rule->text.len + rule->user.len);
 }
 
 /* The whole state. */

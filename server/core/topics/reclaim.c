@@ -6,6 +6,7 @@
 #include "server/core/containers/cow.h"
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_requests.h"
@@ -78,6 +79,8 @@ static bool is_unrelated(struct reclaim *r,
                          int32_t max_count)
 {
     if (group->offsets.count > (uint32_t)max_count || group_shards_of(group)->skipped.count > 0 ||
+        group_policy_of_topic(group, POLICY_PAUSE, topic).count > 0 ||
+        group_policy_of_topic(group, POLICY_PIN, topic).count > 0 ||
         (group->consumer != NULL &&
          !consumer_owners_is_unowned(group->consumer->owners,
                                      (struct range){topic, 0, LIMIT_PARTITIONS}))) {
@@ -139,7 +142,9 @@ static int32_t filter(struct coordinator *c,
         }
         shards[kept++] = shards[i];
         if (offsets_find(&group->offsets, topic->id, partition) != NULL ||
-            group_shards_is_skipped(group, topic->id, partition)) {
+            group_shards_is_skipped(group, topic->id, partition) ||
+            group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
+            group_policy_find(group, POLICY_PIN, topic->id, partition) != NULL) {
             record.partitions[record.partitions_count++] = (uint64_t)partition;
         }
     }
@@ -147,6 +152,7 @@ static int32_t filter(struct coordinator *c,
         record_append(&r->records, RECORD_SHARDS_CLEARED, &record);
         r->scan.work -= REMOVAL_WORK * record.partitions_count;
         r->scan.work -= group_shards_ranges(group_shards_of(group)); /* apply may copy them */
+        r->scan.work -= group_policy_all(group).count;
     }
     r->scan.work -= count;
     return kept;

@@ -54,7 +54,9 @@ static bool hand_back(struct sync_task *task, int64_t index, const char *why)
     } while (!cursor.has_ended && sync_task_sleep(task, 1));
     const struct group *group = sync_task_owned_group(task);
     if (group == NULL ||
-        !conflict_check_release(task, index, !cursor.has_own && group_ext(group)->shards == NULL)) {
+        !conflict_check_release(task, index,
+                                !cursor.has_own && group_ext(group)->shards == NULL &&
+                                    group_ext(group)->policy == NULL)) {
         return false;
     }
     struct log_text name, client_id, host;

@@ -200,7 +200,8 @@ static void propose_move(struct coordinator *c,
     if (state_quota_reserve(c, NULL, STATE_QUOTA_ASSIGNMENTS, group->name, more).error != 0) {
         return;
     }
-    struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), move->from->id};
+    struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), move->from->id,
+                                             CAUSE_NONE};
     struct record_member_target targets[] = {edit_target(c, group, move->from, &moved, false),
                                              edit_target(c, group, move->to, &moved, true)};
     struct record_consumer_target target = {
@@ -241,7 +242,8 @@ void failure_move_check(struct coordinator *c, struct group_runtime *runtime)
     failures->is_check_due = false;
     if (failures->needs_rebalance) {
         struct buf records = BUF_EMPTY;
-        struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), 0};
+        struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), 0,
+                                                 CAUSE_NONE};
         record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
         pending_write_propose(c, runtime, &records, on_rebalance_begun, NULL);
         return;

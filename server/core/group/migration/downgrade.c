@@ -9,6 +9,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/runtime/session_view.h"
 #include "server/core/request/read_barrier.h"
+#include "server/core/state/group/group_policy.h"
 
 /* All members must be reconciled and nothing may be in flight, so that the classic group starts
  * with the generation and assignments that its members already know. */
@@ -23,7 +24,8 @@ static bool is_due(const struct coordinator *c, const struct group_runtime *runt
            group->members_count <= c->limits.group_size_max &&
            (int64_t)group->bytes <= c->limits.group_metadata_bytes_max &&
            runtime->removals == NULL && runtime->waiting.count == 0 &&
-           runtime->consumer->target_job == 0 && consumer_runtime_is_idle(runtime);
+           runtime->consumer->target_job == 0 && consumer_runtime_is_idle(runtime) &&
+           !group_policy_exists(c->state, group);
 }
 
 static void downgraded(struct coordinator *c,

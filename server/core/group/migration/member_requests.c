@@ -1,7 +1,7 @@
 /* Entry points of the membership APIs. Each looks up the group and dispatches on its type:
  *
  * JoinGroup, SyncGroup, Heartbeat: group/classic/, or mixed_*.c for a consumer group.
- * JoinGroup for an empty consumer group: downgrade.c.
+ * JoinGroup for an empty consumer group without a policy: downgrade.c.
  * LeaveGroup: group/classic/leave_group.c for both types.
  * ConsumerGroupHeartbeat: group/consumer/, or upgrade.c for a classic group.
  *
@@ -20,6 +20,7 @@
 #include "server/core/handlers.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group/group_policy.h"
 
 static void charge(struct coordinator *c,
                    const struct group *group,
@@ -43,7 +44,8 @@ void join_group_handle(struct coordinator *c, struct request *req)
         join_missing_group(c, req);
     } else if (slot->committed->consumer == NULL) {
         join_group(c, slot, req);
-    } else if (slot->committed->members_count == 0) {
+    } else if (slot->committed->members_count == 0 &&
+               !group_policy_exists(c->state, slot->committed)) {
         downgrade_empty(c, slot, req);
     } else {
         charge(c, slot->committed, request->member_id, request->group_instance_id);

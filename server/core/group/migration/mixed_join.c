@@ -1,4 +1,4 @@
-/* Handles a classic JoinGroup for a non-empty consumer group.
+/* Handles a classic JoinGroup for a consumer group that has members or a policy.
  *
  * It follows the steps of a ConsumerGroupHeartbeat (group/consumer/consumer_runtime.h). There is no
  * join barrier, because the coordinator acts as the group leader. */

@@ -46,6 +46,26 @@ static struct member_state state_of(const struct record_consumer_member *record)
     };
 }
 
+/* A drain outlasts a rejoin of the same client, but does not pass to a static member's successor.
+ */
+static void replace(struct state *state,
+                    struct group *group,
+                    const struct member *old,
+                    struct member_state *fields,
+                    bool is_rejoin)
+{
+    const struct policy_rule *drain = is_rejoin ? group_policy_drain(group, old) : NULL;
+    bool is_same_client = span_equal(old->member_id, fields->member_id) && !old->consumer->is_away;
+    consumer_replace_member(&state->cow, group, old, fields, is_rejoin);
+    if (drain != NULL) {
+        struct policy_rule moved = *drain;
+        moved.subject = fields->id;
+        struct policy_rules changes = {&moved, is_same_client ? 1 : 0};
+        group_policy_set(&state->cow, group,
+                         group_policy_merge(state, group, changes, &state->arena));
+    }
+}
+
 static void put(struct apply *apply,
                 struct group *group,
                 const struct member *old,
@@ -76,7 +96,7 @@ static void put(struct apply *apply,
                                &(struct consumer_step){.removed = consumer_lists(old)});
     }
     if (old != NULL) {
-        consumer_replace_member(cow, group, old, &fields, record->is_rejoin);
+        replace(state, group, old, &fields, record->is_rejoin);
         return;
     }
     int32_t count = group->members_count;
@@ -177,6 +197,7 @@ void apply_consumer_removed(struct apply *apply, const void *body)
     int32_t before = group->members_count;
     rebalance_tracker_removal(state, group, record->cause, record->members, record->members_count);
     consumer_remove_members(&state->cow, group, record->members, record->members_count);
+    group_policy_prune(state, group);
     if (group->members_count == 0) {
         group_edit_ext(group)->empty_since_ms = state->totals.stamp_ms;
     }

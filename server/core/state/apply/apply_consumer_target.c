@@ -83,7 +83,8 @@ void apply_consumer_imbalance(struct apply *apply, const void *body)
         struct group *group = state_edit_group(apply->state, slot);
         const struct member *failing = group_member_by_id(group, record->failing_member);
         if (failing == NULL) {
-            rebalance_tracker_cause(apply->state, group, CAUSE_LOAD, NULL);
+            rebalance_tracker_cause(apply->state, group,
+                                    record->cause == CAUSE_NONE ? CAUSE_LOAD : record->cause, NULL);
         } else {
             struct member_state trigger = member_state_of(failing);
             rebalance_tracker_cause(apply->state, group, CAUSE_FAILURE, &trigger);

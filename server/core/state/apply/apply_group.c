@@ -172,10 +172,11 @@ void apply_group_deleted(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
-    bool is_in_use = group->members_count > 0 || group->pending_count > 0 ||
-                     (record->only_without_offsets &&
-                      (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL) ||
-                       group_shards_starts_latest(group)));
+    bool is_in_use =
+        group->members_count > 0 || group->pending_count > 0 ||
+        (record->only_without_offsets &&
+         (group->offsets.count > 0 || group_cutover_needs_mirror(group, NULL) ||
+          group_shards_starts_latest(group) || group_policy_exists(apply->state, group)));
     if (is_in_use) {
         apply->result.error = KAFKA_NON_EMPTY_GROUP;
         return;

@@ -180,6 +180,9 @@ void apply_shards_cleared(struct apply *apply, const void *body)
             passed[passed_count++] = (struct range){topic->id, partition, 1};
         }
     }
+    if (group_policy_prune(apply->state, group)) {
+        state_account_group(apply->state, group, group->members_count);
+    }
     if (passed_count > 0) {
         struct range_set shards = range_set_of_unsorted(arena, passed, passed_count);
         apply_passed_forgotten(apply, group, &shards);

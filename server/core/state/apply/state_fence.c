@@ -22,6 +22,7 @@ static void empty_consumer(struct state *state, struct group *group)
         }
     }
     consumer_remove_members(&state->cow, group, ids, count);
+    group_policy_prune(state, group);
     consumer_set_assignment_epoch(group, group->generation);
     free(ids);
 }

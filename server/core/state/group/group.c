@@ -105,6 +105,7 @@ void group_check(const struct group *group)
         consumer_check(group);
     }
     group_shards_check(group);
+    ensure(group_policy_are_valid(group_policy_all(group)));
     ensure(group->hash == group_hash(group));
     for (uint32_t i = 0; i < group->offsets.count; i++) {
         const struct offset_row *row = offsets_at(&group->offsets, i);

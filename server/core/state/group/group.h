@@ -41,6 +41,7 @@ struct group_ext {
     uint64_t leader; /* member.id; 0: none */
     struct pending_member *pending;
     struct group_shards *shards;       /* group/group_shards.h; NULL: nothing */
+    struct group_policy *policy;       /* group/group_policy.h; NULL: no rules */
     struct rebalance_history *history; /* NULL: empty */
     struct group_cutover *cutover;     /* group_cutover_of(); each version has its own */
     uint64_t members_hash; /* sum over members and pending ids; included in group.hash */

@@ -21,6 +21,7 @@ uint64_t group_hash(const struct group *group)
     uint64_t sum =
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));
     sum += ext->shards == NULL ? 0 : ext->shards->hash;
+    sum += ext->policy == NULL ? 0 : ext->policy->hash;
     return group->consumer == NULL ? sum : sum + consumer_group_hash(group);
 }
 
@@ -81,6 +82,7 @@ void group_drop(struct cow *cow, struct group *group)
         blob_drop(cow, blob_of(group_ext(group)->pending[i].member_id));
     }
     group_shards_drop(cow, group_ext(group)->shards);
+    group_policy_drop(cow, group_ext(group)->policy);
     blob_drop(cow, group_ext(group)->protocol_type);
     blob_drop(cow, group_ext(group)->protocol_name);
     group_index_free(group);

@@ -46,6 +46,16 @@ enum rebalance_cause {
     CAUSE_CRASH,    /* a worker died */
     CAUSE_WATCHDOG, /* a worker was killed by its watchdog */
     CAUSE_FAILURE,  /* work on a shard kept failing */
+    CAUSE_SETTINGS, /* the group's settings changed */
+    CAUSE_PAUSE,    /* shards were paused */
+    CAUSE_RESUME,   /* shards were resumed */
+    CAUSE_PIN,      /* a shard was pinned */
+    CAUSE_UNPIN,    /* a shard was unpinned */
+    CAUSE_DRAIN,    /* a member began to drain */
+    CAUSE_UNDRAIN,  /* a drain was cancelled */
+    CAUSE_DELAY,    /* the rebalance delay of a spare or a draining member ended */
+    CAUSE_BACKOFF,  /* a shard's back-off began or ended */
+    CAUSE_WARMUP,   /* a member finished warming up shards */
     CAUSES          /* the number of causes */
 };
 

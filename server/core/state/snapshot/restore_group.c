@@ -68,7 +68,8 @@ bool restore_group(struct snapshot_reader *r, const void *body)
 {
     const struct snapshot_group *row = body;
     struct state *state = r->state;
-    if (!restore_has_new_id(r, row->id) || row->generation < 0 ||
+    struct policy_rules policy = {row->policy, row->policy_count};
+    if (!restore_has_new_id(r, row->id) || row->generation < 0 || !group_policy_are_valid(policy) ||
         row->cutover_stage > CUTOVER_TAKEN) {
         return false;
     }
@@ -81,6 +82,7 @@ bool restore_group(struct snapshot_reader *r, const void *body)
     group->has_assignment = row->has_assignment;
     group->is_changed = row->is_changed;
     group->had_workers = row->had_workers;
+    group_policy_set(&state->cow, group, policy);
     if (row->leader != 0 || row->empty_since_ms != -1) {
         group_edit_ext(group)->leader = row->leader;
         group_edit_ext(group)->empty_since_ms = row->empty_since_ms;

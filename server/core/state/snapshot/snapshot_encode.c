@@ -209,6 +209,8 @@ static void put_group(struct encoding *e, const struct group *group)
         .has_assignment = group->has_assignment,
         .is_changed = group->is_changed,
         .had_workers = group->had_workers,
+        .policy = (struct policy_rule *)(uintptr_t)group_policy_all(group).at,
+        .policy_count = group_policy_all(group).count,
         .leader = group_ext(group)->leader,
         .starts_latest = shards->starts_latest,
         .granted = ranges_write(&e->arena, granted.at, granted.count),

@@ -161,7 +161,8 @@ static void check_scan_among_new_topics(void)
         watched_step();
         ensure(round > 0 || scans.count == 2); /* the second has begun behind the target */
         apply(RECORD_CONSUMER_IMBALANCE,
-              &(struct record_consumer_imbalance){group("g")->id, group("g")->generation + 1, 0});
+              &(struct record_consumer_imbalance){group("g")->id, group("g")->generation + 1, 0,
+                                                  CAUSE_NONE});
     }
     end();
 }

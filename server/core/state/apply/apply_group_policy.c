@@ -1,0 +1,55 @@
+/* Record group_policy: changes the settings, pauses, pins or drains of a consumer group. */
+#include "rpc/kafka/errors.h"
+#include "server/core/state/apply/apply_consumer.h"
+#include "server/core/state/apply/rebalance_tracker.h"
+
+static int16_t check(const struct state *state,
+                     const struct group *group,
+                     struct policy_rules changes)
+{
+    if (changes.count <= 0 || !group_policy_are_valid(changes)) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    for (int32_t i = 0; i < changes.count; i++) {
+        if (!changes.at[i].is_removed && !group_policy_is_live(state, group, &changes.at[i])) {
+            return KAFKA_RESOURCE_NOT_FOUND;
+        }
+    }
+    return KAFKA_NONE;
+}
+
+static void track(struct state *state, struct group *group, const struct policy_rule *change)
+{
+    const struct member *member =
+        change->kind == POLICY_DRAIN ? group_member_by_id(group, change->subject) : NULL;
+    struct member_state trigger =
+        member == NULL ? (struct member_state){0} : member_state_of(member);
+    rebalance_tracker_cause(state, group, (int8_t)group_policy_cause(change),
+                            member == NULL ? NULL : &trigger);
+}
+
+void apply_group_policy(struct apply *apply, const void *body)
+{
+    const struct record_group_policy *record = body;
+    struct policy_rules changes = {record->rules, record->rules_count};
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_consumer(apply, record->group);
+    if (slot == NULL || !apply_consumer_can_raise(apply, slot->committed, record->epoch, true)) {
+        return;
+    }
+    apply->result.error = check(state, slot->committed, changes);
+    if (apply->result.error != KAFKA_NONE) {
+        return;
+    }
+    struct policy_rules merged = group_policy_merge(state, slot->committed, changes, &state->arena);
+    if (!group_policy_fits(merged)) {
+        apply->result.error = KAFKA_POLICY_VIOLATION;
+        return;
+    }
+    struct group *group = state_edit_group(state, slot);
+    group_policy_set(&state->cow, group, merged);
+    track(state, group, changes.at);
+    apply_consumer_raise(apply, group, record->epoch);
+    rebalance_tracker_progress(state, group);
+    state_update_group(state, group, group->members_count);
+}

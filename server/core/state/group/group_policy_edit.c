@@ -1,0 +1,126 @@
+/* Validates, merges and stores the rules of a group's policy. */
+#include "server/core/limits.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/state_edit.h"
+#include "server/core/state/state_size.h"
+
+static bool is_valid(const struct policy_rule *rule)
+{
+    bool is_shard =
+        rule->subject != 0 && rule->partition >= 0 && rule->partition < LIMIT_PARTITIONS;
+    if (rule->value < 0 || rule->text.len > LIMIT_PAUSE_REASON_BYTES ||
+        rule->user.len > LIMIT_USER_NAME_BYTES) {
+        return false;
+    }
+    switch (rule->kind) {
+        case POLICY_SETTING:
+            return rule->partition == -1 && rule->subject < GROUP_SETTINGS &&
+                   rule->value <= GROUP_SETTING_INFO[rule->subject].max;
+        case POLICY_PAUSE:
+            return is_shard || rule->partition == -1;
+        case POLICY_PIN:
+            return is_shard && (rule->is_removed || rule->text.len > 0);
+        default:
+            return rule->kind == POLICY_DRAIN && rule->partition == -1;
+    }
+}
+
+bool group_policy_are_valid(struct policy_rules rules)
+{
+    for (int32_t i = 0; i < rules.count; i++) {
+        if (!is_valid(&rules.at[i]) ||
+            (i > 0 && group_policy_compare(&rules.at[i - 1], &rules.at[i]) >= 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool group_policy_fits(struct policy_rules rules)
+{
+    int32_t counts[POLICY_KINDS] = {0};
+    for (int32_t i = 0; i < rules.count; i++) {
+        counts[rules.at[i].kind]++;
+    }
+    return counts[POLICY_PAUSE] <= LIMIT_PAUSES && counts[POLICY_PIN] <= LIMIT_PINS &&
+           counts[POLICY_DRAIN] <= LIMIT_DRAINS;
+}
+
+struct policy_rules group_policy_merge(const struct state *state,
+                                       const struct group *group,
+                                       struct policy_rules changes,
+                                       struct arena *arena)
+{
+    struct policy_rules old = group_policy_all(group);
+    struct policy_rule *merged =
+        arena_alloc_raw(arena, (size_t)(old.count + changes.count) * sizeof *merged);
+    int32_t count = 0;
+    for (int32_t i = 0, k = 0; i < old.count || k < changes.count;) {
+        int order = k == changes.count ? -1
+                    : i == old.count   ? 1
+                                       : group_policy_compare(&old.at[i], &changes.at[k]);
+        const struct policy_rule *rule = order < 0 ? &old.at[i] : &changes.at[k++];
+        i += order <= 0;
+        if (!rule->is_removed && group_policy_is_live(state, group, rule)) {
+            merged[count++] = *rule;
+        }
+    }
+    return (struct policy_rules){merged, count};
+}
+
+static struct group_policy *policy_new(const struct cow *cow,
+                                       uint64_t group,
+                                       struct policy_rules rules)
+{
+    size_t bytes = sizeof(struct group_policy);
+    for (int32_t i = 0; i < rules.count; i++) {
+        bytes += sizeof *rules.at + rules.at[i].text.len + rules.at[i].user.len;
+    }
+    struct group_policy *policy = memory_new(bytes);
+    uint8_t *strings = (uint8_t *)(policy->rules + rules.count);
+    uint64_t hash = hash_word(hash_begin(53), group);
+    for (int32_t i = 0; i < rules.count; i++) {
+        struct policy_rule rule = rules.at[i];
+        rule.text = memory_put(&strings, rule.text);
+        rule.user = memory_put(&strings, rule.user);
+        policy->rules[i] = rule;
+        policy->size += state_size_of_rule(&rule);
+        hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
+        hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
+        hash = hash_span(hash_span(hash, rule.text), rule.user);
+    }
+    policy->count = rules.count;
+    policy->cow_epoch = cow->current;
+    policy->hash = hash_end(hash);
+    return policy;
+}
+
+void group_policy_drop(struct cow *cow, struct group_policy *policy)
+{
+    if (policy != NULL) {
+        cow_drop(cow, policy, policy->cow_epoch);
+    }
+}
+
+void group_policy_set(struct cow *cow, struct group *group, struct policy_rules rules)
+{
+    struct group_policy *old = group_ext(group)->policy;
+    if (old != NULL || rules.count > 0) {
+        group_edit_ext(group)->policy = rules.count == 0 ? NULL : policy_new(cow, group->id, rules);
+        group_policy_drop(cow, old);
+    }
+}
+
+bool group_policy_prune(struct state *state, struct group *group)
+{
+    if (group_ext(group)->policy == NULL) {
+        return false;
+    }
+    struct policy_rules live =
+        group_policy_merge(state, group, (struct policy_rules){0}, &state->arena);
+    bool is_changed = live.count < group_policy_all(group).count;
+    if (is_changed) {
+        group_policy_set(&state->cow, group, live);
+    }
+    return is_changed;
+}
