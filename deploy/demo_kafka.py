@@ -73,7 +73,7 @@ class Tutorial:
                 print(f"  {line.rstrip()}")
 
     def play(self):
-        self.do("rosterctl gateway", r"127\.0\.0\.1", is_repeated=True)
+        self.do("rosterctl gateway status", r"127\.0\.0\.1", is_repeated=True)
         self.do(f"kafka-topics.sh {AT} --create --topic greetings", "Created topic")
         self.do(rf"printf 'one\ntwo\nthree\n' {WRITE}")
         self.do(f"{READ} --from-beginning --max-messages 3", "one\ntwo\nthree\n")

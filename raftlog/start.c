@@ -48,7 +48,7 @@ static void log_wait(struct raftlog *log)
     report_log(&log->report, RAFTLOG_INFO, "raftlog_waiting join_state=%s peers=%s%s",
                join_state_texts[log->startup.join_state], others,
                raftlog_awaits_initial_snapshot(log)
-                   ? ": cluster.id names a backup; send it with rosterctl restore"
+                   ? ": cluster.id names a backup; send it with rosterctl backup restore"
                    : "");
 }
 

@@ -85,7 +85,7 @@ bool raftlog_voters_check_options(const struct raftlog *log, char *message, size
         report_log(&log->report, RAFTLOG_WARN,
                    "raftlog_nodes_differ config_epoch=%" PRIu64
                    " nodes=%s configured=%s: only the nodes of the epoch count; correct "
-                   "cluster.nodes, or change the nodes with rosterctl cluster",
+                   "cluster.nodes, or change the nodes with rosterctl cluster status",
                    log->epoch.number, logged, named);
     }
     return recovery_hint == NULL;

@@ -118,9 +118,10 @@ void backup_salvage_show(struct exchange *exchange, const void *response)
     uint64_t index;
     (void)response;
     if (reachable_leader(&exchange->server->driver) != 0) {
-        respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
-                      "The cluster has a leader, and needs no recovery. rosterctl backup or GET "
-                      "/v1/backup makes a backup.");
+        respond_error(
+            exchange, 409, KAFKA_POLICY_VIOLATION,
+            "The cluster has a leader, and needs no recovery. rosterctl backup create or GET "
+            "/v1/backup makes a backup.");
     } else if (!find_end(exchange->server, &term, &index)) {
         respond_error(exchange, 409, KAFKA_POLICY_VIOLATION,
                       "This node has no log. Ask another one.");
@@ -135,7 +136,7 @@ static bool refuses_backup(struct exchange *exchange)
         respond_error(
             exchange, 409, KAFKA_POLICY_VIOLATION,
             "This node does not wait for a backup. Only a new cluster can begin with one; "
-            "rosterctl restore names its cluster.id.");
+            "rosterctl backup restore names its cluster.id.");
     }
     return exchange->is_answered;
 }

@@ -52,10 +52,9 @@ void group_delete_show(struct exchange *exchange, const void *response)
     if (error == KAFKA_NONE) {
         respond_no_content(exchange);
     } else if (error == KAFKA_GROUP_ID_NOT_FOUND) {
-        reject_with_error(
-            exchange, error,
-            SPAN_LITERAL(
-                "There is no group of this name. rosterctl groups or GET /v1/groups lists all."));
+        reject_with_error(exchange, error,
+                          SPAN_LITERAL("There is no group of this name. rosterctl group list or "
+                                       "GET /v1/groups lists all."));
     } else if (error == KAFKA_NON_EMPTY_GROUP) {
         reject_with_error(
             exchange, error,

@@ -48,7 +48,7 @@ json_t *group_summary(struct exchange *exchange, const struct group_slot *slot)
 void group_summary_not_found(struct exchange *exchange)
 {
     respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND,
-                  "There is no group \"%.*s\". rosterctl groups or GET /v1/groups lists all.",
+                  "There is no group \"%.*s\". rosterctl group list or GET /v1/groups lists all.",
                   (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
 }
 

@@ -52,7 +52,7 @@ bool probes_is_ready(const struct server *server, char text[PROBES_TEXT_BYTES])
     raftlog_stats(driver->log, &stats);
     const char *why_not = NULL;
     if (raftlog_awaits_initial_snapshot(driver->log)) {
-        why_not = "this node has no data yet; if no other node has, run rosterctl restore";
+        why_not = "this node has no data yet; if no other node has, run rosterctl backup restore";
     } else if (!stats.is_member) {
         why_not = "this node does not belong to the cluster; rosterctl cluster add takes it in";
     } else if (stats.rejoining) {

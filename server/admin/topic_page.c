@@ -36,9 +36,10 @@ static const struct topic *find_topic(struct exchange *exchange)
 {
     const struct topic *topic = state_topic(exchange_state(exchange), exchange->parts[0]);
     if (topic == NULL) {
-        respond_error(exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-                      "There is no topic \"%.*s\". rosterctl topics or GET /v1/topics lists all.",
-                      (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
+        respond_error(
+            exchange, 404, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+            "There is no topic \"%.*s\". rosterctl topic list or GET /v1/topics lists all.",
+            (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
     }
     return topic;
 }

@@ -18,7 +18,7 @@ static void check_cluster_id(struct config *config, struct buf *errors)
     } else if (!cluster_id_parse(config->cluster_id, &config->cluster)) {
         config_error(errors,
                      "cluster.id: a restored cluster has the id NAME.restoreN-YYYYMMDD-BACKUP, "
-                     "with N from 1 to %d; copy it from rosterctl restore",
+                     "with N from 1 to %d; copy it from rosterctl backup restore",
                      FENCE_RESTORES_MAX);
     }
 }

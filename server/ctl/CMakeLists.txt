@@ -10,6 +10,7 @@ add_executable(rosterctl
     cluster.c
     cluster_change.c
     commands.c
+    completion.c
     cron_status.c
     gateway.c
     group_describe.c
@@ -22,6 +23,7 @@ add_executable(rosterctl
     group_seek.c
     groups.c
     help.c
+    line.c
     list.c
     main.c
     named_shards.c
@@ -46,3 +48,17 @@ target_link_libraries(rosterctl PRIVATE ctlwork rpc roster_options PkgConfig::CU
 set_target_properties(rosterctl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/server)
 install(TARGETS rosterctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/rosterctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+
+# Installs a shell's completion script, and embeds it for `rosterctl completion`.
+function(completion_script shell file folder)
+    install(FILES shells/${file} DESTINATION ${CMAKE_INSTALL_DATADIR}/${folder})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS shells/${file})
+    file(READ shells/${file} bytes HEX)
+    string(REGEX REPLACE "(..)" "\\\\x\\1" bytes ${bytes})
+    set(scripts "${scripts}{\"${shell}\", \"${bytes}\"},\n" PARENT_SCOPE)
+endfunction()
+completion_script(bash rosterctl bash-completion/completions)
+completion_script(zsh _rosterctl zsh/site-functions)
+completion_script(fish rosterctl.fish fish/vendor_completions.d)
+file(GENERATE OUTPUT completion_scripts.inc CONTENT "${scripts}")
+set_source_files_properties(completion.c PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_BINARY_DIR})

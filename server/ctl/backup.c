@@ -1,4 +1,4 @@
-/* rosterctl backup, rosterctl verify */
+/* rosterctl backup create, rosterctl backup verify */
 #include "server/ctl/backup.h"
 
 #include <errno.h>

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
@@ -44,6 +45,8 @@ struct client {
     bool has_response;            /* the message comes from a node */
     char message[MESSAGE_BYTES];  /* why the request has not succeeded yet */
     char reported[MESSAGE_BYTES]; /* the last one that client_probe_at() has printed */
+    char code[64];                /* the admin API's name for that error */
+    curl_off_t shown_percent;     /* of a transfer; -1: no progress is shown */
     char error[CURL_ERROR_SIZE];
 };
 
@@ -107,6 +110,26 @@ static void report_error(struct client *client, const char *node, const char *wh
     snprintf(client->message, sizeof client->message, "%s: %s", node, why);
 }
 
+static int on_progress(void *ctx,
+                       curl_off_t to_receive,
+                       curl_off_t received,
+                       curl_off_t to_send,
+                       curl_off_t sent)
+{
+    struct client *client = ctx;
+    long status = 0;
+    curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_off_t total = to_send > 0 ? to_send : to_receive;
+    curl_off_t done = to_send > 0 ? sent : received;
+    if (status < 300 && total > 0 && 100 * done / total != client->shown_percent) {
+        client->shown_percent = 100 * done / total;
+        fprintf(stderr, "\r%s %s: %3d%% of %.1f MiB", to_send > 0 ? "sending to" : "receiving from",
+                nodes_address(client->asked), (int)client->shown_percent,
+                (double)total / (1 << 20));
+    }
+    return 0;
+}
+
 static void set_up(struct client *client,
                    const struct request *request,
                    const char *url,
@@ -133,6 +156,9 @@ static void set_up(struct client *client,
     }
     if (request->is_transfer) {
         curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+        curl_easy_setopt(curl, CURLOPT_NOPROGRESS, (long)!isatty(STDERR_FILENO));
+        curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+        curl_easy_setopt(curl, CURLOPT_XFERINFODATA, client);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(client->timeout_ms / 1000));
     }
@@ -171,6 +197,8 @@ static enum outcome explain(struct client *client, long status, bool is_change)
                           strstr(message, "on this port (workers.listen)") != NULL;
     bool is_from_proxy = message == NULL && (status == 502 || status == 504);
     client->has_response = true;
+    snprintf(client->code, sizeof client->code, "%s",
+             message != NULL ? ctl_text(json, "error") : "");
     json_decref(json);
     if (is_from_proxy) {
         return is_change ? LOST : TRY_NEXT;
@@ -346,6 +374,7 @@ static enum ctl_status report(const struct client *client, enum outcome outcome)
         case DONE:
             return CTL_OK;
         case REFUSED:
+            ctl_errors_set_code(client->code);
             ctl_error("%s", client->message);
             return CTL_REFUSED;
         case DISTRUSTED:
@@ -408,7 +437,11 @@ enum ctl_status client_transfer(struct client *client,
     const struct request request = {
         .path = path, .is_transfer = true, .file = *file, .is_pinned = node != CLIENT_ANY_NODE};
     client->at = request.is_pinned ? node : client->at;
+    client->shown_percent = -1;
     enum outcome outcome = retry(client, &request, SIZE_MAX);
+    if (client->shown_percent >= 0) {
+        fputc('\n', stderr);
+    }
     *file = buf_span(&client->response);
     return report(client, outcome);
 }
@@ -508,6 +541,12 @@ bool client_pause(struct client *client)
     pause_ms(ROUND_PAUSE_MS);
     client->probed_ms += ROUND_PAUSE_MS;
     return true;
+}
+
+void client_reset_probes(struct client *client)
+{
+    client->probed_ms = 0;
+    client->was_probe_refused = false;
 }
 
 enum ctl_status client_pages(struct client *client,

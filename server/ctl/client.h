@@ -49,6 +49,8 @@ json_t *client_probe(struct client *client, const char *path);
 /* Sleeps before another probe. Returns false at once if a probe was rejected, or if the probes have
  * used half of --timeout or CLIENT_PROBES_MS. */
 bool client_pause(struct client *client);
+/* Forgets the earlier probes, before a command is repeated. */
+void client_reset_probes(struct client *client);
 
 /* The host:port of a node of --bootstrap, counted from 0; NULL: there are no more. */
 const char *client_node(const struct client *client, size_t node);
@@ -60,7 +62,7 @@ json_t *client_probe_at(struct client *client, size_t node, const char *path);
 
 /* Downloads a file, or uploads [*file] if it is not null. --timeout limits stalls, not the total
  * time. Errors are as in client_request(). [*file] is then the response, valid until the next
- * request. */
+ * request. Shows the progress if stderr is a terminal. */
 enum ctl_status client_transfer(struct client *client,
                                 size_t node,
                                 const char *path,

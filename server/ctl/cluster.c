@@ -1,9 +1,11 @@
-/* rosterctl cluster: one node's view of the cluster, and each node's own status. */
+/* rosterctl cluster status and health: one node's view of the cluster, and each node's own status.
+ */
 #include <stdio.h>
 #include <string.h>
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/list.h"
 #include "server/ctl/table.h"
 #include "server/system/clock.h"
 
@@ -195,6 +197,37 @@ enum ctl_status cluster_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(cluster);
     } else {
         print(cluster);
+    }
+    json_decref(cluster);
+    return status;
+}
+
+enum ctl_status cluster_health_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *cluster;
+    (void)argc;
+    (void)argv;
+    enum ctl_status status = fetch(ctl->client, &cluster);
+    json_t *nodes = json_object_get(cluster, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        bool is_up = json_is_true(json_object_get(node, "is_up"));
+        if (!is_up || json_is_false(json_object_get(node, "may_vote"))) {
+            ctl_error(
+                "node %s %s", ctl_text(node, "id"),
+                is_up ? "may not vote until it has caught up" : "is down: start or replace it");
+            ctl_errors_set_code("unhealthy");
+            status = status == CTL_OK ? CTL_REFUSED : status;
+        }
+    }
+    if (ctl->is_json) {
+        json_t *health = json_pack("{sbsO?}", "healthy", status == CTL_OK, "nodes", nodes);
+        ctl_print_json(health);
+        json_decref(health);
+    } else if (cluster != NULL) {
+        printf("cluster %s is %shealthy\n\n", ctl_text(cluster, "cluster_id"),
+               status == CTL_OK ? "" : "not ");
+        list_print(nodes, "NODE LEADER UP VOTES", "id is_leader is_up may_vote");
     }
     json_decref(cluster);
     return status;

@@ -1,36 +1,110 @@
 #include "server/ctl/commands.h"
 
+#include <stddef.h>
 #include <string.h>
 
+#include "server/ctl/work/work.h"
+
+/* clang-format off */
+#define MANY INT32_MAX
+#define FIELD(field, type) _Generic(((struct ctl *)0)->field, type: offsetof(struct ctl, field))
+#define OPTION(field, name, value, help) {name, value, help, FIELD(field, const char *), 0}
+#define FLAG(field, name, help) {name, "", help, FIELD(field, bool), 0}
+#define NO_OPTIONS {0}
+#define WATCH {"watch", "", "repeats the command every two seconds", FIELD(watches, bool), 'w'}
+#define EXECUTE FLAG(executes, "execute", "makes the change, which is otherwise only shown")
+#define FORCE_NODES \
+    FLAG(is_forced, "force", "may leave two nodes, or one that has never connected to the leader")
+#define NEW_PASSWORD \
+    OPTION(new_password_file, "new-password-file", "FILE", "has the password; or stdin has it"), \
+    FLAG(generates, "generate", "generates the password, and prints it once")
+#define RIGHTS \
+    OPTION(role, "role", "worker|operator|monitor", "the rights of this role"), \
+    OPTION(group, "group", "GROUP,...", "the rights are on these groups; 'crawl-*' is a prefix"), \
+    OPTION(topic, "topic", "TOPIC,...", "the rights are on these topics"), \
+    OPTION(host, "host", "ADDRESS[/BITS]", "they hold only for clients with these addresses")
+#define OPERATIONS \
+    FLAG(is_cluster, "cluster", "the rights are on the cluster"), \
+    OPTION(allow, "allow", "OPERATION,...", "allows read, describe, create, alter, all, ..."), \
+    OPTION(deny, "deny", "OPERATION,...", "denies these operations")
+#define COMMAND(words, operands, min, max, run, summary, example, details, ...) \
+    {words, operands, min, max, run, summary, example, details, \
+     (const struct command_option[]){__VA_ARGS__, {0}}},
+#define CREDENTIAL(name, value, help) {name, value, help, 0, 0},
+#define WORK_OPTION(key, name, value, help) {name, value, help, 0, (key) == 'b' ? 'b' : 0},
+/* clang-format on */
+
 const struct command commands_all[] = {
-#define COMMAND(words, operands, min, max, options, summary, run) \
-    {words, operands, min, max, options, summary, run},
 #include "server/ctl/commands.def"
-#undef COMMAND
     {0},
 };
 
-int commands_count_words(const struct command *command, int argc, char **argv)
+const struct command_option commands_global_options[] = {
+    {"bootstrap", "HOST[:PORT],...",
+     "nodes to ask ($ROSTER_BOOTSTRAP, or localhost); the default port is 9094", 0, 'b'},
+    {"output", "table|json", "the format of results and errors (table)", 0, 'o'},
+    {"timeout", "SECONDS", "gives up after this time (15)", 0, 0},
+#include "server/ctl/credentials.def"
+    {"help", "", "explains the command", 0, 'h'},
+    {0},
+};
+
+static const struct command_option work_options[] = {
+#include "server/ctl/work/options.def"
+
+#include "server/ctl/credentials.def"
+    {0},
+};
+
+int commands_count_words(const struct command *command)
 {
-    const char *blank = strchr(command->words, ' ');
-    if (blank == NULL) {
-        return argc > 0 && strcmp(argv[0], command->words) == 0;
-    }
-    size_t len = (size_t)(blank - command->words);
-    bool is_it = argc > 1 && strlen(argv[0]) == len && strncmp(argv[0], command->words, len) == 0 &&
-                 strcmp(argv[1], blank + 1) == 0;
-    return is_it ? 2 : 0;
+    return strchr(command->words, ' ') == NULL ? 1 : 2;
 }
 
-bool commands_has_option(const struct command *command, const char *name)
+bool commands_has_noun(const struct command *command, const char *noun)
 {
-    size_t len = strlen(name);
-    for (const char *at = command->options; (at = strstr(at, name)) != NULL; at += len) {
-        if ((at == command->options || at[-1] == ',') && (at[len] == ',' || at[len] == '\0')) {
-            return true;
+    return strncmp(command->words, noun, strlen(noun)) == 0 && command->words[strlen(noun)] == ' ';
+}
+
+bool commands_is_noun(const char *word)
+{
+    const struct command *command = commands_all;
+    while (command->words != NULL && !commands_has_noun(command, word)) {
+        command++;
+    }
+    return command->words != NULL;
+}
+
+const struct command *commands_find(int argc, char **argv)
+{
+    for (const struct command *command = commands_all; command->words != NULL; command++) {
+        const char *blank = strchr(command->words, ' ');
+        if (blank == NULL ? argc > 0 && strcmp(argv[0], command->words) == 0
+                          : argc > 1 && commands_has_noun(command, argv[0]) &&
+                                strcmp(argv[1], blank + 1) == 0) {
+            return command;
         }
     }
-    return false;
+    return NULL;
+}
+
+const struct command_option *commands_options(const struct command *command)
+{
+    return strcmp(command->words, WORK_NAME) == 0 ? work_options : command->options;
+}
+
+static const struct command_option *find_in(const struct command_option *option, const char *name)
+{
+    while (option->name != NULL && strcmp(option->name, name) != 0) {
+        option++;
+    }
+    return option->name != NULL ? option : NULL;
+}
+
+const struct command_option *commands_find_option(const struct command *command, const char *name)
+{
+    const struct command_option *option = find_in(commands_global_options, name);
+    return option != NULL || command == NULL ? option : find_in(commands_options(command), name);
 }
 
 static bool takes_shards(const struct command *command)

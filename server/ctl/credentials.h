@@ -1,39 +1,15 @@
 /* TLS and authentication settings: a CA, a client certificate, and a password or token.
  *
- * They are kept in the environment variables of CREDENTIALS_HELP. An option only sets its variable,
+ * They are kept in the environment variables in credentials.def. An option only sets its variable,
  * so the watchdog of `rosterctl work` inherits it. No option takes a secret itself, because command
  * lines are world-readable. */
 #ifndef SERVER_CTL_CREDENTIALS_H
 #define SERVER_CTL_CREDENTIALS_H
 
 #include <curl/curl.h>
-#include <getopt.h>
 #include <stdbool.h>
 
-/* What getopt_long() returns for each of these options. */
-enum { CREDENTIALS_OPTION = 0x1000 };
-
-/* Rows for the table of getopt_long(). */
-#define CREDENTIALS_OPTIONS                                             \
-    {"ca-file", required_argument, NULL, CREDENTIALS_OPTION},           \
-        {"cert-file", required_argument, NULL, CREDENTIALS_OPTION},     \
-        {"key-file", required_argument, NULL, CREDENTIALS_OPTION},      \
-        {"user", required_argument, NULL, CREDENTIALS_OPTION},          \
-        {"password-file", required_argument, NULL, CREDENTIALS_OPTION}, \
-    {                                                                   \
-        "token-file", required_argument, NULL, CREDENTIALS_OPTION       \
-    }
-
-#define CREDENTIALS_HELP                                                                  \
-    "For a secured cluster (a node without http:// is then asked by https):\n"            \
-    "  --ca-file FILE        the CA of the nodes' certificates ($ROSTER_CA_FILE)\n"       \
-    "  --cert-file FILE      a client certificate in PEM ($ROSTER_CERT_FILE)\n"           \
-    "  --key-file FILE       its key, if that is in another file ($ROSTER_KEY_FILE)\n"    \
-    "  --user NAME           logs in as this user ($ROSTER_USER)\n"                       \
-    "  --password-file FILE  its password ($ROSTER_PASSWORD_FILE, or $ROSTER_PASSWORD)\n" \
-    "  --token-file FILE     logs in with the token in this file ($ROSTER_TOKEN_FILE)\n"
-
-/* Takes the value of the option with this name. */
+/* Takes the value of the option with this name. Ignores other options. */
 void credentials_set_option(const char *option, const char *value);
 
 /* Validates the credentials and their files. Returns an error message, or NULL. */

@@ -1,4 +1,4 @@
-/* rosterctl cron: shows the state that `rosterctl work --cron` stores (work/cron_job.h). */
+/* rosterctl cron status: shows the state that `rosterctl work --cron` stores (work/cron_job.h). */
 #include <stdlib.h>
 #include <string.h>
 

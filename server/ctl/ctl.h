@@ -40,13 +40,19 @@ struct ctl {
     const char *group;
     const char *host;
     bool is_cluster;
-    int64_t partitions;
+    const char *partitions;
+    bool watches;
+    bool is_manual;
     bool executes;
     bool is_forced;
 };
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);
+ctl_command help_run;
+ctl_command help_version_run;
+ctl_command completion_run;
 ctl_command cluster_run;
+ctl_command cluster_health_run;
 ctl_command cluster_change_add;
 ctl_command cluster_change_remove;
 ctl_command cluster_change_replace;
@@ -100,6 +106,13 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out);
 
 /* Prints a line "rosterctl: …" to stderr. */
 void ctl_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* From now on ctl_error() collects its lines, and ctl_errors_flush() prints them as one line of
+ * JSON: an error, or with CTL_OK a warning. */
+void ctl_errors_as_json(void);
+void ctl_errors_flush(enum ctl_status status);
+/* Copies the admin API's code for the error that is being reported. */
+void ctl_errors_set_code(const char *code);
 
 /* Prints [json], indented. */
 void ctl_print_json(const json_t *json);

@@ -1,4 +1,4 @@
-/* rosterctl gateway, rosterctl gateway groups, rosterctl gateway forget */
+/* rosterctl gateway status, rosterctl gateway groups, rosterctl gateway forget */
 #include <stdlib.h>
 #include <string.h>
 
@@ -148,7 +148,8 @@ static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)
     enum ctl_status status = client_request(ctl->client, "GET", "/v1/gateway", NULL, &gateway);
     const char *known = json_string_value(json_object_get(gateway, "cluster_id"));
     if (status == CTL_OK && (known == NULL || strcmp(known, cluster_id) != 0)) {
-        ctl_error("Roster knows no Kafka cluster with this id; rosterctl gateway shows its own");
+        ctl_error(
+            "Roster knows no Kafka cluster with this id; rosterctl gateway status shows its own");
         status = CTL_REFUSED;
     } else if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(gateway);

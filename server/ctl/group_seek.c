@@ -105,7 +105,8 @@ static enum ctl_status add_row_of_kafka(struct seek *seek, const json_t *row)
     const json_t *found = json_object_get(reported, members[seek->to]);
     if (status == CTL_OK && !json_is_integer(found)) {
         ctl_error(
-            "%s/%s: Kafka did not return the offset (%s); rosterctl gateway shows its brokers. "
+            "%s/%s: Kafka did not return the offset (%s); rosterctl gateway status shows its "
+            "brokers. "
             "Nothing was changed.",
             topic, plan_shard(row), ctl_text(reported, "error"));
         return CTL_REFUSED;
@@ -178,7 +179,7 @@ static void explain_empty(const struct seek *seek,
                   scope);
     } else if (json_array_size(rows) == 0 ||
                json_object_get(json_array_get(rows, 0), "name") != NULL) {
-        ctl_error("there is no shard %s; rosterctl shards %s lists their names", scope, topic);
+        ctl_error("there is no shard %s; rosterctl shard list %s lists their names", scope, topic);
     } else {
         ctl_error("there is no partition %s; the topic's partitions are 0 to %zu", scope,
                   json_array_size(rows) - 1);

@@ -1,4 +1,4 @@
-/* rosterctl groups, group delete and group start */
+/* rosterctl group list, group delete and group start */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,111 +3,147 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/ctl/client.h"
-#include "server/ctl/commands.h"
-#include "server/ctl/credentials.h"
-#include "server/ctl/work/init.h"
-#include "server/ctl/work/work.h"
+#include "rpc/build.h"
+#include "server/ctl/suggestion.h"
 
-/* An option's text is printed if one of the selected commands has that option. */
-static const struct {
-    const char *option, *text;
-} texts[] = {
-    {"prefix", "--prefix TEXT              lists only groups or topics that begin with TEXT"},
-    {"state", "--state STATE              lists only groups in this state"},
-    {"type",
-     "--type TYPE                lists only classic or only consumer groups\n"
-     "      --topic TOPIC              lists only groups that use this topic"},
-    {"partitions", "--partitions N             partitions of a new topic (1)"},
-    {"children", "--children NAME[,NAME]     names the children of a split or merge"},
-    {"weight", "--weight N                 weight of each shard for balancing; 0: none"},
-    {"without", "--without MEMBER           plans as if this member had left"},
-    {"to-datetime", "--to-datetime TIME         in place of TO: 2026-12-01T04:30:15.250, in UTC"},
-    {"new-password-file",
-     "--new-password-file FILE   has a user's new password; otherwise stdin has it"},
-    {"generate", "--generate                 generates the new password, and prints it once"},
-    {"role", "--role ROLE                the rights of a worker, an operator or a monitor"},
-    {"allow", "--allow, --deny OPERATION,…  read, describe, create, alter, delete, all, …"},
-    {"group", "--group, --topic NAME,…    what the rights are on; 'crawl-*' is a prefix"},
-    {"cluster", "--cluster                  the rights are on the cluster"},
-    {"host", "--host ADDRESS[/BITS]      they hold only for clients with these addresses"},
-    {"execute", "--execute                  makes the change, which is otherwise only shown"},
-    {"force",
-     "--force                    deletes a gateway's group at Kafka, too;\n"
-     "                                 allows a risky change of nodes, and a doubtful\n"
-     "                                 restore or recovery"},
-};
+enum { WIDTH = 80, OPTION_WIDTH = 28 };
 
-/* How well the command line names a command. */
-enum fit { FIT_NONE, FIT_FIRST_WORD, FIT_BOTH_WORDS };
-
-static enum fit fit_of(const struct command *command, int argc, char **argv)
+/* Prints [text] from column [indent], where the cursor is. A newline begins a paragraph. */
+static void print_wrapped(const char *text, int indent)
 {
-    size_t len = strcspn(command->words, " ");
-    if (argc == 0 || strlen(argv[0]) != len || strncmp(argv[0], command->words, len) != 0) {
-        return FIT_NONE;
+    for (int column = indent; *text != '\0'; text += *text != '\0') {
+        int len = (int)strcspn(text, " \n");
+        if (column > indent && (text[-1] == '\n' || column + 1 + len > WIDTH)) {
+            printf("%s\n%*s", text[-1] == '\n' ? "\n" : "", indent, "");
+            column = indent;
+        }
+        column += printf("%s%.*s", column > indent ? " " : "", len, text);
+        text += len;
     }
-    return commands_count_words(command, argc, argv) == 2 ? FIT_BOTH_WORDS : FIT_FIRST_WORD;
+    putchar('\n');
 }
 
-static enum fit best_fit(int argc, char **argv)
+static const char *blank_before(const char *text)
 {
-    enum fit best = FIT_NONE;
-    for (const struct command *command = commands_all; command->words != NULL; command++) {
-        enum fit fit = fit_of(command, argc, argv);
-        best = fit > best ? fit : best;
-    }
-    return best;
+    return text[0] == '\0' ? "" : " ";
 }
 
-static bool is_offered(const char *option, enum fit best, int argc, char **argv)
+static void print_options(const char *title, const struct command_option *option)
 {
-    for (const struct command *command = commands_all; command->words != NULL; command++) {
-        if (fit_of(command, argc, argv) == best && commands_has_option(command, option)) {
-            return true;
-        }
+    if (option->name != NULL) {
+        printf("\n%s:\n", title);
     }
-    return false;
+    for (; option->name != NULL; option++) {
+        int len = option->letter != '\0' ? printf("  -%c, ", option->letter) : printf("      ");
+        len += printf("--%s%s%s", option->name, blank_before(option->value), option->value);
+        bool fits = len + 2 <= OPTION_WIDTH;
+        printf("%s%*s", fits ? "" : "\n", OPTION_WIDTH - (fits ? len : 0), "");
+        print_wrapped(option->help, OPTION_WIDTH);
+    }
 }
 
-void help_print(int argc, char **argv)
+void help_print_command(const struct command *command)
 {
-    enum fit best = best_fit(argc, argv);
-    puts(
-        "rosterctl shows and changes a Roster cluster through its admin ports.\n"
-        "\n"
-        "  rosterctl [OPTION…] COMMAND [OPERAND…]\n");
+    print_wrapped(command->details, 0);
+    printf("\nUsage:\n  rosterctl %s [OPTION...]%s%s\n", command->words,
+           blank_before(command->operands), command->operands);
+    printf("\nExample:\n  rosterctl %s%s%s\n", command->words, blank_before(command->example),
+           command->example);
+    print_options("Options", commands_options(command));
+    if (command->run != NULL) {
+        puts("\n`rosterctl help` lists the global options, such as -b and -o.");
+    }
+}
+
+/* [noun] NULL: all commands. */
+static void print_commands(const char *noun)
+{
+    printf("Usage:\n  rosterctl %s VERB [OPTION...] [OPERAND...]\n", noun != NULL ? noun : "NOUN");
+    const char *last = " ";
     for (const struct command *command = commands_all; command->words != NULL; command++) {
-        if (fit_of(command, argc, argv) == best) {
-            char usage[80];
-            snprintf(usage, sizeof usage, "%s %s", command->words, command->operands);
-            printf("  %-35s %s\n", usage, command->summary);
+        if (noun == NULL || commands_has_noun(command, noun)) {
+            size_t len = strcspn(last, " ");
+            bool is_new = last[len] == ' ' && strncmp(last, command->words, len + 1) != 0;
+            printf("%s  %-21s %s\n", is_new ? "\n" : "", command->words, command->summary);
+            last = command->words;
         }
     }
-    if (best == FIT_NONE) {
-        printf("  %-35s %s\n", WORK_NAME " … -- COMMAND",
-               "runs it for each shard; see " WORK_NAME " --help");
-        printf("  %-35s %s\n", INIT_NAME " -- COMMAND", "runs a worker in a container");
+    if (noun == NULL) {
+        print_options("Global options", commands_global_options);
     }
-    printf(
-        "\n"
-        "  -b, --bootstrap HOST[:PORT],…  nodes to ask; the default port is %d, the default\n"
-        "                                 node is $ROSTER_BOOTSTRAP or localhost\n"
-        "  -o, --output table|json        prints a table (the default) or JSON\n"
-        "      --timeout SECONDS          gives up after this time (%d)\n",
-        CLIENT_PORT, CLIENT_TIMEOUT_S);
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        if (is_offered(texts[i].option, best, argc, argv)) {
-            printf("      %s\n", texts[i].text);
+    puts("\n`rosterctl help NOUN VERB` explains a command. `man rosterctl` has all of them.");
+}
+
+/* Prints the roff [markup], and then [text] with escapes. */
+static void roff(const char *markup, const char *text)
+{
+    fputs(markup, stdout);
+    for (; *text != '\0'; text++) {
+        fputs(*text == '-'    ? "\\-"
+              : *text == '\'' ? "\\(aq"
+              : *text == '\\' ? "\\e"
+              : *text == '\n' ? "\n.PP\n"
+                              : (char[]){*text, '\0'},
+              stdout);
+    }
+}
+
+static void roff_options(const struct command_option *option)
+{
+    for (; option->name != NULL; option++) {
+        fputs("\n.TP\n\\fB", stdout);
+        if (option->letter != '\0') {
+            printf("\\-%c, ", option->letter);
         }
+        roff("\\-\\-", option->name);
+        roff(" \\fI", option->value);
+        roff("\\fR\n", option->help);
     }
-    puts(
-        "      --help, --version\n"
-        "\n" CREDENTIALS_HELP
-        "\n"
-        "Exit status: 0 success; 1 the cluster refused the command; 2 wrong command line; 3 no\n"
-        "node answered, and nothing was changed; 4 the answer to a change was lost, so it may\n"
-        "have happened.\n"
-        "\n"
-        "The manual has more: man rosterctl, or man docs/rosterctl.1 if it is not installed.");
+}
+
+static void print_manual(void)
+{
+    fputs(
+        ".\\\" Generated by `rosterctl help --man` from the .def files in server/ctl.\n"
+        ".TH ROSTERCTL 1 \"\" Roster \"User Commands\"\n.nh\n.ad l\n"
+        ".SH NAME\nrosterctl \\- show and change a Roster cluster, and run workers\n"
+        ".SH SYNOPSIS\n.B rosterctl\nNOUN VERB [OPTION...] [OPERAND...]\n.SH GLOBAL OPTIONS",
+        stdout);
+    roff_options(commands_global_options);
+    fputs("\n.SH COMMANDS", stdout);
+    for (const struct command *command = commands_all; command->words != NULL; command++) {
+        roff("\n.SS ", command->words);
+        roff(blank_before(command->operands), command->operands);
+        roff("\n", command->details);
+        roff_options(commands_options(command));
+        roff("\n.PP\nExample: rosterctl ", command->words);
+        roff(blank_before(command->example), command->example);
+    }
+#define SECTION(title, text) roff("\n.SH " title "\n", text);
+#include "server/ctl/manual.def"
+    putchar('\n');
+}
+
+enum ctl_status help_run(struct ctl *ctl, int argc, char **argv)
+{
+    const struct command *command = commands_find(argc, argv);
+    if (ctl->is_manual) {
+        print_manual();
+    } else if (command != NULL) {
+        help_print_command(command);
+    } else if (argc == 0 || (argc == 1 && commands_is_noun(argv[0]))) {
+        print_commands(argc == 0 ? NULL : argv[0]);
+    } else {
+        suggestion_report(argv[0], argc > 1 ? argv[1] : "");
+        return CTL_USAGE;
+    }
+    return CTL_OK;
+}
+
+enum ctl_status help_version_run(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    puts(ctl->is_json ? "{\"version\": \"" ROSTER_VERSION "\"}" : "rosterctl " ROSTER_VERSION);
+    return CTL_OK;
 }

@@ -1,76 +1,23 @@
 /* rosterctl: reads the command line and runs one command. */
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "rpc/build.h"
 #include "server/ctl/client.h"
-#include "server/ctl/commands.h"
+#include "server/ctl/completion.h"
 #include "server/ctl/credentials.h"
 #include "server/ctl/ctl.h"
 #include "server/ctl/help.h"
+#include "server/ctl/line.h"
 #include "server/ctl/suggestion.h"
 #include "server/ctl/work/init.h"
 #include "server/ctl/work/shim.h"
 #include "server/ctl/work/watchdog.h"
 #include "server/ctl/work/work.h"
 
-enum { TIMEOUT_S_MAX = 3600 };
-
-enum {
-    OPTION_PREFIX = 256,
-    OPTION_STATE,
-    OPTION_TYPE,
-    OPTION_TOPIC,
-    OPTION_PARTITIONS,
-    OPTION_CHILDREN,
-    OPTION_WEIGHT,
-    OPTION_WITHOUT,
-    OPTION_TO_DATETIME,
-    OPTION_NEW_PASSWORD_FILE,
-    OPTION_GENERATE,
-    OPTION_ROLE,
-    OPTION_ALLOW,
-    OPTION_DENY,
-    OPTION_GROUP,
-    OPTION_HOST,
-    OPTION_CLUSTER,
-    OPTION_EXECUTE,
-    OPTION_FORCE,
-    OPTION_TIMEOUT,
-    OPTION_VERSION
-};
-
-static const struct option options[] = {
-    {"bootstrap", required_argument, NULL, 'b'},
-    {"output", required_argument, NULL, 'o'},
-    {"timeout", required_argument, NULL, OPTION_TIMEOUT},
-    {"prefix", required_argument, NULL, OPTION_PREFIX},
-    {"state", required_argument, NULL, OPTION_STATE},
-    {"type", required_argument, NULL, OPTION_TYPE},
-    {"partitions", required_argument, NULL, OPTION_PARTITIONS},
-    {"topic", required_argument, NULL, OPTION_TOPIC},
-    {"children", required_argument, NULL, OPTION_CHILDREN},
-    {"weight", required_argument, NULL, OPTION_WEIGHT},
-    {"without", required_argument, NULL, OPTION_WITHOUT},
-    {"to-datetime", required_argument, NULL, OPTION_TO_DATETIME},
-    {"new-password-file", required_argument, NULL, OPTION_NEW_PASSWORD_FILE},
-    {"generate", no_argument, NULL, OPTION_GENERATE},
-    {"role", required_argument, NULL, OPTION_ROLE},
-    {"allow", required_argument, NULL, OPTION_ALLOW},
-    {"deny", required_argument, NULL, OPTION_DENY},
-    {"group", required_argument, NULL, OPTION_GROUP},
-    {"host", required_argument, NULL, OPTION_HOST},
-    {"cluster", no_argument, NULL, OPTION_CLUSTER},
-    {"execute", no_argument, NULL, OPTION_EXECUTE},
-    {"force", no_argument, NULL, OPTION_FORCE},
-    CREDENTIALS_OPTIONS,
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, OPTION_VERSION},
-    {NULL, 0, NULL, 0},
-};
+enum { TIMEOUT_S_MAX = 3600, WATCH_INTERVAL_S = 2 };
 
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
 {
@@ -81,198 +28,154 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
     return errno == 0 && end != text && *end == '\0' && value >= 1 && value <= max;
 }
 
-/* The command line's options. */
-struct line {
-    struct ctl ctl;
-    const char *bootstrap;
-    int64_t timeout_s;
-    /* Names of those given options that only some commands have. */
-    const char *given[OPTION_TIMEOUT - OPTION_PREFIX];
-    bool wants_help, wants_version;
-};
+/* The functions that return a bool report an error before they return false. */
 
-/* The field of an option whose value is a text; NULL: it is another option. */
-static const char **text_of(struct ctl *ctl, int option)
+static bool take_global_options(struct ctl *ctl, const struct line *line)
 {
-    switch (option) {
-        case OPTION_PREFIX:
-            return &ctl->prefix;
-        case OPTION_STATE:
-            return &ctl->state;
-        case OPTION_TYPE:
-            return &ctl->type;
-        case OPTION_TOPIC:
-            return &ctl->topic;
-        case OPTION_CHILDREN:
-            return &ctl->children;
-        case OPTION_WEIGHT:
-            return &ctl->weight;
-        case OPTION_WITHOUT:
-            return &ctl->without;
-        case OPTION_TO_DATETIME:
-            return &ctl->to_datetime;
-        case OPTION_ROLE:
-            return &ctl->role;
-        case OPTION_ALLOW:
-            return &ctl->allow;
-        case OPTION_DENY:
-            return &ctl->deny;
-        case OPTION_GROUP:
-            return &ctl->group;
-        case OPTION_HOST:
-            return &ctl->host;
-        default:
-            return NULL;
+    const char *output = line_value(line, "output");
+    const char *timeout = line_value(line, "timeout");
+    ctl->is_json = output != NULL && strcmp(output, "json") == 0;
+    if (ctl->is_json) {
+        ctl_errors_as_json();
     }
+    if (output != NULL && !ctl->is_json && strcmp(output, "table") != 0) {
+        ctl_error("--output must be table or json, not %s", output);
+    } else if (timeout != NULL && !ctl_parse_number(timeout, TIMEOUT_S_MAX, &ctl->timeout_s)) {
+        ctl_error("--timeout must be from 1 to %d seconds, not %s", TIMEOUT_S_MAX, timeout);
+    } else if (line->unknown != NULL) {
+        ctl_error("unexpected option %s; --help lists a command's options", line->unknown);
+    } else if (line->unfinished != NULL) {
+        ctl_error("--%s needs a value", line->unfinished);
+    } else {
+        return true;
+    }
+    return false;
 }
 
-/* A second value would replace the first unnoticed. */
-static bool set_once(const char **text, const char *name)
+static bool take_own_options(struct ctl *ctl, const struct line *line)
 {
-    if (*text != NULL) {
-        ctl_error("give --%s only once; where it takes several values, commas separate them", name);
-        return false;
+    for (int i = 0; i < line->options_count; i++) {
+        const char *name = line->options[i].name;
+        const struct command_option *option = commands_find_option(line->command, name);
+        if (option == NULL) {
+            ctl_error("%s has no option --%s; --help lists its options", line->command->words,
+                      name);
+            return false;
+        }
+        if (option->field == 0) {
+            continue;
+        }
+        void *field = (char *)ctl + option->field;
+        if (option->value[0] == '\0') {
+            *(bool *)field = true;
+        } else if (*(const char **)field == NULL) {
+            *(const char **)field = line->options[i].value;
+        } else {
+            ctl_error("give --%s only once; where it takes several values, commas separate them",
+                      name);
+            return false;
+        }
     }
-    *text = optarg;
     return true;
 }
 
-static bool parse_option(struct line *line, int option, int index)
+/* Leaves only the operands in [line]. */
+static bool take_command(struct line *line)
 {
-    if (option >= OPTION_PREFIX && option < OPTION_TIMEOUT) {
-        line->given[option - OPTION_PREFIX] = options[index].name;
+    const struct command *command = line->command;
+    if (line->argc == 0) {
+        ctl_error("a command is missing; rosterctl help lists all commands");
+        return false;
     }
-    if (text_of(&line->ctl, option) != NULL) {
-        return set_once(text_of(&line->ctl, option), options[index].name);
-    }
-    switch (option) {
-        case 'b':
-            line->bootstrap = optarg;
-            return true;
-        case 'o':
-            line->ctl.is_json = strcmp(optarg, "json") == 0;
-            if (!line->ctl.is_json && strcmp(optarg, "table") != 0) {
-                ctl_error("--output must be table or json, not %s", optarg);
-                return false;
-            }
-            return true;
-        case OPTION_TIMEOUT:
-            if (!ctl_parse_number(optarg, TIMEOUT_S_MAX, &line->timeout_s)) {
-                ctl_error("--timeout must be from 1 to %d seconds, not %s", TIMEOUT_S_MAX, optarg);
-                return false;
-            }
-            line->ctl.timeout_s = line->timeout_s;
-            return true;
-        case OPTION_CLUSTER:
-            line->ctl.is_cluster = true;
-            return true;
-        case OPTION_NEW_PASSWORD_FILE:
-            line->ctl.new_password_file = optarg;
-            return true;
-        case OPTION_GENERATE:
-            line->ctl.generates = true;
-            return true;
-        case OPTION_EXECUTE:
-            line->ctl.executes = true;
-            return true;
-        case OPTION_FORCE:
-            line->ctl.is_forced = true;
-            return true;
-        case OPTION_PARTITIONS:
-            if (!ctl_parse_number(optarg, INT32_MAX, &line->ctl.partitions)) {
-                ctl_error("--partitions must be a number above 0, not %s", optarg);
-                return false;
-            }
-            return true;
-        case CREDENTIALS_OPTION:
-            credentials_set_option(options[index].name, optarg);
-            return true;
-        case 'h':
-            line->wants_help = true;
-            return true;
-        case OPTION_VERSION:
-            line->wants_version = true;
-            return true;
-        default:
-            return false; /* getopt_long() has printed the reason */
-    }
-}
-
-static const struct command *find_command(const struct line *line, int *argc, char ***argv)
-{
-    for (const struct command *command = commands_all; command->words != NULL; command++) {
-        int words = commands_count_words(command, *argc, *argv);
-        if (words == 0) {
-            continue;
-        }
-        *argc -= words;
-        *argv += words;
-        if (!commands_split_shards(command, argc, argv)) {
-            return NULL;
-        }
-        if (*argc < command->min || *argc > command->max) {
-            ctl_error("usage: rosterctl %s%s%s", command->words, command->max > 0 ? " " : "",
-                      command->operands);
-            if (command->max == 0) { /* the operand may be the mistyped word of another command */
-                suggestion_print(command->words, (*argv)[0]);
-            }
-            return NULL;
-        }
-        for (int k = 0; k < OPTION_TIMEOUT - OPTION_PREFIX; k++) {
-            if (line->given[k] != NULL && !commands_has_option(command, line->given[k])) {
-                ctl_error("%s has no option --%s", command->words, line->given[k]);
-                return NULL;
-            }
-        }
-        return command;
-    }
-    if (*argc == 0) {
-        ctl_error("a command is missing; rosterctl --help lists all commands");
-    } else {
-        ctl_error("there is no command %s%s%s; rosterctl --help lists all commands", (*argv)[0],
-                  *argc > 1 ? " " : "", *argc > 1 ? (*argv)[1] : "");
-        suggestion_print((*argv)[0], *argc > 1 ? (*argv)[1] : "");
-    }
-    return NULL;
-}
-
-static enum ctl_status run(struct line *line, int argc, char **argv)
-{
-    const char *problem;
-    const struct command *command = find_command(line, &argc, &argv);
     if (command == NULL) {
-        return CTL_USAGE;
+        suggestion_report(line->argv[0], line->argc > 1 ? line->argv[1] : "");
+        return false;
     }
-    if ((problem = credentials_check()) != NULL) {
+    if (command->run == NULL) {
+        ctl_error("write the options of %s after that word", command->words);
+        return false;
+    }
+    line->argc -= commands_count_words(command);
+    line->argv += commands_count_words(command);
+    if (!commands_split_shards(command, &line->argc, &line->argv)) {
+        return false;
+    }
+    if (line->argc < command->min || line->argc > command->max) {
+        ctl_error("usage: rosterctl %s%s%s\nFor example: rosterctl %s %s", command->words,
+                  command->max > 0 ? " " : "", command->operands, command->words, command->example);
+        return false;
+    }
+    return true;
+}
+
+static bool open_client(struct ctl *ctl, const struct line *line)
+{
+    const char *nodes = line_apply_connection(line);
+    const char *problem = credentials_check();
+    if (problem != NULL) {
         ctl_error("%s", problem);
+        return false;
+    }
+    ctl->client =
+        client_new(nodes, ctl->timeout_s > 0 ? ctl->timeout_s : CLIENT_TIMEOUT_S, &problem);
+    if (ctl->client == NULL) {
+        ctl_error("--bootstrap %s: %s", nodes, problem);
+    }
+    return ctl->client != NULL;
+}
+
+/* Outlasts failures of the cluster, since that is when people watch. */
+static enum ctl_status watch(struct ctl *ctl, const struct line *line)
+{
+    for (;; sleep(WATCH_INTERVAL_S)) {
+        if (!ctl->is_json && isatty(STDOUT_FILENO)) {
+            puts("\033[H\033[J"); /* clears the screen */
+        }
+        enum ctl_status status = line->command->run(ctl, line->argc, line->argv);
+        if (status == CTL_USAGE || putchar('\n') == EOF || fflush(stdout) != 0) {
+            return status;
+        }
+        ctl_errors_flush(status);
+        client_reset_probes(ctl->client);
+    }
+}
+
+static enum ctl_status dispatch(struct ctl *ctl, struct line *line)
+{
+    if (!take_global_options(ctl, line)) {
         return CTL_USAGE;
     }
-    line->ctl.client = client_new(line->bootstrap, line->timeout_s, &problem);
-    if (line->ctl.client == NULL) {
-        ctl_error("--bootstrap %s: %s", line->bootstrap, problem);
+    if (line_value(line, "help") != NULL) {
+        return help_run(ctl, line->argc, line->argv);
+    }
+    if (line_value(line, "version") != NULL) {
+        return help_version_run(ctl, 0, NULL);
+    }
+    if (!take_command(line) || !take_own_options(ctl, line)) {
         return CTL_USAGE;
     }
-    enum ctl_status status = command->run(&line->ctl, argc, argv);
-    bool has_changed = client_has_changed(line->ctl.client);
-    client_free(line->ctl.client);
+    bool is_local = commands_count_words(line->command) == 1;
+    if (!is_local && !open_client(ctl, line)) {
+        return CTL_USAGE;
+    }
+    return ctl->watches ? watch(ctl, line) : line->command->run(ctl, line->argc, line->argv);
+}
+
+static enum ctl_status run(int argc, char **argv)
+{
+    struct ctl ctl = {0};
+    struct line line;
+    line_parse(&line, argc, argv);
+    enum ctl_status status = dispatch(&ctl, &line);
+    bool has_changed = ctl.client != NULL && client_has_changed(ctl.client);
+    client_free(ctl.client);
     if (fflush(stdout) != 0 || ferror(stdout) != 0) {
         ctl_error("cannot write the output: %s%s", strerror(errno),
                   has_changed ? "\nThe change was made." : "");
-        return status != CTL_OK ? status : has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
+        status = status != CTL_OK ? status : has_changed ? CTL_UNKNOWN : CTL_UNREACHABLE;
     }
+    ctl_errors_flush(status);
     return status;
-}
-
-/* Finds `rosterctl -b X work`: the options of work must follow the word. */
-static bool is_work_behind_options(int argc, char **argv)
-{
-    opterr = 0;
-    while (getopt_long(argc, argv, "+b:o:h", options, NULL) != -1) {
-    }
-    bool is_work = optind < argc && strcmp(argv[optind], WORK_NAME) == 0;
-    opterr = 1;
-    optind = 0; /* getopt_long() starts again */
-    return is_work;
 }
 
 int main(int argc, char **argv)
@@ -284,33 +187,19 @@ int main(int argc, char **argv)
         return watchdog_run(argc, argv);
     }
     if (argc > 1 && strcmp(argv[1], WORK_NAME) == 0) {
-        return work_run(argc - 1, argv + 1); /* has its own options and needs no admin port */
+        int status = work_run(argc - 1, argv + 1);
+        if (status == WORK_HELP) {
+            help_print_command(commands_find(1, argv + 1));
+        }
+        return status == WORK_HELP ? CTL_OK : status;
     }
-    if (argc > 1 && strcmp(argv[1], INIT_NAME) == 0) {
+    if (argc > 1 && strcmp(argv[1], INIT_NAME) == 0 &&
+        (argc == 2 || strcmp(argv[2], "--help") != 0)) {
         return init_run(argv + 2);
     }
-    if (is_work_behind_options(argc, argv)) {
-        ctl_error("write the options of " WORK_NAME " after that word: rosterctl " WORK_NAME
-                  " --bootstrap ...");
-        return CTL_USAGE;
+    if (argc > 2 && strcmp(argv[1], COMPLETION_NAME) == 0) {
+        completion_print(argc - 1, argv + 1);
+        return CTL_OK;
     }
-    struct line line = {.bootstrap = getenv("ROSTER_BOOTSTRAP"), .timeout_s = CLIENT_TIMEOUT_S};
-    int index = 0;
-    int option;
-    if (line.bootstrap == NULL || line.bootstrap[0] == '\0') {
-        line.bootstrap = "localhost";
-    }
-    while ((option = getopt_long(argc, argv, "b:o:h", options, &index)) != -1) {
-        if (!parse_option(&line, option, index)) {
-            return CTL_USAGE;
-        }
-    }
-    if (line.wants_help) {
-        help_print(argc - optind, argv + optind);
-    } else if (line.wants_version) {
-        puts("rosterctl " ROSTER_VERSION);
-    } else {
-        return (int)run(&line, argc - optind, argv + optind);
-    }
-    return fflush(stdout) == 0 ? CTL_OK : CTL_UNREACHABLE;
+    return (int)run(argc, argv);
 }

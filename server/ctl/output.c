@@ -2,18 +2,71 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "rpc/base/buf.h"
+#include "rpc/base/ensure.h"
 #include "server/ctl/ctl.h"
 
 enum { TEXTS = 16, TEXT_BYTES = 32 };
 
+static struct {
+    bool is_json;
+    struct buf lines;
+    char code[64];
+} errors;
+
 void ctl_error(const char *format, ...)
 {
+    char *text;
     va_list arguments;
     va_start(arguments, format);
-    fputs("rosterctl: ", stderr);
-    vfprintf(stderr, format, arguments);
-    fputc('\n', stderr);
+    int len = vasprintf(&text, format, arguments);
     va_end(arguments);
+    ensure(len >= 0);
+    if (errors.is_json) {
+        buf_append(&errors.lines, text, (size_t)len);
+        buf_append(&errors.lines, "\n", 1);
+    } else {
+        fprintf(stderr, "rosterctl: %s\n", text);
+    }
+    free(text);
+}
+
+void ctl_errors_as_json(void)
+{
+    errors.is_json = true;
+}
+
+void ctl_errors_set_code(const char *code)
+{
+    snprintf(errors.code, sizeof errors.code, "%s", code);
+}
+
+/* If [text] is not UTF-8, its bytes beyond ASCII become '?'. */
+static json_t *lossy_string(uint8_t *text, size_t len)
+{
+    json_t *json = json_stringn((char *)text, len);
+    for (size_t i = 0; json == NULL && i < len; i++) {
+        text[i] = text[i] < 0x80 ? text[i] : '?';
+    }
+    return json != NULL ? json : json_stringn((char *)text, len);
+}
+
+void ctl_errors_flush(enum ctl_status status)
+{
+    static const char *const codes[] = {"", "refused", "usage", "unreachable", "unknown_outcome"};
+    if (errors.lines.len == 0) {
+        return;
+    }
+    json_t *message = lossy_string(errors.lines.data, errors.lines.len - 1);
+    const char *code =
+        status == CTL_REFUSED && errors.code[0] != '\0' ? errors.code : codes[status];
+    json_t *json = status == CTL_OK ? json_pack("{so}", "warning", message)
+                                    : json_pack("{ssso}", "error", code, "message", message);
+    json_dumpf(json, stderr, 0);
+    fputc('\n', stderr);
+    json_decref(json);
+    errors.lines.len = 0;
+    errors.code[0] = '\0';
 }
 
 void ctl_print_json(const json_t *json)

@@ -139,7 +139,7 @@ static void print(const struct ctl *ctl,
     if (present->is_new && ctl->executes) {
         printf("The group %s is new.\n", group);
     } else if (present->is_new) {
-        printf("There is no group %s yet, so this would make it; rosterctl groups lists all.\n",
+        printf("There is no group %s yet, so this would make it; rosterctl group list lists all.\n",
                group);
     }
     puts(ctl->executes ? "The offsets are set."

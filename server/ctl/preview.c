@@ -57,7 +57,7 @@ static void print_groups(const json_t *groups, const char *topic)
         free(name);
     }
     if (json_array_size(groups) > NAMED_GROUPS) {
-        printf("rosterctl groups --topic %s lists all %zu groups\n", topic,
+        printf("rosterctl group list --topic %s lists all %zu groups\n", topic,
                json_array_size(groups));
     }
 }

@@ -1,4 +1,4 @@
-/* rosterctl recover: makes a backup of the best log that is left, and restores it. */
+/* rosterctl cluster recover: makes a backup of the best log that is left, and restores it. */
 #include <string.h>
 
 #include "server/ctl/backup.h"

@@ -130,7 +130,8 @@ static enum ctl_status execute(struct restore *r)
     while (status == CTL_OK && r->missing > 0) {
         if (clock_monotonic_ms() >= until_ms) {
             print_missing(
-                r, "rosterctl: timed out; run rosterctl restore when these run with that id:");
+                r,
+                "rosterctl: timed out; run rosterctl backup restore when these run with that id:");
             return CTL_UNREACHABLE;
         }
         usleep(PAUSE_US);
@@ -142,8 +143,10 @@ static enum ctl_status execute(struct restore *r)
                 "All have it already. To go back to this backup once more, use cluster.id=%s\n",
                 next);
     } else if (status == CTL_OK) {
-        fputs("The cluster forms when all its nodes have the backup; rosterctl cluster shows it.\n",
-              stderr);
+        fputs(
+            "The cluster forms when all its nodes have the backup; rosterctl cluster status shows "
+            "it.\n",
+            stderr);
     }
     return status;
 }

@@ -1,4 +1,5 @@
-/* rosterctl restore: prints the id for the new cluster, and uploads the backup to each node of
+/* rosterctl backup restore: prints the id for the new cluster, and uploads the backup to each node
+ * of
  * --bootstrap once it runs with that id. */
 #ifndef SERVER_CTL_RESTORE_H
 #define SERVER_CTL_RESTORE_H

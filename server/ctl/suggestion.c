@@ -3,55 +3,51 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct {
-    const char *words;
-    const char *operands;
-} commands[] = {
-#define COMMAND(words, operands, ...) {words, operands},
-#include "server/ctl/commands.def"
-#undef COMMAND
-};
+#include "server/ctl/commands.h"
 
-/* Command names of other tools. A leading space matches the second word of any command. */
+/* Words of other tools, and the noun or verb that rosterctl has for each. */
 static const char *const synonyms[][2] = {
-    {"status", "cluster"}, {"nodes", "cluster"},  {"health", "cluster"}, {"info", "cluster"},
-    {"list", "topics"},    {"list", "groups"},    {"ls", "topics"},      {"ls", "groups"},
-    {"show", " describe"}, {"get", " describe"},  {"lag", " describe"},  {"add", " create"},
-    {"rm", " delete"},     {"remove", " delete"}, {"reset", " seek"},    {"reset-offsets", " seek"},
+    {"nodes", "cluster"}, {"info", "status"},   {"ls", "list"},
+    {"groups", "list"},   {"topics", "list"},   {"shards", "list"},
+    {"groups", "group"},  {"show", "describe"}, {"get", "describe"},
+    {"lag", "describe"},  {"add", "create"},    {"rm", "delete"},
+    {"remove", "delete"}, {"reset", "seek"},    {"reset-offsets", "seek"},
 };
 
-enum { COMMANDS = sizeof commands / sizeof commands[0], SAME_LETTERS = 3 };
+enum { SAME_LETTERS = 3, LIST_BYTES = 2048 };
 
-/* 2 if the user's [word] means one of a command's [words], 1 if it begins like one, or 0. */
+/* 2 if the user's [word] means the first of [words], 1 if it begins like it, or 0. */
 static int fits(const char *word, const char *words)
 {
-    const char *blank = strchr(words, ' ');
-    const char *last = blank == NULL ? words : blank + 1;
+    char own[32];
+    snprintf(own, sizeof own, "%.*s", (int)strcspn(words, " "), words);
+    bool is_meant = strcmp(word, own) == 0;
     for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++) {
-        if (strcmp(word, synonyms[i][0]) == 0 &&
-            strcmp(blank == NULL ? words : blank, synonyms[i][1]) == 0) {
-            return 2;
-        }
+        is_meant |= strcmp(word, synonyms[i][0]) == 0 && strcmp(own, synonyms[i][1]) == 0;
     }
-    return strncmp(word, words, SAME_LETTERS) == 0 || strncmp(word, last, SAME_LETTERS) == 0;
+    return is_meant ? 2 : strncmp(word, own, SAME_LETTERS) == 0;
 }
 
-void suggestion_print(const char *first, const char *second)
+static int score(const struct command *command, const char *first, const char *second)
 {
-    int scores[COMMANDS];
-    int best = 0;
-    for (int i = 0; i < COMMANDS; i++) {
-        scores[i] = fits(first, commands[i].words) + fits(second, commands[i].words);
-        best = scores[i] > best ? scores[i] : best;
-    }
-    if (best == 0) {
-        return;
-    }
-    fputs("You may mean:\n", stderr);
-    for (int i = 0; i < COMMANDS; i++) {
-        if (scores[i] == best) {
-            fprintf(stderr, "  rosterctl %s%s%s\n", commands[i].words,
-                    commands[i].operands[0] == '\0' ? "" : " ", commands[i].operands);
+    const char *blank = strchr(command->words, ' ');
+    return 2 * fits(first, command->words) + fits(second, command->words) +
+           (blank == NULL ? 0 : 2 * fits(first, blank + 1) + fits(second, blank + 1));
+}
+
+void suggestion_report(const char *first, const char *second)
+{
+    char list[LIST_BYTES] = "";
+    int best = 1;
+    for (const struct command *command = commands_all; command->words != NULL; command++) {
+        int own = score(command, first, second);
+        if (own >= best) {
+            size_t len = own > best ? 0 : strlen(list);
+            snprintf(list + len, sizeof list - len, "\n  rosterctl %s%s%s", command->words,
+                     command->operands[0] == '\0' ? "" : " ", command->operands);
+            best = own;
         }
     }
+    ctl_error("there is no command %s%s%s; rosterctl help lists all commands%s%s", first,
+              second[0] == '\0' ? "" : " ", second, list[0] == '\0' ? "" : "\nYou may mean:", list);
 }

@@ -2,8 +2,7 @@
 #ifndef SERVER_CTL_SUGGESTION_H
 #define SERVER_CTL_SUGGESTION_H
 
-/* Prints to stderr the commands that come closest to these words, if any do. [second] may be
- * empty. */
-void suggestion_print(const char *first, const char *second);
+/* Reports that these words are no command, with the closest ones. [second] may be empty. */
+void suggestion_report(const char *first, const char *second);
 
 #endif

@@ -1,4 +1,4 @@
-/* rosterctl topic describe, and rosterctl shards */
+/* rosterctl topic describe, and rosterctl shard list */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

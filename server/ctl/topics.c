@@ -1,4 +1,4 @@
-/* rosterctl topics, topic create, topic delete and topic export */
+/* rosterctl topic list, topic create, topic delete and topic export */
 #include <stdio.h>
 #include <stdlib.h>
 #include "server/ctl/client.h"
@@ -15,6 +15,11 @@ enum ctl_status topics_run(struct ctl *ctl, int argc, char **argv)
 
 enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
 {
+    int64_t partitions = 1;
+    if (ctl->partitions != NULL && !ctl_parse_number(ctl->partitions, INT32_MAX, &partitions)) {
+        ctl_error("--partitions must be a number above 0, not %s", ctl->partitions);
+        return CTL_USAGE;
+    }
     json_t *response;
     json_t *body = json_object();
     (void)argc;
@@ -25,8 +30,7 @@ enum ctl_status topic_create_run(struct ctl *ctl, int argc, char **argv)
         return CTL_USAGE;
     }
     json_object_set_new(body, "topic", name);
-    json_object_set_new(body, "partitions",
-                        json_integer(ctl->partitions == 0 ? 1 : ctl->partitions));
+    json_object_set_new(body, "partitions", json_integer(partitions));
     enum ctl_status status = client_request(ctl->client, "POST", "/v1/topics", body, &response);
     json_decref(body);
     if (status == CTL_OK && ctl->is_json) {

@@ -14,7 +14,7 @@ struct exchange;
  */
 #define REJECT_ACTIVE_AT_KAFKA                                                                  \
     "The group still has members at Kafka, or Kafka has not answered. Try again. If this does " \
-    "not pass, rosterctl gateway shows which it is, and the leader's log says what to do."
+    "not pass, rosterctl gateway status shows which it is, and the leader's log says what to do."
 
 /* Returns false if this node leads or is about to. Otherwise responds with 503: the request could
  * not be forwarded (forward.h), or leadership was lost while it waited. */

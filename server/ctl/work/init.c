@@ -108,15 +108,8 @@ int init_run(char **argv)
 {
     argv += argv[0] != NULL && strcmp(argv[0], "--") == 0;
     if (argv[0] == NULL || argv[0][0] == '-') {
-        bool wants_help = argv[0] != NULL && strcmp(argv[0], "--help") == 0;
-        fputs(
-            "usage: rosterctl init -- COMMAND [ARGUMENT ...]\n"
-            "The entry point of a container. It forwards signals to the command and reaps "
-            "orphans.\n"
-            "When the command ends, it kills all other processes except the worker's watchdog,\n"
-            "and exits after that has freed the shards.\n",
-            wants_help ? stdout : stderr);
-        return wants_help ? EXIT_SUCCESS : WORK_USAGE;
+        fputs("usage: rosterctl init -- COMMAND [ARGUMENT...]\n", stderr);
+        return WORK_USAGE;
     }
     init_fork();
     execvp(argv[0], argv);

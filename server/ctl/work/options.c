@@ -19,58 +19,6 @@ enum {
     RUN_TIMEOUT_MS = DAY_MS,
 };
 
-void options_print_help(void)
-{
-    puts(
-        "Joins a group and runs a command for each shard that it is assigned.\n"
-        "\n"
-        "  rosterctl work --group NAME --topic NAME [options] -- COMMAND [ARGUMENT ...]\n"
-        "  rosterctl work --single NAME [options] -- COMMAND [ARGUMENT ...]\n"
-        "\n"
-        "  -b, --bootstrap LIST      nodes, separated by commas; the default port is 9095, the\n"
-        "                            default node is $ROSTER_WORKERS or localhost\n"
-        "  --group NAME              the group to join\n"
-        "  --topic NAME              the topic to work on; repeat it for several topics\n"
-        "  --single NAME             of all workers with this NAME, one runs its command\n"
-        "  --cron '30 4 * * *'       runs the command once at each of these times, in UTC;\n"
-        "                            also '@daily', '@every 90m', 'CRON_TZ=Asia/Tokyo 0 9 * * *'\n"
-        "  --run-timeout MS          stops a run that takes longer (86400000)\n"
-        "  --missed latest|all|none  which runs to catch up on after an outage (latest)\n"
-        "  --interrupted skip|repeat what to do with a run that was cut short (skip)\n"
-        "  --address TEXT            advertised address, returned by owner lookups\n"
-        "  --name NAME               a stable name, unique within the group\n"
-        "  --back MS                 reserves shards for that name after a graceful shutdown\n"
-        "  --instance-id ID          the same as --name ID --back 45000\n"
-        "  --capacity N              capacity, relative to other workers (1)\n"
-        "  --rack ID                 the rack or zone that operators see for this worker\n"
-        "  --start earliest|latest   where to begin without a saved offset (earliest)\n"
-        "  --session-timeout-ms MS   time without heartbeats until shards are reassigned (10000)\n"
-        "  --stop-timeout MS         time between SIGTERM and SIGKILL for a command (10000)\n"
-        "  --kill-mode MODE          control-group (default): SIGTERM goes to all processes of a\n"
-        "                            command; mixed: only to the main one. SIGKILL goes to all\n"
-        "  --max-restart-pause MS    longest pause before a failing command runs again (60000)\n"
-        "  --commit-interval MS      how long an offset may wait before it is saved (200)\n"
-        "  --no-prefix               forwards output without the shard in front\n"
-        "  --quiet                   logs only warnings and errors\n"
-        "\n" CREDENTIALS_HELP
-        "The command inherits none of these variables.\n"
-        "\n"
-        "The command gets these environment variables: ROSTER_GROUP, ROSTER_TOPIC,\n"
-        "ROSTER_SHARD, ROSTER_OFFSET (where to begin), ROSTER_METADATA (the text that was saved\n"
-        "with the offset), ROSTER_OWNER_EPOCH (a number that rises with each new owner), and with\n"
-        "--cron ROSTER_TIME. It reports offsets with a line `offset N [text]` on its standard\n"
-        "output: N is saved, and the next owner begins there. A line `load X` says how heavy the\n"
-        "shard is. Other lines are passed on with the shard in front. SIGTERM to all its\n"
-        "processes asks the command to stop.\n"
-        "\n"
-        "SIGTERM, SIGINT and SIGHUP make rosterctl work stop the commands, save their last\n"
-        "reports and leave the group. Another SIGTERM or SIGINT, at least 1 s later, ends it\n"
-        "at once.\n"
-        "\n"
-        "Exit status: 0 everything was handed back; 1 the cluster refused the worker; 2 wrong\n"
-        "command line; 4 it ended before everything was saved and handed back.");
-}
-
 /* The parsers return an error message, or NULL on success. */
 
 static const char *parse_number(int64_t min, int64_t *out)
@@ -98,30 +46,14 @@ static bool is(const char *word)
     return strcmp(optarg, word) == 0;
 }
 
+enum { CREDENTIALS_OPTION = 0x1000 };
+
 static const struct option table[] = {
-    {"bootstrap", required_argument, NULL, 'b'},
-    {"group", required_argument, NULL, 'g'},
-    {"topic", required_argument, NULL, 't'},
-    {"single", required_argument, NULL, '1'},
-    {"cron", required_argument, NULL, 'C'},
-    {"missed", required_argument, NULL, 'm'},
-    {"interrupted", required_argument, NULL, 'I'},
-    {"address", required_argument, NULL, 'a'},
-    {"name", required_argument, NULL, 'n'},
-    {"back", required_argument, NULL, 'B'},
-    {"capacity", required_argument, NULL, 'w'},
-    {"instance-id", required_argument, NULL, 'i'},
-    {"rack", required_argument, NULL, 'r'},
-    {"start", required_argument, NULL, 's'},
-    {"stop-timeout", required_argument, NULL, 'T'},
-    {"kill-mode", required_argument, NULL, 'k'},
-    {"max-restart-pause", required_argument, NULL, 'p'},
-    {"commit-interval", required_argument, NULL, 'c'},
-    {"session-timeout-ms", required_argument, NULL, 'S'},
-    {"run-timeout", required_argument, NULL, 'R'},
-    {"no-prefix", no_argument, NULL, 'P'},
-    {"quiet", no_argument, NULL, 'q'},
-    CREDENTIALS_OPTIONS,
+#define WORK_OPTION(key, name, value, help) \
+    {name, sizeof value > 1 ? required_argument : no_argument, NULL, key},
+#define CREDENTIAL(name, value, help) {name, required_argument, NULL, CREDENTIALS_OPTION},
+#include "server/ctl/credentials.def"
+#include "server/ctl/work/options.def"
     {"help", no_argument, NULL, 'h'},
     {NULL, 0, NULL, 0},
 };

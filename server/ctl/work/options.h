@@ -48,6 +48,4 @@ enum options_result { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_INVALID };
 /* Borrows from [argv]. Prints the error to stderr before it returns OPTIONS_INVALID. */
 enum options_result options_parse(struct options *options, int argc, char **argv);
 
-void options_print_help(void);
-
 #endif

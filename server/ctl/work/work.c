@@ -1,6 +1,5 @@
 #include "server/ctl/work/work.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "server/ctl/work/environment.h"
@@ -19,8 +18,7 @@ int work_run(int argc, char **argv)
     environment_capture();
     switch (options_parse(&worker.options, argc, argv)) {
         case OPTIONS_HELP:
-            options_print_help();
-            return EXIT_SUCCESS;
+            return WORK_HELP;
         case OPTIONS_INVALID:
             return WORK_USAGE;
         case OPTIONS_RUN:

@@ -4,7 +4,9 @@
 
 #define WORK_NAME "work"
 
-/* [argv] begins with WORK_NAME. Returns the exit status. */
+enum { WORK_HELP = -1 };
+
+/* [argv] begins with WORK_NAME. Returns the exit status, or WORK_HELP if it has --help. */
 int work_run(int argc, char **argv);
 
 #endif

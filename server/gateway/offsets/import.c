@@ -81,7 +81,7 @@ static bool are_usable(struct sync_task *task, struct kafka_group_offsets offset
         if (offset.item.topic == 0 && offset.item.value.offset >= 0) {
             return refuse(task, "unknown-topic",
                           "wait for a metadata refresh; if that does not help, rosterctl "
-                          "gateway says which topic cannot be declared");
+                          "gateway status says which topic cannot be declared");
         }
     }
     return !task->is_cancelled;
@@ -196,7 +196,8 @@ bool import_group(struct sync_task *task, bool takes)
         return !takes || refuse(task, "reserved-name", "give the group another name");
     }
     if (!await_kafka(task)) {
-        return refuse(task, "no-kafka-metadata", "rosterctl gateway shows why the refresh fails");
+        return refuse(task, "no-kafka-metadata",
+                      "rosterctl gateway status shows why the refresh fails");
     }
     struct kafka_group_offsets offsets = {0};
     struct copy copy = {.task = task};

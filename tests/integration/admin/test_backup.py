@@ -28,11 +28,11 @@ class BackupTest(LifecycleTest):
         self.start(nodes, settings).create_topic("jobs", partitions)
 
     def backup(self, name="backup"):
-        self.ctl("backup", self.cluster.directory / name)
+        self.ctl("backup", "create", self.cluster.directory / name)
         return self.cluster.directory / name
 
     def about(self, path):
-        return json.loads(self.ctl("verify", path, "-o", "json"))
+        return json.loads(self.ctl("backup", "verify", path, "-o", "json"))
 
     def run_with(self, settings, *nodes):
         """Starts nodes again with further settings."""
@@ -84,7 +84,7 @@ class Backup(BackupTest):
         self.commit("g", {JOB: 5})
         path = self.cluster.directory / "backup"
         self.assertEqual(*self.wait(at_one_index, 10, "the backup has another index"))
-        self.assertIn("is not overwritten", self.ctl("backup", path, status=USAGE))
+        self.assertIn("is not overwritten", self.ctl("backup", "create", path, status=USAGE))
         whole = path.read_bytes()
         newer = whole[:-32].replace(b"backup 1", b"backup 2", 1)
         for data, problem in ((b"", "not a backup"), (whole[:-1], "damaged"),
@@ -92,8 +92,8 @@ class Backup(BackupTest):
                               (whole.replace(b"jobs", b"jobt"), "damaged"),
                               (newer + hashlib.sha256(newer).digest(), "cannot read")):
             path.write_bytes(data)
-            self.assertIn(problem, self.ctl("verify", path, status=REFUSED))
-        self.assertIn("cannot read", self.ctl("restore", path, status=REFUSED))
+            self.assertIn(problem, self.ctl("backup", "verify", path, status=REFUSED))
+        self.assertIn("cannot read", self.ctl("backup", "restore", path, status=REFUSED))
 
     def test_a_disk_without_room_gets_no_file(self):
         def limit():
@@ -101,7 +101,7 @@ class Backup(BackupTest):
             resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))
 
         self.begin(1)
-        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150", "backup"]
+        command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150", "backup", "create"]
         done = subprocess.run([*command, self.cluster.directory / "full"], preexec_fn=limit,
                               capture_output=True, text=True, check=False)
         self.assertEqual((done.returncode, "cannot write" in done.stderr), (UNREACHABLE, True))
@@ -162,7 +162,7 @@ class Restore(BackupTest):
         other, about = self.backup("other"), self.about(path)
 
         self.run_with({"cluster.id": about["restore_as"]}, 1, 2, 3)
-        self.ctl("restore", path, nodes=[1])
+        self.ctl("backup", "restore", path, nodes=[1])
         self.wait_line(1, "raftlog_bootstrapped")
         self.assertIn("is not the backup", self.put(2, other.read_bytes()).json["message"])
         self.assertIn("damaged", self.put(2, path.read_bytes()[:-1]).json["message"])
@@ -171,10 +171,10 @@ class Restore(BackupTest):
         self.cluster.kill(1)  # as if it had crashed before it could note its first snapshot
         (self.cluster.node_dir(1) / "data/raft/voter").unlink(missing_ok=True)
         self.run_with({}, 1)
-        self.ctl("restore", path)
+        self.ctl("backup", "restore", path)
         self.assert_equal_nodes()
         self.wait_line(3, f"backup_accepted .* state_hash={about['state_hash']}")
-        self.assertIn(".restore2-", self.ctl("restore", path))
+        self.assertIn(".restore2-", self.ctl("backup", "restore", path))
 
         self.assertEqual(self.commit("classic", {JOB: 7}, *classic), {UNKNOWN_MEMBER_ID})
         self.assertEqual(self.stored("classic"), {JOB: 5})
@@ -203,8 +203,10 @@ class Restore(BackupTest):
         self.begin(1, {"admin.request.timeout.ms": 300_000})
         self.commit("g", {JOB: 5})
         command = [ROSTERCTL, "-b", self.bootstrap(), "--timeout", "150"]
-        data = subprocess.run([*command, "backup", "-"], capture_output=True, check=True).stdout
-        about = json.loads(subprocess.check_output([*command, "verify", "-ojson", "-"], input=data))
+        data = subprocess.run([*command, "backup", "create", "-"], capture_output=True,
+                              check=True).stdout
+        about = json.loads(subprocess.check_output([*command, "backup", "verify", "-ojson", "-"],
+                                                   input=data))
         self.commit("g", {JOB: 6})
         self.run_with(with_count(1), 1)
         self.assertEqual(announce(BYTES_MAX + 1)[1], 413)
@@ -212,7 +214,8 @@ class Restore(BackupTest):
         client, status = announce(BYTES_MAX)
         self.assertEqual((status, announce(1)[1]), (100, 503))
         client.close()
-        subprocess.run([*command, "restore", "-"], input=data, capture_output=True, check=True)
+        subprocess.run([*command, "backup", "restore", "-"], input=data, capture_output=True,
+                       check=True)
         self.assertGreater(self.classic("g")[0], LEAP)
         self.run_with({}, 1)
         path = self.backup()
@@ -229,9 +232,9 @@ class Restore(BackupTest):
         self.run_with({"cluster.id": "roster-test", "data.dir": former}, 1)
         self.assertEqual(self.stored("g"), {JOB: 6})
         self.run_with(with_count(1), 1)
-        self.assertIn("write a higher number", self.ctl("restore", path, status=REFUSED))
+        self.assertIn("write a higher number", self.ctl("backup", "restore", path, status=REFUSED))
         self.run_with(with_count(100), 1)
-        self.ctl("restore", path)
+        self.ctl("backup", "restore", path)
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.assertEqual(self.classic("g")[0] // LEAP, 100)
 
@@ -253,16 +256,16 @@ class Restore(BackupTest):
         path = self.backup()
         today = self.about(path)["restore_as"]
         self.run_with({"cluster.id": today, "offsets.retention.check.interval.ms": 100}, 1)
-        self.ctl("restore", path)
+        self.ctl("backup", "restore", path)
         self.cluster.create_topic("gone", 1)
         self.commit("witness", {("gone", 0): 1})
         self.call(lambda client: client.delete_topics(["gone"]))
-        self.wait(lambda: "witness" not in self.ctl("groups"), 10, "the expiry does not run")
+        self.wait(lambda: "witness" not in self.ctl("group", "list"), 10, "the expiry does not run")
         self.assertNotIn("retired", self.ctl("topic", "describe", "jobs"))
         self.assertEqual(self.stored("g"), {JOB: 5})
         self.run_with({"cluster.id": re.sub(r"restore1-\d+", "restore2-20200101", today)}, 1)
-        self.assertIn("is an old id", self.ctl("restore", path, status=REFUSED))
-        self.ctl("restore", path, "--force")
+        self.assertIn("is an old id", self.ctl("backup", "restore", path, status=REFUSED))
+        self.ctl("backup", "restore", path, "--force")
         self.wait(lambda: "retired" in self.ctl("topic", "describe", "jobs"), 10, "none retires")
         self.wait(lambda: not self.stored("g"), 10, "the offset stays for ever")
 
@@ -270,7 +273,7 @@ class Restore(BackupTest):
         self.begin(5, {"raft.snapshot.threshold.bytes": 65536})
         path = self.cluster.directory / "saved"
         self.wait(lambda: b"needs no recovery" in subprocess.run(
-            [ROSTERCTL, "-b", self.bootstrap(), "recover", "-"], capture_output=True,
+            [ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", "-"], capture_output=True,
             check=False).stderr, 10, "a working cluster is recovered")
         for i in (1, 5):  # all later commits need node 2
             self.cluster.kill(i)
@@ -284,10 +287,11 @@ class Restore(BackupTest):
         self.cluster.wipe(4)
         self.run_with({}, 1, 2)
         self.wait(lambda: b"node 2 runs and may have more" in subprocess.run(
-            [ROSTERCTL, "-b", self.bootstrap([1]), "recover", "-"], capture_output=True,
+            [ROSTERCTL, "-b", self.bootstrap([1]), "cluster", "recover", "-"], capture_output=True,
             check=False).stderr, 10, "a survivor is left out")
 
-        command = subprocess.Popen([ROSTERCTL, "-b", self.bootstrap(), "recover", path], text=True,
+        command = subprocess.Popen([ROSTERCTL, "-b", self.bootstrap(), "cluster", "recover", path],
+                                   text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.addCleanup(command.kill)
         new_id = next(line for line in command.stdout if "cluster.id=" in line).split("=")[1]
@@ -309,10 +313,10 @@ class Restore(BackupTest):
         self.run_with({}, 1)
         path = self.cluster.directory / "saved"
         with open(path, "wb") as file:
-            self.assertEqual(rosterctl("-b", self.bootstrap(), "recover", "-",
+            self.assertEqual(rosterctl("-b", self.bootstrap(), "cluster", "recover", "-",
                                        stdout=file).returncode, OK)
         self.run_with({"cluster.id": self.about(path)["restore_as"]}, 1, 2, 3)
-        self.ctl("restore", path)
+        self.ctl("backup", "restore", path)
         self.assert_equal_nodes()
         self.ctl("cluster", "remove", 3, "--force")
         self.cluster.kill(3)

@@ -80,7 +80,8 @@ class Lost(unittest.TestCase):
 
     def test_output_that_cannot_be_written(self):
         with Port((201, b'{"partition_count": 1}')) as port, open("/dev/full", "wb") as full:
-            for words, status in ((("topic", "create", "t"), UNKNOWN), (("cluster",), UNREACHABLE)):
+            for words, status in ((("topic", "create", "t"), UNKNOWN),
+                                  (("cluster", "status"), UNREACHABLE)):
                 done = rosterctl("-b", port.address, *words, stdout=full)
                 self.assertEqual(done.returncode, status, done)
                 self.assertEqual("The change was made" in done.stderr, status == UNKNOWN)
@@ -104,7 +105,7 @@ class Isolated(Answers):
 class LostMajority(unittest.TestCase):
     def cluster(self, status):
         with Port(status, Isolated) as port:
-            done = rosterctl("-b", port.address, "--timeout", "3600", "cluster")
+            done = rosterctl("-b", port.address, "--timeout", "3600", "cluster", "status")
             port.shutdown()
         return done, port.asked.count("/node")
 
@@ -136,7 +137,7 @@ class Nodes(http_api.AdminTest):
         bootstrap = self.bootstrap(*others) if others_first else self.bootstrap(node)
         self.cluster.kill(node, signal.SIGSTOP)
         try:
-            for words in (("cluster",), ("topic", "create", f"t-{node}")):
+            for words in (("cluster", "status"), ("topic", "create", f"t-{node}")):
                 began = time.monotonic()
                 done = rosterctl("-b", bootstrap, *words)
                 self.assertEqual(done.returncode, OK, done)
@@ -155,11 +156,11 @@ class Nodes(http_api.AdminTest):
         left, *dead = self.cluster.ids
         for node in dead:
             self.cluster.kill(node)
-        done = rosterctl("-b", self.bootstrap(left), "--timeout", "10", "topics")
+        done = rosterctl("-b", self.bootstrap(left), "--timeout", "10", "topic", "list")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertRegex(done.stderr,
                          "gave up after 10 s: (This node knows of no leader|No majority)")
-        done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster")
+        done = rosterctl("-b", self.bootstrap(left), "--timeout", "3600", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("node 1 hears no majority", done.stderr)
         self.assertRegex(done.stdout, r"\n1 +- +yes .*\n2 +- +no .*\n3 +- +no ")
@@ -171,7 +172,7 @@ class Nodes(http_api.AdminTest):
         self.cluster.wipe(2)
         self.cluster.spawn(2)
         self.wait(lambda: re.search(r"\n1 +\S+ +yes +yes .*\n2 +\S+ +yes +no ",
-                                    rosterctl("-b", self.bootstrap(1), "cluster").stdout),
+                                    rosterctl("-b", self.bootstrap(1), "cluster", "status").stdout),
                   30, "the column VOTES does not tell the two nodes apart")
 
 

@@ -1,4 +1,4 @@
-"""rosterctl with real nodes: tables and JSON, exit statuses, the list of nodes, and the manual."""
+"""rosterctl with real nodes: tables and JSON, exit statuses, and the list of nodes."""
 
 import json
 import os
@@ -13,68 +13,34 @@ import consumers
 import groups
 import http_api
 import timing
-from programs import OK, REFUSED, ROOT, UNREACHABLE, USAGE, rosterctl, rows
+from programs import OK, REFUSED, UNREACHABLE, USAGE, rosterctl, rows
 
 
 class Alone(unittest.TestCase):
     """What needs no cluster."""
-
-    def commands(self):
-        text = (ROOT / "server/ctl/commands.def").read_text().split("*/", 1)[1]
-        return re.findall(r'COMMAND\("([^"]+)", "([^"]*)"', text)
-
-    def test_help_and_manual_name_every_command_and_option(self):
-        done = rosterctl("--help")
-        self.assertEqual((done.returncode, done.stderr), (OK, ""))
-        page = (ROOT / "docs/rosterctl.1").read_text()
-        text = subprocess.run(["man", "-l", str(ROOT / "docs/rosterctl.1")], capture_output=True,
-                              text=True,
-                              check=False).stdout if os.path.exists("/usr/bin/man") else ""
-        self.assertGreater(len(self.commands()), 10)
-        for words, operands in self.commands():
-            self.assertIn(f"  {words} {operands}".rstrip(), done.stdout)
-            plain = re.sub(r"\\f[BRI]", "", page).replace("\\-", "-")
-            self.assertIn(f"\n{words} {operands}".rstrip() if operands else f".B {words}\n", plain)
-            self.assertTrue(not text or words in text)
-        options = re.findall(r'\{"([a-z]+)", (?:required|no)_argument',
-                             (ROOT / "server/ctl/main.c").read_text())
-        self.assertGreater(len(options), 8)
-        for option in options:
-            self.assertIn("--" + option, done.stdout)
-            self.assertIn("\\-\\-" + option, page)
-
-    def test_help_after_a_command_is_about_that_command(self):
-        for words, shown, hidden in (
-                (["user"], ["user add", "user list", "--generate"], ["acl", "--force"]),
-                (["user", "delete", "ann"], ["user delete"], ["user add", "--generate"]),
-                (["cluster"], ["cluster add", "shows nodes", "--force"], ["backup"]),
-                (["acl", "add"], ["--allow, --deny", "what the rights are on"], ["lists only"]),
-                (["nonsense"], ["user add", "backup", "--force"], [])):
-            text = rosterctl(*words, "--help").stdout
-            self.assertEqual([part for part in shown + hidden if part in text], shown, words)
-
-    def test_version(self):
-        self.assertRegex(rosterctl("--version").stdout, r"^rosterctl \d+\.\d+\.\d+")
 
     def test_usage(self):
         for words, phrase in (((), "a command is missing"),
                               (("nothing",), "there is no command nothing;"),
                               (("group",), "there is no command group;"),
                               (("group", "describe"), "usage: rosterctl group describe GROUP"),
-                              (("cluster", "x"), "usage: rosterctl cluster\n"),
+                              (("cluster", "status", "x"), "usage: rosterctl cluster status\n"),
                               (("cluster", "ad", "4"), "You may mean:\n  rosterctl cluster"),
-                              (("cluster", "--prefix", "x"), "cluster has no option --prefix"),
-                              (("groups", "--prefix", "x", "--partitions", "3"),
-                               "groups has no option --partitions"),
-                              (("groups", *["--prefix", "x"] * 2), "give --prefix only once"),
+                              (("cluster", "status", "--prefix", "x"),
+                               "status has no option --prefix"),
+                              (("group", "list", "--prefix", "x", "--partitions", "3"),
+                               "group list has no option --partitions"),
+                              (("group", "list", *["--prefix", "x"] * 2),
+                               "give --prefix only once"),
                               (("-b", "a", "work", "--group", "g"), "after that word"),
-                              (("groups", "--wrong"), "--wrong"), (("-o", "xml", "cluster"), "xml"),
-                              (("--timeout", "0", "cluster"), "from 1"),
-                              (("-b", "a b", "cluster"), "separated by commas"),
-                              (("-b", "a,,b", "cluster"), "separated by commas"),
-                              (("-b", "http://a/v1", "cluster"), "separated by commas"),
-                              (("-b", "http:///", "cluster"), "separated by commas"),
-                              (("-b", ",".join(["h"] * 65), "cluster"), "more than 64"),
+                              (("group", "list", "--wrong"), "--wrong"),
+                              (("-o", "xml", "cluster", "status"), "xml"),
+                              (("--timeout", "0", "cluster", "status"), "from 1"),
+                              (("-b", "a b", "cluster", "status"), "separated by commas"),
+                              (("-b", "a,,b", "cluster", "status"), "separated by commas"),
+                              (("-b", "http://a/v1", "cluster", "status"), "separated by commas"),
+                              (("-b", "http:///", "cluster", "status"), "separated by commas"),
+                              (("-b", ",".join(["h"] * 65), "cluster", "status"), "more than 64"),
                               (("topic", "create", "t", "--partitions", "0"), "above 0"),
                               (("topic", "split", "t", "x/y"), "PARTITION=END"),
                               (("topic", "split", "t", "1="), "PARTITION=END"),
@@ -95,8 +61,11 @@ class Alone(unittest.TestCase):
             self.assertEqual(done.stdout, "", words)
 
     def test_suggestions(self):
-        for words, meant in (("topic list", "topics"), ("group list", "groups"),
-                             ("list groups", "groups"), ("status", "cluster"),
+        for words, meant in (("topics", "topic list"), ("groups", "group list"),
+                             ("list groups", "group list"), ("shards t", "shard list TOPIC"),
+                             ("verify f", "backup verify FILE"), ("cron g", "cron status GROUP"),
+                             ("restore f", "backup restore FILE"),
+                             ("recover f", "cluster recover FILE"),
                              ("group descibe g", "group describe GROUP"),
                              ("topic rm t", "topic delete TOPIC")):
             self.assertEqual(rosterctl(*words.split()).stderr.splitlines()[1:],
@@ -105,7 +74,7 @@ class Alone(unittest.TestCase):
 
     def test_nobody_there(self):
         began = time.monotonic()
-        done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2", "cluster")
+        done = rosterctl("-b", "127.0.0.1:1,127.0.0.1:2", "--timeout", "2", "cluster", "status")
         self.assertEqual(done.returncode, UNREACHABLE, done)
         self.assertIn("no node answered within 2 s", done.stderr)
         took_s = time.monotonic() - began
@@ -134,7 +103,8 @@ class Ctl(http_api.AdminTest):
 
     def test_cluster(self):
         for i in self.cluster.ids:  # any node will do
-            done = self.ctl("cluster", bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}")
+            done = self.ctl("cluster", "status",
+                            bootstrap=f"127.0.0.1:{self.cluster.admin_ports[i]}")
             self.assertRegex(done.stdout,
                              rf"^CLUSTER roster-test  LEADER {self.leader}  TERM \d+  ")
             table = rows(done.stdout.split("\n\n")[1])
@@ -148,16 +118,16 @@ class Ctl(http_api.AdminTest):
                                         f"127.0.0.1:{self.cluster.admin_ports[i]}", "-",
                                         *table[i][8:]])
         self.assertRegex(done.stdout, r" 0 +[\d.]+GiB +[+-]\d+ms +secret +- +\d+\.\d+")
-        self.assertEqual(self.json("cluster")["leader"], self.leader)
+        self.assertEqual(self.json("cluster", "status")["leader"], self.leader)
 
     def test_a_url_may_end_with_a_slash(self):
-        self.ctl("cluster", bootstrap=",".join(f"http://127.0.0.1:{port}/"
+        self.ctl("cluster", "status", bootstrap=",".join(f"http://127.0.0.1:{port}/"
                                                for port in self.cluster.admin_ports.values()))
 
     def test_mistakes_of_a_new_user(self):
         kafka = f"127.0.0.1:{self.cluster.ports[self.leader]}"
         work = ("--group", "g", "--topic", "jobs", "--", "true")
-        for words in (("cluster",), ("topic", "create", "t")):
+        for words in (("cluster", "status"), ("topic", "create", "t")):
             self.assertIn(f"{kafka} is a port for Kafka clients",
                           self.ctl(*words, status=USAGE, bootstrap=kafka).stderr)
         for port in (kafka, self.bootstrap):
@@ -169,9 +139,10 @@ class Ctl(http_api.AdminTest):
                          "topic jobs created with 2 partitions\n")
         self.assertIn("already exists", self.ctl("topic", "create", "jobs", status=REFUSED).stderr)
         self.assertEqual(self.json("topic", "create", "other")["partition_count"], 1)
-        self.assertEqual([r[:2] for r in rows(self.ctl("topics").stdout)],
+        self.assertEqual([r[:2] for r in rows(self.ctl("topic", "list").stdout)],
                          [["TOPIC", "PARTITIONS"], ["jobs", "2"], ["other", "1"]])
-        self.assertEqual([t["topic"] for t in self.json("topics", "--prefix", "o")["topics"]],
+        self.assertEqual([t["topic"] for t in self.json("topic", "list", "--prefix",
+                                                        "o")["topics"]],
                          ["other"])
         self.assertEqual(self.ctl("topic", "end", "jobs", "0=10", "1=20").stdout,
                          "topic jobs: end reported\n")
@@ -212,7 +183,8 @@ class Ctl(http_api.AdminTest):
         self.ctl("topic", "merge", "bots/b=2", "bots/c=3", "--children", "i")
         self.ctl("topic", "seal", "bots", "bots/d=4")
         self.assertIn("END 4", self.ctl("topic", "holders", "bots/d").stdout)
-        self.assertEqual([(s["name"], s["end"]) for s in self.json("shards", "bots")["shards"]][:6],
+        self.assertEqual([(s["name"], s["end"]) for s in self.json("shard", "list",
+                                                                   "bots")["shards"]][:6],
                          [("a", 1), ("b", 2), ("c", 3), ("d", 4), ("e", None), ("f", 6)])
         self.assertIn("1 shard deleted", self.ctl("shard", "delete", "--execute", "bots/e").stdout)
 
@@ -224,16 +196,17 @@ class Ctl(http_api.AdminTest):
         with groups.connect(self.cluster, self.leader) as client:
             client.commit("ahead", {("jobs", 0): 50, ("jobs", 1): 50, ("jobs", 4): 9})
             client.commit("b é/%", {("jobs", 4): 3})
-        table = rows(self.ctl("groups").stdout)
+        table = rows(self.ctl("group", "list").stdout)
         self.assertEqual(table[0], ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS"])
         self.assertEqual([r[0] for r in table[1:]], ["ahead", "b", "team"])
         self.assertEqual(table[3][:3] + table[3][4:], ["team", "classic", "Stable", "3", "1"])
-        self.assertEqual([g["group"] for g in self.json("groups", "--state", "stable")["groups"]],
+        self.assertEqual([g["group"] for g in self.json("group", "list", "--state",
+                                                        "stable")["groups"]],
                          ["team"])
-        classic = self.json("groups", "--prefix", "b é/", "--type", "classic")
+        classic = self.json("group", "list", "--prefix", "b é/", "--type", "classic")
         self.assertEqual(len(classic["groups"]), 1)
         self.assertIn("one of Empty, ",
-                      self.ctl("groups", "--state", "bogus", status=REFUSED).stderr)
+                      self.ctl("group", "list", "--state", "bogus", status=REFUSED).stderr)
 
         self.ctl("topic", "end", "jobs", "0=40", "1=40")
         done = self.ctl("group", "describe", "team")
@@ -287,7 +260,8 @@ class Ctl(http_api.AdminTest):
                                             owner.name, str(number), "-"])
         idle = next(m for m in members if not m.owned)
         self.assertEqual(table[5][6], idle.id)
-        self.assertEqual(rows(self.ctl("groups").stdout)[1][:3], ["team", "consumer", "Stable"])
+        self.assertEqual(rows(self.ctl("group", "list").stdout)[1][:3],
+                         ["team", "consumer", "Stable"])
         self.assertEqual(len(self.json("group", "describe", "team")["owners"]), 4)
         self.assertIn("has members",
                       self.ctl("group", "delete", "--execute", "team", status=REFUSED).stderr)
@@ -313,9 +287,9 @@ class Ctl(http_api.AdminTest):
 
     def test_nodes_come_and_go(self):
         """rosterctl skips dead nodes. While no node leads it waits, and changes nothing."""
-        self.ctl("topics", bootstrap=f"127.0.0.1:1,{self.bootstrap}")
+        self.ctl("topic", "list", bootstrap=f"127.0.0.1:1,{self.bootstrap}")
         self.cluster.kill(self.leader)
-        self.assertEqual(self.ctl("cluster").returncode, OK)  # through the election
+        self.assertEqual(self.ctl("cluster", "status").returncode, OK)  # through the election
         left = [i for i in self.cluster.ids if i != self.leader]
         now = self.cluster.wait_leader(other_than=self.leader)
         other = next(i for i in left if i != now)
@@ -323,12 +297,12 @@ class Ctl(http_api.AdminTest):
         where = f"127.0.0.1:{self.cluster.admin_ports[now]}"
         self.wait(lambda: http_api.get(self.cluster, now, "/v1/cluster").status == 503, 20,
                   "it still leads")
-        for words in (("topic", "create", "t"), ("topics",)):
+        for words in (("topic", "create", "t"), ("topic", "list")):
             done = rosterctl("-b", where, *words, "--timeout", "2")
             self.assertEqual(done.returncode, UNREACHABLE, done)
         self.cluster.kill(other, signal.SIGCONT)
         self.cluster.wait_leader()
-        self.assertEqual(rows(self.ctl("topics", bootstrap=where).stdout),
+        self.assertEqual(rows(self.ctl("topic", "list", bootstrap=where).stdout),
                          [["TOPIC", "PARTITIONS", "ID"]])
 
 

@@ -67,7 +67,8 @@ class EndToEnd(Copies, http_api.AdminTest):
         (self.place / "shard").write_text("#!/bin/sh\nexit 3\n")
         name = self.start_copy("--cron=@every 2s", work=("--single", "one"))
         self.wait(lambda: " started " in self.said(name), 10, "no start")
-        command = [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "cron", "one"]
+        command = [ROSTERCTL, "-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "cron", "status",
+                   "one"]
         self.wait(lambda: re.search(r"single.one +leader +\S+Z +status=3 +\S+Z",
                                     subprocess.check_output(command, text=True)), 10, "no result")
 

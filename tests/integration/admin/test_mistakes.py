@@ -110,7 +110,7 @@ class FormerCluster(MistakeTest):
         def restore():
             self.wipe_all()
             self.run_with({"cluster.id": cluster_id}, 1, 2, 3)
-            self.ctl("restore", path)
+            self.ctl("backup", "restore", path)
             self.assert_equal_nodes()
             return self.assigned("assigned", 2).numbers.values()
 

@@ -51,7 +51,7 @@ class Offsets(http_api.AdminTest):
     def test_seek(self):
         self.begin()
         self.assertIn("Add --execute", self.ctl("group", "seek", "g", 1700, "jobs"))
-        self.assertEqual(rows(self.ctl("groups"))[1:], [])
+        self.assertEqual(rows(self.ctl("group", "list"))[1:], [])
         self.seek(1700, "jobs")
         self.assertEqual(rows(self.seek("earliest", "jobs:1"))[1], ["g", "jobs", "1", "1700", "0"])
         self.assertIn("offset_set_back group=g topic=jobs partition=1 from=1700 to=0",
@@ -80,7 +80,7 @@ class Offsets(http_api.AdminTest):
             ["g", "bots", "alice", "-", "5"], ["g", "bots", "0", "-", "5"],
             ["g", "bots", "a:b", "-", "5"], ["g", "jobs", "1", "-", "5"]])
         self.assertEqual(rows(self.seek(6, "bots:a:b"))[1], ["g", "bots", "a:b", "5", "6"])
-        self.assertIn("no shard bots/1; rosterctl shards bots lists",
+        self.assertIn("no shard bots/1; rosterctl shard list bots lists",
                       self.seek(5, "bots/1", status=REFUSED))
         self.assertIn("bots/alice: no end was reported", self.seek("end", "bots", status=REFUSED))
 
@@ -132,7 +132,7 @@ class Offsets(http_api.AdminTest):
         self.begin()
         for words in (("export", "g"), ("describe", "g"), ("history", "g"), ("delete", "g"),
                       ("seek", "g", 5)):
-            self.assertIn("rosterctl groups", self.ctl("group", *words, status=REFUSED), words)
+            self.assertIn("rosterctl group list", self.ctl("group", *words, status=REFUSED), words)
         self.assertIn("no group g yet", self.ctl("group", "seek", "g", 5, "jobs"))
         self.assertIs(json.loads(self.ctl("group", "seek", "g", 5, "jobs", "-o", "json"))["is_new"],
                       True)
@@ -215,7 +215,7 @@ class Offsets(http_api.AdminTest):
                                (text.replace('"end": 40,', '"end": null,'), "needs an end")):
             self.assertIn(problem, load(wrong, "--execute", status=USAGE))
         self.assertIn("Add --execute", load(text))
-        self.assertNotIn("copy", self.ctl("topics"))
+        self.assertNotIn("copy", self.ctl("topic", "list"))
         self.assertIn("import.copy", load(text, "--execute"))
         self.assertEqual(json.loads(self.ctl("topic", "export", "copy"))["shards"],
                          json.loads(text)["shards"])
@@ -273,7 +273,8 @@ class Offsets(http_api.AdminTest):
 
         def state():
             return [self.ctl(*line.split())
-                    for line in ("topics", "shards bots", "groups --prefix s", "user list",
+                    for line in ("topic list", "shard list bots", "group list --prefix s",
+                                 "user list",
                                  "acl list")]
         for line in ("acl remove ann", "user delete ann", "group delete stopped",
                      "shard delete bots a", "topic delete unused"):

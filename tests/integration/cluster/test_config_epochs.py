@@ -174,7 +174,8 @@ class ConfigEpochs(base.ClusterTest):
         cluster.spawn(survivor)
         self.wait(lambda: cluster.view(survivor), 10, "it does not start")
         nodes = ",".join(f"127.0.0.1:{cluster.admin_ports[i]}" for i in (1, survivor))
-        command = subprocess.Popen([ROSTERCTL, "-b", nodes, "recover", cluster.directory / "saved"],
+        command = subprocess.Popen([ROSTERCTL, "-b", nodes, "cluster", "recover",
+                                    cluster.directory / "saved"],
                                    text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.addCleanup(command.kill)
         line = next(line for line in command.stdout if "cluster.id=" in line)

@@ -153,7 +153,7 @@ class MetadataSync(unittest.TestCase):
         for name in ("own", *map(str, range(259))):
             self.kafka.create_topic(name, 1)
         self.until(lambda: self.hidden() == {"own": "own_topic", "258": "over_limit"})
-        self.assertRegex(self.ctl("gateway"), r"\n258 +over_limit +Raise")
+        self.assertRegex(self.ctl("gateway", "status"), r"\n258 +over_limit +Raise")
         before = self.get("/node")["index"], len(self.cluster.logged(1, "kafka_topic_hidden"))
         self.refresh_again()
         self.assertEqual((self.get("/node")["index"],
@@ -172,7 +172,7 @@ class MetadataSync(unittest.TestCase):
         self.kafka.topics = {}
         self.kafka.create_topic("other", 1)
         self.cluster.wait_logged(1, "kafka_refused", "other_cluster")
-        self.assertIn("rosterctl gateway forget", self.ctl("gateway", status=1))
+        self.assertIn("rosterctl gateway forget", self.ctl("gateway", "status", status=1))
         self.assertEqual(Metrics(self.cluster, 1)("roster_kafka_refresh_ok"), 0)
         self.ctl("gateway", "forget", "another", "--execute", status=1)
         self.assertIn("Nothing was changed", self.ctl("gateway", "forget", old))
@@ -186,12 +186,13 @@ class MetadataSync(unittest.TestCase):
 
         self.begin({"gateway.metadata.timeout.ms": 600_000})
         self.until(lambda: problem() is None)
-        self.ctl("gateway")
+        self.ctl("gateway", "status")
         for broker in self.kafka.brokers.values():
             broker.stop()
         self.until(problem)
-        self.assertRegex(self.ctl("gateway", status=1), r"(?s)BROKER.*no_response.*Remedy")
-        self.ctl("-o", "json", "gateway", status=1)
+        self.assertRegex(self.ctl("gateway", "status", status=1),
+                         r"(?s)BROKER.*no_response.*Remedy")
+        self.ctl("-o", "json", "gateway", "status", status=1)
 
     def test_lag_and_seek_come_from_the_brokers(self):
         def list_offsets(call):
@@ -249,7 +250,8 @@ class MetadataSync(unittest.TestCase):
                                for i in self.cluster.ids))
         self.until(lambda: {i for i, up in Metrics(self.cluster, self.cluster.wait_leader()).by(
             "roster_kafka_broker_served", "broker").items() if not up} == {"2", "9"})
-        self.assertRegex(self.ctl("gateway", status=None),  # the last refresh may have met broker 2
+        self.assertRegex(self.ctl("gateway", "status", status=None),
+                          # the last refresh may have met broker 2
                          r"(?s)\n2 +\S+ +- +unserved .* 1,2,3\n.*no-port")
         self.kafka.listed.remove(2)
         self.until(lambda: self.brokers()[9]["slot"] == 1)

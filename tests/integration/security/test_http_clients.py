@@ -185,7 +185,7 @@ class Rosterctl(Case):
     def test_key_formats_and_token_sizes(self):
         self.begin(settings={"listener.name.admin.ssl.client.auth": "requested"})
         root, key = self.ca.client("root"), self.files / "converted"
-        topics = "topics", "--ca-file", self.ca.ca
+        topics = "topic", "list", "--ca-file", self.ca.ca
         for form, status in ((["-traditional"], 0), (["-text"], 0),
                              (["-aes128", "-passout", "pass:secret"], UNREACHABLE)):
             pem = subprocess.check_output(["openssl", "pkey", "-in", root.key, *form])
@@ -211,11 +211,12 @@ class Rosterctl(Case):
         trust = "--ca-file", self.ca.ca
         ann = "--token-file", self.file("ann", token("ann"))
         for who, why in ((), "needs a login"), (ann, "super.users"):
-            self.assertIn(why, self.ctl("recover", path, *trust, *who, status=UNREACHABLE))
+            self.assertIn(why,
+                          self.ctl("cluster", "recover", path, *trust, *who, status=UNREACHABLE))
             self.assertFalse(path.exists())
         nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
         recover = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "-b", nodes, "recover", path, *trust, "--token-file",
+            [ROSTERCTL, "-b", nodes, "cluster", "recover", path, *trust, "--token-file",
              self.file("root", token("root"))], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
             text=True))
         self.addCleanup(recover.kill)
@@ -248,11 +249,12 @@ class Rosterctl(Case):
             return [self.as_root("GET", f"/v1/{what}").json for what in ("users", "acls", "quotas")]
 
         saved = lists()
-        self.ctl("backup", self.files / "backup", *root)
+        self.ctl("backup", "create", self.files / "backup", *root)
         self.cluster.kill(1)
         self.cluster.wipe(1)
         restore = self.enterContext(subprocess.Popen(
-            [ROSTERCTL, "-b", f"127.0.0.1:{self.port()}", "restore", self.files / "backup", *root],
+            [ROSTERCTL, "-b", f"127.0.0.1:{self.port()}", "backup", "restore",
+             self.files / "backup", *root],
             stderr=subprocess.PIPE, text=True))
         self.addCleanup(restore.kill)
         named = next(line for line in restore.stderr if "cluster.id=" in line)

@@ -88,7 +88,7 @@ class PeersTest(LifecycleTest):
         return mark.encode()
 
     def shown(self, column):
-        rows = [line.split() for line in self.ctl("cluster").splitlines()[3:]]
+        rows = [line.split() for line in self.ctl("cluster", "status").splitlines()[3:]]
         return [row[rows[0].index(column)] for row in rows[1:]]
 
     @contextlib.contextmanager
@@ -234,7 +234,7 @@ class Certificates(PeersTest):
             certificates.write(own[1].pem, certificates.read(ca.node(days=50.5).pem))
             self.wait(lambda: self.shown("CERTIFICATE")[0] == "50d", 10, "no new certificate")
             self.replicate()
-        self.assertEqual(json.loads(self.ctl("cluster", "-o", "json"))["nodes"][0]["own"][
+        self.assertEqual(json.loads(self.ctl("cluster", "status", "-o", "json"))["nodes"][0]["own"][
             "certificates"][0]["listener"], "peers")
 
 

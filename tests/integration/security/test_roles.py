@@ -56,7 +56,8 @@ class Roles(https_api.Case):
                      "group delete crawl-1 --execute"):
             self.is_denied("worker", line)
 
-        for line in ("cluster", "groups", "topics", "group describe crawl-1", "acl list",
+        for line in ("cluster status", "group list", "topic list", "group describe crawl-1",
+                     "acl list",
                      "group history crawl-1", "group export crawl-1", "topic describe jobs",
                      "topic holders jobs 0", "quota list", "user list", "upgrade status"):
             self.run_as("monitor", line)

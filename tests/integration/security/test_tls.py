@@ -154,7 +154,7 @@ class Traffic(TlsTest):
     def test_rosterctl_knows_a_port_for_kafka_behind_tls(self):
         self.start()
         done = subprocess.run([ROSTERCTL, "-b", f"127.0.0.1:{self.port}", "--ca-file",
-                               self.ca.ca, "cluster"], capture_output=True, text=True)
+                               self.ca.ca, "cluster", "status"], capture_output=True, text=True)
         self.assertIn("is a port for Kafka clients", done.stderr)
 
 

@@ -187,7 +187,7 @@ class LoadBalancer(Case):
         proxy = self.enterContext(subprocess.Popen(configure(cluster.directory, {
             workers: cluster.workers_ports.values(), admin: cluster.admin_ports.values()})))
         self.addCleanup(proxy.kill)
-        done = rosterctl("-b", f"127.0.0.1:{admin}", "topics")
+        done = rosterctl("-b", f"127.0.0.1:{admin}", "topic", "list")
         self.assertEqual((done.returncode, "jobs" in done.stdout), (OK, True), done)
         member = self.join()
 

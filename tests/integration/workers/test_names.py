@@ -57,7 +57,8 @@ class Names(Case):
         cluster.kill(1)
         cluster.spawn(1)
         self.assertIn("may still work", self.ask(409, "PUT", BOTS + "/alice")["message"])
-        self.assertEqual(rows(self.ctl("shards", "bots"))[2][:4], ["alice", "-", "0", "ending"])
+        self.assertEqual(rows(self.ctl("shard", "list", "bots"))[2][:4],
+                         ["alice", "-", "0", "ending"])
 
         member.send_heartbeat()
         self.ask(204, "DELETE", BOTS + "/alice?wait_ms=25000")
@@ -93,7 +94,7 @@ class Names(Case):
         self.ctl("shard", "create", "bots", "east", "last", "--weight", 3)
         self.ctl("shard", "delete", "--execute", "bots", "gone", "old")
         before = self.shards("bots")
-        self.assertEqual([" ".join(row) for row in rows(self.ctl("shards", "bots"))[2:]], [
+        self.assertEqual([" ".join(row) for row in rows(self.ctl("shard", "list", "bots"))[2:]], [
             "eu - 1 sealed 10 - east,west", "1 - 2 active 9 - -", "east 3 4 active - eu -",
             "west - 5 sealed 4 eu new", "new - 6 active - #3,west -", "last 3 7 active - - -"])
         self.ctl("group", "seek", "g", 2, "bots", "--execute")

@@ -31,7 +31,7 @@ class Operator(worker_api.Case):
 
     def test_rosterctl_names_the_mistake_if_it_gets_the_port_for_workers(self):
         port = self.begin(shards=1).workers(1)
-        for words in (("cluster",), ("groups",), ("topic", "create", "t")):
+        for words in (("cluster", "status"), ("group", "list"), ("topic", "create", "t")):
             done = rosterctl("-b", port, *words)
             self.assertEqual(done.returncode, USAGE, done)
             self.assertIn(f"{port} is a port for workers", done.stderr)

@@ -46,6 +46,6 @@ void rejection_log_leave(struct coordinator *c,
                 effect_text(effects, instance_id), effect_text(effects, req->client_id),
                 effect_text(effects, req->client_host), kafka_error_name(error),
                 state_group(c->state, request->group_id) == NULL
-                    ? "there is no such group; rosterctl groups lists them"
+                    ? "there is no such group; rosterctl group list lists them"
                     : "rosterctl group describe shows the members");
 }

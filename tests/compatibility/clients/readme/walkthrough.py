@@ -44,7 +44,7 @@ sees 'jobs +11 +1 ' rosterctl group describe crawl-news
 {{ {curl} }} >owners
 grep '"jobs/11"' owners
 {librdkafka}
-sees 'crawl-shops.*Stable' rosterctl groups
+sees 'crawl-shops.*Stable' rosterctl group list
 {{ {java} }} >listed
 test "$(sort listed | xargs)" = 'crawl-news crawl-shops'
 if {denied} then exit 1; fi

@@ -110,7 +110,8 @@ def give_rights(testbed):
     for user in users:
         testbed.rosterctl("acl", "add", user, "--allow", "read", "--group", f"{user}-*",
                         "--topic", "open")
-    testbed.until(lambda: "open" in testbed.rosterctl("topics"), "the gateway sees the topic")
+    testbed.until(lambda: "open" in testbed.rosterctl("topic", "list"),
+                  "the gateway sees the topic")
     return "open"
 
 

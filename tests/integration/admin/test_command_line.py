@@ -1,0 +1,138 @@
+"""What all commands of rosterctl share: help, manual, completion, JSON errors and --watch."""
+
+import concurrent.futures
+import json
+import os
+import pathlib
+import pty
+import re
+import select
+import shlex
+import subprocess
+import unittest
+
+import http_api
+from programs import OK, REFUSED, ROOT, ROSTERCTL, UNREACHABLE, USAGE, rosterctl
+
+COMMANDS = re.findall(r'^COMMAND\("([^"]+)"', (ROOT / "server/ctl/commands.def").read_text(), re.M)
+SHELLS = ROOT / "server/ctl/shells"
+
+
+class Help(unittest.TestCase):
+    def test_manual_is_current(self):
+        page, made = ROOT / "docs/rosterctl.1", rosterctl("help", "--man").stdout
+        if os.environ.get("BLESS"):
+            page.write_text(made)
+        self.assertTrue(page.read_text() == made, "run: rosterctl help --man >docs/rosterctl.1")
+        self.assertIn(r"\-\-stop\-timeout", made)
+
+    def test_each_command_has_an_example_that_parses(self):
+        overview = rosterctl("help").stdout
+
+        def check(words):
+            self.assertIn(f"\n  {words} ", overview)
+            text = rosterctl(*words.split(), "--help").stdout
+            example = re.search(rf"Example:\n  rosterctl ({words}.*)", text)[1]
+            if " " in words:  # the nodes are checked after options and operands
+                self.assertIn("--bootstrap ,:", rosterctl(*shlex.split(example), "-b,").stderr)
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            self.assertGreater(len(list(pool.map(check, COMMANDS))), 50)
+
+    def test_help_is_about_what_was_asked(self):
+        for words, shown, hidden in (("user", "user list", "acl"),
+                                     ("user delete", "--execute", "--generate"),
+                                     ("acl add", "rights are on these topics", "lists only"),
+                                     ("work", "--stop-timeout", "--output")):
+            text = rosterctl("help", *words.split()).stdout
+            self.assertIn(shown, text)
+            self.assertNotIn(hidden, text)
+        self.assertEqual(rosterctl("help", "nonsense").returncode, USAGE)
+
+    def test_version(self):
+        for word in "version", "--version":
+            self.assertRegex(rosterctl(word).stdout, r"^rosterctl \d+\.\d+\.\d+")
+
+
+class WithCluster(http_api.AdminTest):
+    def begin(self, nodes=1):
+        self.cluster = self.start(nodes)
+        self.leader = self.cluster.wait_leader()
+        self.node = f"127.0.0.1:{self.cluster.admin_ports[self.leader]}"
+        self.env = {**os.environ, "HOME": str(self.cluster.directory), "TERM": "xterm",
+                    "PATH": f"{pathlib.Path(ROSTERCTL).parent}:{os.environ['PATH']}"}
+        self.assertEqual(self.ctl("topic", "create", "orders").returncode, OK)
+
+    def ctl(self, *words):
+        return rosterctl("-b", self.node, *words)
+
+    def terminal(self, *command):
+        """Starts a command on a terminal. Returns a function that types, and awaits a text."""
+        ours, theirs = pty.openpty()
+        process = subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs,
+                                   env=self.env, start_new_session=True)
+        for end in ours, theirs:
+            self.addCleanup(os.close, end)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+
+        def expect(text, typed=""):
+            os.write(ours, typed.encode())
+            seen = bytearray()
+
+            def is_shown():
+                while select.select([ours], [], [], 0)[0]:
+                    seen.extend(os.read(ours, 4096))
+                return text.encode() in seen
+            self.wait(is_shown, 15, f"{command[0]} does not show {text}")
+        return expect
+
+    def test_completion_in_real_shells(self):
+        self.begin()
+        cases = (("upg", "upgrade"), ("group hi", "history"), ("help shard cr", "create"),
+                 ("work --sto", "--stop-timeout"), ("group list -o j", "json"),
+                 ("group start g l", "latest"), (f"-b {self.node} topic describe or", "orders"),
+                 (f"backup verify {ROOT}/LIC", f"{ROOT}/LICENSE"))
+        for shell, setup in (
+                ("bash --norc", "source <(rosterctl completion bash)"),
+                ("zsh -f", f"bindkey -e; fpath+={SHELLS}; autoload compinit; compinit -uD")):
+            expect = self.terminal(*shell.split(), "-i")
+            expect("<ready>", f"{setup}; printf '<%s>' ready\n")
+            for typed, word in cases:  # Ctrl-A goes to the beginning of the line
+                expect(f"<{word}>", f"rosterctl {typed}\t\x01printf '<%s>' \n")
+        script = "".join(f"; complete -C 'rosterctl {typed}'" for typed, _ in cases)
+        found = subprocess.check_output(
+            ["fish", "-Nc", "rosterctl completion fish | source" + script], env=self.env, text=True)
+        self.assertEqual(re.findall(r"^\S+", found, re.M), [word for _, word in cases])
+
+    def test_errors_are_json(self):
+        self.begin()
+        for line, status, code in (("group describe no", REFUSED, "group_not_found"),
+                                   ("groups", USAGE, "usage"), ("\udcff", USAGE, "usage"),
+                                   ("group list --wrong", USAGE, "usage"),
+                                   ("group list -b 127.0.0.1:1 --timeout 1", UNREACHABLE,
+                                    "unreachable")):
+            done = self.ctl(*line.split(), "-o", "json")
+            self.assertEqual((done.returncode, done.stdout, json.loads(done.stderr)["error"]),
+                             (status, "", code))
+
+    def test_watch_outlasts_an_error(self):
+        self.begin()
+        expect = self.terminal(ROSTERCTL, "-b", self.node, "shard", "list", "bots", "--watch")
+        expect("rosterctl: ")
+        self.ctl("shard", "create", "bots/alice")
+        expect("alice")
+
+    def test_backup_shows_progress_only_on_a_terminal(self):
+        self.begin()
+        folder = self.cluster.directory
+        self.assertEqual(self.ctl("backup", "create", folder / "a").stderr, "")
+        self.terminal(ROSTERCTL, "-b", self.node, "backup", "create", folder / "b")("100% of")
+
+    def test_health_fails_when_a_node_is_down(self):
+        self.begin(3)
+        self.wait(lambda: self.ctl("cluster", "health").returncode == OK, 20, "not healthy")
+        down = self.leader % 3 + 1
+        self.cluster.kill(down)
+        self.wait(lambda: (done := self.ctl("cluster", "health")).returncode == REFUSED
+                  and f"node {down} is down" in done.stderr, 20, "still healthy")
