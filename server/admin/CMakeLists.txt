@@ -5,6 +5,8 @@ add_library(admin STATIC
     cluster.c
     cluster_change.c
     group_plan.c
+    group_policy.c
+    group_policy_change.c
     feature_level.c
     group.c
     group_delete.c

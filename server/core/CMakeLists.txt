@@ -193,6 +193,9 @@ add_library(core STATIC
     group/migration/mixed_join.c
     group/migration/mixed_sync.c
     group/migration/upgrade.c
+    group/policy/policy_progress.c
+    group/policy/policy_request.c
+    group/policy/policy_select.c
     offsets/commit_check.c
     offsets/commit_records.c
     offsets/expiry.c

@@ -157,6 +157,8 @@ static unsigned status_of(const struct exchange *exchange, int16_t code)
         case KAFKA_UNSUPPORTED_VERSION:
         case KAFKA_TOPIC_ALREADY_EXISTS:
         case KAFKA_DUPLICATE_RESOURCE:
+        case KAFKA_INCONSISTENT_GROUP_PROTOCOL:
+        case KAFKA_OPERATION_NOT_ATTEMPTED:
             return HTTP_STATUS_CONFLICT;
         case KAFKA_POLICY_VIOLATION:
             return exchange->port->options.limit_status;

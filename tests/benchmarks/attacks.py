@@ -1276,6 +1276,7 @@ def ask_admin(e, method, path, bodies):
     # A working cluster refuses the routes of a recovery. This one has no such Kafka or member.
     is_meant = (path, code) in (("/node/backup", 409), ("/v1/gateway/clusters/none", 404),
                                 ("/v1/groups/crowd/remove-member", 404))
+    is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
     if code >= 400 and code != 503 and not is_meant:
         raise RuntimeError(f"{method} {path}: {code} {text[:200]}")
 
@@ -1315,6 +1316,16 @@ ROUTES = (
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
+    ("GET", "/v1/groups/{group}/policy", "rich", "", None),
+    ("PUT", "/v1/groups/{group}/settings", "rich", "", lambda e, i: {"max_shards": None}),
+    *(("POST", "/v1/groups/{group}/" + verb, None, "", lambda e, i: {
+        "shards": [f"{e.wide[0]}/{p}" for p in range(500)], "reason": "r" * 256})
+      for verb in ("pause", "resume")),
+    *(("POST", "/v1/groups/{group}/" + verb, "crowd", "", lambda e, i: {"rack": "r" * 249})
+      for verb in ("drain", "undrain")),
+    ("PUT", "/v1/groups/{group}/pins/{topic}/{name}", "crowd", "",
+     lambda e, i: {"member": "m" * 60000}),
+    ("DELETE", "/v1/groups/{group}/pins/{topic}/{name}", "crowd", "", None),
     ("DELETE", "/v1/groups/{group}", None, "", None),
     ("GET", "/v1/topics", "", "?limit=500&prefix=t19", None),
     ("POST", "/v1/topics", "", "", lambda e, i: {"topic": e.new_name(), "partitions": 100}),
@@ -1341,7 +1352,7 @@ def ask_route(route, e, measured):
     bodies = [make and make(e, i) for i in range(AT_ONCE)]
     with measured():
         names = {"group": group, "topic": topic, "partition": 0, "file": "style.css",
-                 "cluster": "none"}
+                 "cluster": "none", "name": 0}
         ask_admin(e, method, path.format(**names) + query, bodies)
     made = [body["topic"] for body in bodies if path == "/v1/topics" and body]
     delete_topics(e, [[topic, *made]])

@@ -34,7 +34,11 @@ def needs_security(method, status):
 
 def body_for(method, path, topic="jobs"):
     """A valid body for a request to this route of the admin port, or None."""
-    if path.endswith("/remove-member"):
+    if path.endswith("/settings"):
+        return {"max_shards": 100}
+    if path.endswith(("/pause", "/resume")):
+        return {"topics": [topic]}
+    if path.endswith(("/remove-member", "drain")) or ("/pins/" in path and method == "PUT"):
         return {"member": "nobody"}
     if path.endswith("/start"):
         return {"at": "latest"}

@@ -28,6 +28,7 @@ LAYERS = {
 FOLDERS = {
     "server/core/": (
         ("*",),
+        ("group/policy/",),
         ("group/worker/",),
         ("group/migration/",),
         ("group/consumer/", "group/classic/", "group/admin/", "offsets/", "topics/", "access/",

@@ -93,6 +93,7 @@ static const struct {
     {"holders", SHARD_REQUEST_ShardHolders},
     {"names", SHARD_REQUEST_ShardNames},
     {"start", SHARD_REQUEST_ShardStart},
+    {"policy", SHARD_REQUEST_GroupPolicy},
     {"copy", REQUEST_OFFSET_SYNC_COPY},
     {"mirrored", REQUEST_OFFSET_SYNC_MIRRORED},
     {"release", REQUEST_OFFSET_SYNC_RELEASE},

@@ -136,13 +136,21 @@ static void fail(struct coordinator *c, struct proposal *proposal, int16_t error
     struct audit *audit = proposal->data;
     (void)c;
     (void)error;
-    audit->is_rejected = audit->is_rejected || is_rejected;
+    audit->is_settled = audit->is_settled || is_rejected;
 }
 
-static void drop(void *data)
+void audit_settle(struct audit *audit, int16_t error)
+{
+    if (audit != NULL) {
+        audit_log(audit, &(struct apply_result){.error = error}, 1);
+        audit->is_settled = true;
+    }
+}
+
+void audit_drop(void *data)
 {
     struct audit *audit = data;
-    for (int32_t i = 0; i < audit->count && !audit->is_rejected; i++) {
+    for (int32_t i = 0; i < audit->count && !audit->is_settled; i++) {
         log_change(audit, i, AUDIT_UNKNOWN);
     }
     audit_free(audit);
@@ -165,7 +173,7 @@ void audit_propose(struct coordinator *c,
     struct proposal *proposal = proposal_submit_span(c, req, buf_span(&audit->records), done);
     proposal->data = audit;
     proposal->failed = fail;
-    proposal->drop = drop;
+    proposal->drop = audit_drop;
 }
 
 static void items_done(struct coordinator *c,

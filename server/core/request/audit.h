@@ -43,7 +43,7 @@ struct audit {
     int32_t count;
     int32_t cap;
     bool awaits_propagation;        /* reply with reply_after_propagation() */
-    bool is_rejected;               /* the log rejected the proposal */
+    bool is_settled;                /* the outcome of the proposal is known */
     audit_refuse_item *refuse_item; /* these three are for audit_propose_items() */
     audit_log_item *log_refused;    /* follows refuse_item; may be NULL */
     uint64_t *counter;              /* counts the changes that took effect; may be NULL */
@@ -82,5 +82,10 @@ void audit_propose_items(struct coordinator *c,
 
 /* Logs the lines of the changes that took effect. [apply_results] has one for each change. */
 void audit_log(const struct audit *audit, const struct apply_result *apply_results, int count);
+
+/* For a single change that the caller proposes itself. audit_settle() reports its outcome, and
+ * accepts NULL. audit_drop() frees the audit, and logs an unsettled change with outcome=unknown. */
+void audit_settle(struct audit *audit, int16_t error);
+void audit_drop(void *data);
 
 #endif

@@ -4,6 +4,8 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
+#include "server/core/request/coordinator_private.h"
+#include "server/core/request/state_quota.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -109,6 +111,26 @@ struct request_error shard_requests_check_names(struct request *req,
         }
     }
     return REQUEST_ERROR_NONE;
+}
+
+struct request_error shard_requests_check_group(struct coordinator *c,
+                                                struct request *req,
+                                                struct span name)
+{
+    if (span_is_empty(name) || name.len > LIMIT_GROUP_ID_BYTES) {
+        return reply_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
+                                  LIMIT_GROUP_ID_BYTES);
+    }
+    if (state_group(c->state, name) == NULL &&
+        state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
+        c->counters.limit_groups++;
+        return reply_format_error(
+            req, KAFKA_POLICY_VIOLATION,
+            "The cluster has %d groups and may have no more: delete some or raise "
+            "coordinator.max.groups.",
+            c->limits.groups_max);
+    }
+    return state_quota_reserve(c, req, STATE_QUOTA_NEW, name, 0);
 }
 
 struct request_error shard_requests_conflict(int16_t error)

@@ -1,5 +1,5 @@
 /* Internal requests that manage shards (shards.md): create, delete, split, merge, seal, report end
- * offsets, describe, list the groups that block retirement, and set where a group starts.
+ * offsets, describe, list the groups that block retirement, and set a group's start and policy.
  *
  * The HTTP handlers pass them to coordinator_request() with api_key SHARD_REQUEST_*, api_version 0
  * and a body from state/records/shard_requests.def. Kafka clients cannot send them, because
@@ -55,6 +55,10 @@ struct request_error shard_requests_find_active(struct request *req,
 struct request_error shard_requests_check_names(struct request *req,
                                                 const struct span *names,
                                                 int32_t count);
+/* Checks the name of a group, and the quotas for creating it if it does not exist. */
+struct request_error shard_requests_check_group(struct coordinator *c,
+                                                struct request *req,
+                                                struct span name);
 /* Adds a message to an apply error that a concurrent change has caused. */
 struct request_error shard_requests_conflict(int16_t error);
 

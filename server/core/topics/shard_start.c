@@ -9,26 +9,6 @@
 #include "server/core/topics/shard_requests.h"
 #include "server/core/topics/topics.h"
 
-static struct request_error check(struct coordinator *c,
-                                  struct request *req,
-                                  const struct group_slot *slot)
-{
-    const struct shard_start_request *request = req->body;
-    if (span_is_empty(request->group_id) || request->group_id.len > LIMIT_GROUP_ID_BYTES) {
-        return reply_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
-                                  LIMIT_GROUP_ID_BYTES);
-    }
-    if (slot == NULL && state_totals(c->state)->groups >= (uint64_t)c->limits.groups_max) {
-        c->counters.limit_groups++;
-        return reply_format_error(
-            req, KAFKA_POLICY_VIOLATION,
-            "The cluster has %d groups and may have no more: delete some or raise "
-            "coordinator.max.groups.",
-            c->limits.groups_max);
-    }
-    return state_quota_reserve(c, req, STATE_QUOTA_NEW, request->group_id, 0);
-}
-
 static void start_done(struct coordinator *c,
                        struct proposal *proposal,
                        const struct apply_result *apply_results,
@@ -52,7 +32,7 @@ void shard_start_handle(struct coordinator *c, struct request *req)
 {
     const struct shard_start_request *request = req->body;
     const struct group_slot *slot = state_group(c->state, request->group_id);
-    struct request_error failure = check(c, req, slot);
+    struct request_error failure = shard_requests_check_group(c, req, request->group_id);
     if (failure.error != KAFKA_NONE) {
         shard_requests_refuse(c, req, failure);
         return;

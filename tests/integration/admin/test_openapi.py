@@ -38,6 +38,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         self.successes(cluster, leader)
         self.names(cluster, leader)
         self.remove_members(cluster, leader)
+        self.policies(cluster, leader)
         self.ask(cluster, leader, "GET", "/v1/quotas")
         for method, path, operation, _ in list(operations(self.api)):
             if "400" in operation["responses"]:
@@ -143,6 +144,30 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             found = self.ask(cluster, leader, "POST", "/v1/groups/{group}/remove-member",
                              {"member": member.id}, group=topic)
             self.assertEqual(found.status, status, found)
+
+    def policies(self, cluster, leader):
+        def ask(method, route, body, group="steered"):
+            return self.ask(cluster, leader, method, "/v1/groups/{group}/" + route, body,
+                            group=group, topic="old", name="0").status
+
+        member = consumers.Member(cluster, "steered", "m", ("old",))
+        self.addCleanup(member.close)
+        consumers.settle([member], 1)
+        with groups.connect(cluster, leader) as client:
+            client.join("streams", instance=member.id, session_ms=600_000,
+                        protocols=[("stream", groups.subscription(["old"]))])
+        named, pin = {"member": member.id}, "pins/{topic}/{name}"
+        for *request, status in (("PUT", "settings", {"crash_backoff": True}, 204),
+                                 ("PUT", pin, named, 204), ("POST", "pause", {"all": True}, 202),
+                                 ("POST", "drain", named, 202)):
+            self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
+        consumers.settle([member], 0)
+        for *request, status in (("GET", "policy", None, 200), ("POST", "drain", named, 200),
+                                 ("POST", "pause", {"all": True}, 200),
+                                 ("POST", "resume", {"topics": ["old"]}, 409),
+                                 ("POST", "resume", {"all": True}, 204),
+                                 ("POST", "undrain", named, 204), ("DELETE", pin, None, 204)):
+            self.wait(lambda: (member.send_heartbeat(), ask(*request))[1] == status, 20, request)
 
     def names(self, cluster, leader):
         ends = [{"name": name, "end": 1} for name in "ab"]

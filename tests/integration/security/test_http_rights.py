@@ -54,7 +54,7 @@ class Routes(https_api.Case):
     def try_route(self, link, method, path):
         needed = next(right for what, right in NEEDS if re.fullmatch(what, f"{method} {path}"))
         names = {**NAMES, "member": uuid.uuid4(), "file": "app.js",
-                 **({"topic": "other"} if "/owners/" in path else {})}
+                 **({"topic": "other"} if "/owners/" in path or "/pins/" in path else {})}
         target = re.sub(r"{(\w+)}", lambda found: str(names.get(found[1], 0)), path)
         body = body_for(method, path, "other")
         body = None if path == "/v1/topics" else body
@@ -89,6 +89,23 @@ class Visibility(https_api.Case):
                           listener="workers")
         self.assertEqual(saved.status, 200, saved)
         return path
+
+    def test_a_policy_respects_topics_and_users(self):
+        self.begin(tokens=["ann"])
+        for topic in "open", "hidden-topic":
+            self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
+        self.grant(("ann", "read", "topic", "open"), ("ann", "read", "group", "g"))
+        self.join("g", ["open", "hidden-topic"])
+        self.as_root("POST", "/v1/groups/g/pause", {"topics": ["hidden-topic"]})
+        for method, route, body, status in (
+                ("POST", "pause", {"shards": ["open/a", "missing/a"]}, 403),
+                ("DELETE", "pins/missing/a", None, 403), ("POST", "resume", {"all": True}, 403),
+                ("POST", "drain", {"host": "127.0.0.1"}, 403),
+                ("POST", "pause", {"all": True}, 202), ("GET", "policy", None, 200)):
+            answer = self.send(method, "/v1/groups/g/" + route, body, bearer("ann"))
+            self.assertEqual(answer.status, status, answer)
+            self.assertNotIn(b"hidden-", answer.body)
+        self.assertEqual([pause["user"] for pause in answer.json["pauses"]], ["ann"])
 
     def test_what_is_hidden(self):
         self.begin(tokens=["ann", "monitor"])

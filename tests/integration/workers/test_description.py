@@ -10,6 +10,7 @@ from openapi import OpenApiChecks, needs_security, operations
 MEMBER = "/v1/groups/{group}/members/{member}"
 OWNERS = "/v1/groups/{group}/owners"
 SHARDS = "/v1/topics/{topic}/shards"
+DRAIN = "/v1/groups/{group}/drain"
 
 
 class Conformance(OpenApiChecks, worker_api.Case):
@@ -39,9 +40,10 @@ class Conformance(OpenApiChecks, worker_api.Case):
         described = {(method, path, int(status)) for method, path, operation, _
                      in operations(self.api) for status in operation["responses"]
                      if not needs_security(method, status)}
-        # The admin port has the same views of shards, and its test causes these.
+        # The admin port has the same routes, and its test causes these.
         self.assertEqual([row for row in sorted(described - self.seen)
-                          if not (row[1].startswith(SHARDS) and row[2] in (404, 409, 504))], [])
+                          if not (row[1].startswith((SHARDS, DRAIN))
+                                  and row[2] in (404, 409, 504))], [])
 
     def ask_of_members(self):
         for status in 201, 200:
@@ -66,6 +68,12 @@ class Conformance(OpenApiChecks, worker_api.Case):
         self.ask(404, "PUT", MEMBER, {"topics": ["none"]})
         groups.rebalance([self.member(self.cluster, "classic", "c", session_ms=600_000)], [])
         self.ask(409, "PUT", MEMBER, {"topics": ["jobs"]}, group="classic")
+        last = worker_api.Member(self.cluster, "draining")
+        self.settle([last], [8])
+        self.ask(202, "POST", DRAIN, {"member": last.id}, group="draining")
+        idle = worker_api.Member(self.cluster, "idle", topics=["bots"])
+        idle.send_heartbeat()
+        self.ask(200, "POST", DRAIN, {"host": "127.0.0.1"}, group="idle")
 
     def ask_of_shards(self):
         self.ask(204, "DELETE", SHARDS + "/{name}", name="unknown")

@@ -18,6 +18,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/request/audit.h"
 #include "server/core/request/reply.h"
 #include "server/core/request/state_quota.h"
 
@@ -371,8 +372,8 @@ static void on_applied(struct coordinator *c,
                        struct group_runtime *runtime,
                        const struct write_result *outcome)
 {
-    (void)outcome;
     struct consumer_runtime *cg = runtime->consumer;
+    audit_settle(outcome->data, outcome->error);
     for (int32_t i = 0; i < cg->batch.sessions_count; i++) {
         struct member_session *session = cg->batch.sessions[i];
         const struct member *member = group_member_by_id(runtime->slot->committed, session->member);
@@ -406,14 +407,17 @@ static void on_failed(struct coordinator *c,
     }
     pending_leaves_complete(c, &runtime->proposed_leaves, outcome->error);
     if (outcome->is_rejected) {
+        audit_settle(outcome->data, outcome->error);
         batch_close(&cg->batch);
         runtime->rejoin_batch = 0;
         pending_write_retry(c, runtime); /* pending removals stay flagged */
     }
 }
 
-void batch_propose(struct coordinator *c, struct group_runtime *runtime)
+void batch_propose(struct coordinator *c, struct group_runtime *runtime, struct audit *audit)
 {
     struct buf *records = &runtime->consumer->batch.records;
-    pending_write_propose(c, runtime, records, on_applied, on_failed);
+    struct proposal *proposal = pending_write_propose(c, runtime, records, on_applied, on_failed);
+    proposal->data = audit;
+    proposal->drop = audit == NULL ? NULL : audit_drop;
 }

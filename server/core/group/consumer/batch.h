@@ -8,6 +8,7 @@
 
 #include "server/core/group/runtime/runtime.h"
 
+struct audit;
 struct batch_claim;
 
 struct batch {
@@ -53,8 +54,9 @@ bool batch_add_join(struct coordinator *c,
 /* Whether the batch already has a record for this member. */
 bool batch_has_session(const struct group_runtime *runtime, const struct member_session *session);
 
-/* Proposes the collected records. */
-void batch_propose(struct coordinator *c, struct group_runtime *runtime);
+/* Proposes the collected records. Takes ownership of [audit], which is NULL or describes the last
+ * one. */
+void batch_propose(struct coordinator *c, struct group_runtime *runtime, struct audit *audit);
 /* Frees the batch's bookkeeping and starts the next batch. */
 void batch_close(struct batch *batch);
 

@@ -274,6 +274,14 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
     }
 }
 
+/* A policy replaces a classic member's assignor, but must preserve its co-partitioning. */
+static bool needs_range(const struct group *group, const struct member *member)
+{
+    return group_ext(group)->policy != NULL && member->protocols->count > 0 &&
+           member->consumer->subscription->topics_count > 1 &&
+           span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
+}
+
 static void add_member(struct job_subscriptions *subscriptions, struct subscriptions_cursor *cursor)
 {
     const struct consumer_subscription *member = names_at(cursor, cursor->member);
@@ -283,6 +291,8 @@ static void add_member(struct job_subscriptions *subscriptions, struct subscript
         if (!span_is_null(member->server_assignor) &&
             assignor_find(member->server_assignor, &kind)) {
             subscriptions->votes[kind]++;
+        } else if (needs_range(cursor->group, cursor->group->members[cursor->member])) {
+            subscriptions->votes[ASSIGNOR_RANGE]++;
         }
         int32_t class = known_class(cursor, member, classes);
         cursor->work += MEMBER_WORK;

@@ -7,6 +7,7 @@
 #include "server/core/group/consumer/consumer_member.h"
 #include "server/core/group/consumer/consumer_report.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/member_id.h"
 #include "server/core/group/runtime/protocol_set.h"
@@ -14,6 +15,7 @@
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group/group_policy.h"
 
 void classic_joiner_init(struct classic_joiner *joiner, struct request *req)
 {
@@ -149,6 +151,15 @@ static bool is_compatible(struct coordinator *c,
     char blockers[JOIN_REQUEST_BLOCKERS_BYTES] = "";
     if (span_compare(request->protocol_type, SPAN_LITERAL("consumer")) != 0) {
         join_request_log_invalid(c, req, "The group's members use another protocol type.", "");
+        return false;
+    }
+    if (old == NULL && request->protocols_count > 0 &&
+        group_policy_exists(c->state, runtime->slot->committed) &&
+        !upgrade_is_standard_assignor(request->protocols[0].name)) {
+        join_request_log_invalid(c, req,
+                                 "A custom assignor cannot run in a group with settings, pauses, "
+                                 "pins or drains: remove them.",
+                                 "");
         return false;
     }
     struct protocol_blockers first = {0};

@@ -4,7 +4,8 @@
  * A classic group is upgraded when the first member of the consumer protocol joins. Members keep
  * their ids, offsets and partitions, and the group epoch continues from the generation. When the
  * last such member has left, the group is downgraded, and a rebalance elects a group leader.
- * group.consumer.migration.policy enables each direction.
+ * group.consumer.migration.policy enables each direction. A policy (group_policy.h) also upgrades a
+ * group, and prevents its downgrade.
  *
  * For classic members of a consumer group, the coordinator acts as the group leader. JoinGroup
  * reports the owned partitions and returns the member epoch as the generation. SyncGroup returns
@@ -14,12 +15,24 @@
 #define SERVER_CORE_GROUP_MIGRATION_MIGRATION_H
 
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/request/reply.h"
 
 /* ---- upgrade.c ---- */
 
 /* Upgrades a classic group, or creates a missing one ([slot] is NULL), for a joining consumer or
  * worker. Then handles the request again, unless it was rejected. */
 void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request *req);
+
+/* Whether a classic protocol is a client library's stock assignor, which the server can replace. */
+bool upgrade_is_standard_assignor(struct span name);
+/* Returns INCONSISTENT_GROUP_PROTOCOL if the group, of either type, cannot have a policy. */
+struct request_error upgrade_check_policy(struct coordinator *c,
+                                          const struct group_slot *slot,
+                                          struct request *req);
+/* Upgrades a classic group and then handles the request again, unless it returns an error. */
+struct request_error upgrade_for_policy(struct coordinator *c,
+                                        struct group_slot *slot,
+                                        struct request *req);
 
 /* ---- downgrade.c ---- */
 

@@ -14,6 +14,7 @@
 #include "server/core/request/reply.h"
 #include "server/core/request/state_quota.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group/group_policy.h"
 
 enum { SCRATCH_BYTES_KEPT = 64 << 10 };
 
@@ -106,15 +107,30 @@ static void reject_upgrade(struct coordinator *c, struct request *req, const cha
     consumer_reply_error(c, req, KAFKA_GROUP_ID_NOT_FOUND, span_from_cstr(why));
 }
 
-/* Returns false if it has rejected the request. */
-static bool may_convert(struct coordinator *c, const struct group *group, struct request *req)
+static const char *check_upgrade(struct coordinator *c,
+                                 const struct group_runtime *runtime,
+                                 int64_t *growth)
 {
+    const struct group *group = runtime->slot->committed;
+    const char *why = check_group(c, runtime);
+    if (why == NULL) {
+        struct arena scratch;
+        arena_init(&scratch, SIZE_MAX);
+        why = check_members(c, group, &scratch, growth);
+        arena_close(&scratch);
+        ready_charge(c, group->members_count, (size_t)group->bytes);
+    }
+    return why;
+}
+
+/* Returns false if it has rejected the request. */
+static bool may_convert(struct coordinator *c,
+                        const struct group_runtime *runtime,
+                        struct request *req)
+{
+    const struct group *group = runtime->slot->committed;
     int64_t growth = 0;
-    struct arena scratch;
-    arena_init(&scratch, SIZE_MAX);
-    const char *why = check_members(c, group, &scratch, &growth);
-    arena_close(&scratch);
-    ready_charge(c, group->members_count, (size_t)group->bytes);
+    const char *why = check_upgrade(c, runtime, &growth);
     if (why != NULL) {
         reject_upgrade(c, req, why);
         return false;
@@ -204,9 +220,18 @@ static bool is_rate_limited(struct coordinator *c,
     return rebalance_limiter_delays(c, runtime, old, req);
 }
 
+static bool must_wait(const struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    /* Ownership is unknown until the generation has its assignment. A group of another protocol
+     * type is rejected without waiting. */
+    bool is_between = group->members_count > 0 && !group->has_assignment &&
+                      span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+    return runtime->pending_writes > 0 || runtime->pending_proposed > 0 || is_between;
+}
+
 static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct request *req)
 {
-    const struct group *group = slot->committed;
     if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
         reject_upgrade(
             c, req,
@@ -218,18 +243,9 @@ static void upgrade_group(struct coordinator *c, struct group_slot *slot, struct
     if (is_rate_limited(c, runtime, req)) {
         return;
     }
-    /* Ownership is unknown until the generation has its assignment. A group of another protocol
-     * type is rejected without waiting. */
-    bool is_between = group->members_count > 0 && !group->has_assignment &&
-                      span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
-    if (runtime->pending_writes > 0 || runtime->pending_proposed > 0 || is_between) {
+    if (must_wait(runtime)) {
         pending_write_wait(c, runtime, req);
-        return;
-    }
-    const char *why = check_group(c, runtime);
-    if (why != NULL) {
-        reject_upgrade(c, req, why);
-    } else if (may_convert(c, group, req)) {
+    } else if (may_convert(c, runtime, req)) {
         propose(c, runtime, req, upgraded);
     }
 }
@@ -267,4 +283,84 @@ void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request 
     } else {
         upgrade_group(c, slot, req);
     }
+}
+
+/* ---- For a policy ---- */
+
+bool upgrade_is_standard_assignor(struct span name)
+{
+    static const char *const names[] = {"range", "roundrobin", "sticky", "cooperative-sticky",
+                                        "RoundRobinAssigner"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (span_equal(name, span_from_cstr(names[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct request_error conflict(struct request *req, const char *why)
+{
+    return reply_format_error(req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
+                              "This needs the server to assign the group's partitions. %s", why);
+}
+
+struct request_error upgrade_check_policy(struct coordinator *c,
+                                          const struct group_slot *slot,
+                                          struct request *req)
+{
+    const struct group *group = slot->committed;
+    struct span type = group_protocol_type(group);
+    if (group_policy_exists(c->state, group)) {
+        return REQUEST_ERROR_NONE;
+    }
+    if (type.len > 0 && !span_equal(type, SPAN_LITERAL("consumer"))) {
+        return conflict(req, "Its protocol type is not consumer, as with Kafka Connect.");
+    }
+    ready_charge(c, group->members_count, 0);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member_protocols *protocols = group->members[i]->protocols;
+        if (protocols->count > 0 && !upgrade_is_standard_assignor(protocols->at[0].name)) {
+            return conflict(req, "A member uses a custom assignor, as Kafka Streams does.");
+        }
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+static void upgraded_for_policy(struct coordinator *c,
+                                struct group_runtime *runtime,
+                                const struct write_result *outcome)
+{
+    if (outcome->error == KAFKA_NONE) {
+        upgraded(c, runtime, outcome);
+    } else if (outcome->req != NULL) {
+        reply_error(c, outcome->req, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    }
+}
+
+struct request_error upgrade_for_policy(struct coordinator *c,
+                                        struct group_slot *slot,
+                                        struct request *req)
+{
+    if (runtime_phase(slot) == GROUP_EMPTY) {
+        upgrade_empty(c, slot, req);
+        return REQUEST_ERROR_NONE;
+    }
+    if ((c->limits.consumer_migration & MIGRATION_UPGRADE) == 0) {
+        return conflict(req, "group.consumer.migration.policy does not allow to upgrade it.");
+    }
+    struct group_runtime *runtime = runtime_of(c, slot);
+    if (must_wait(runtime)) {
+        pending_write_wait(c, runtime, req);
+        return REQUEST_ERROR_NONE;
+    }
+    int64_t growth = 0;
+    const char *why = check_upgrade(c, runtime, &growth);
+    struct request_error failure = why != NULL ? conflict(req, why)
+                                               : state_quota_reserve(c, req, STATE_QUOTA_MEMBERS,
+                                                                     slot->committed->name, growth);
+    if (failure.error == KAFKA_NONE) {
+        propose(c, runtime, req, upgraded_for_policy);
+    }
+    return failure;
 }

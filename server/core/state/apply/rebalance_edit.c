@@ -63,7 +63,9 @@ bool rebalance_edit_begin(struct rebalance_edit *edit,
     next.is_opaque = next.is_classic && group->members_count > 0 && !group->has_assignment;
     if (rebalance_edit_resume(edit, state, group)) {
         const struct rebalance *last = &edit->rebalance;
-        if (last->progress == PROGRESS_BEGUN && last->is_classic == next.is_classic) {
+        /* A change of the policy is not merged into a rebalance with another cause. */
+        bool is_own = rebalance_edit_is_policy(cause) && cause != last->cause;
+        if (!is_own && last->progress == PROGRESS_BEGUN && last->is_classic == next.is_classic) {
             return false;
         }
         supersede(edit, &next);

@@ -48,4 +48,9 @@ void rebalance_edit_move(struct rebalance_edit *edit,
 /* Records that [set] was assigned to member [to], which completes the matching open moves. */
 void rebalance_edit_assign(struct rebalance_edit *edit, struct range_set set, struct span to);
 
+static inline bool rebalance_edit_is_policy(int8_t cause)
+{
+    return cause >= CAUSE_SETTINGS && cause <= CAUSE_UNDRAIN;
+}
+
 #endif

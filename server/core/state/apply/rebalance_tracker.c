@@ -28,7 +28,7 @@ void rebalance_tracker_cause(struct state *state,
                              const struct member_state *member)
 {
     struct rebalance_edit edit;
-    if (rebalance_history_progress(group) != PROGRESS_BEGUN) {
+    if (rebalance_history_progress(group) != PROGRESS_BEGUN || rebalance_edit_is_policy(cause)) {
         begin(&edit, state, group, cause, member);
         rebalance_edit_save(&edit);
     }

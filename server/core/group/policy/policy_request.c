@@ -1,0 +1,228 @@
+#include "server/core/group/policy/policy_request.h"
+
+#include "rpc/kafka/errors.h"
+#include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/migration/migration.h"
+#include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/group/worker/shard_id.h"
+#include "server/core/handlers.h"
+#include "server/core/request/audit.h"
+#include "server/core/request/read_barrier.h"
+#include "server/core/request/state_quota.h"
+#include "server/core/state/topic/shard_names.h"
+
+enum { AUDITED_RULES_MAX = 5 };
+
+/* A repeated pause keeps its first reason and time. A repeated drain may only shorten its wait. */
+static bool is_change(const struct group *group, const struct policy_rule *rule)
+{
+    const struct policy_rule *old =
+        group_policy_find(group, (enum policy_kind)rule->kind, rule->subject, rule->partition);
+    if (rule->is_removed) {
+        return old != NULL;
+    }
+    switch (rule->kind) {
+        case POLICY_PAUSE:
+            return group_policy_pause(group, rule->subject, rule->partition) == NULL;
+        case POLICY_DRAIN:
+            return old == NULL || rule->value < old->value;
+        default:
+            return old == NULL || rule->value != old->value || !span_equal(rule->text, old->text);
+    }
+}
+
+/* ---- Writing ---- */
+
+static void put_field(struct coordinator *c, struct buf *line, const char *key, struct span value)
+{
+    const char *parts[] = {" ", key, "=", effect_text(&c->effects, value)};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        buf_append(line, parts[i], strlen(parts[i]));
+    }
+}
+
+static void describe_rule(struct coordinator *c,
+                          const struct group *group,
+                          const struct policy_rule *rule,
+                          struct buf *line)
+{
+    struct shard_id id = {state_topic_by_id(c->state, rule->subject), rule->partition};
+    struct shard_digits digits;
+    if (rule->kind == POLICY_SETTING) {
+        put_field(c, line, GROUP_SETTING_INFO[rule->subject].name,
+                  rule->is_removed ? SPAN_LITERAL("default")
+                                   : shard_names_number((int32_t)rule->value, &digits));
+    } else if (rule->kind == POLICY_DRAIN) {
+        put_field(c, line, "member", group_member_by_id(group, rule->subject)->member_id);
+    } else if (rule->partition < 0) {
+        put_field(c, line, "topic", id.topic == NULL ? SPAN_LITERAL("*") : id.topic->name);
+    } else {
+        put_field(c, line, "shard", shard_id_write(&c->effects.arena, id));
+    }
+}
+
+static struct audit *audit_of(struct coordinator *c,
+                              struct request *req,
+                              const struct group *group,
+                              const struct record_group_policy *record)
+{
+    const struct policy_rule *first = record->rules;
+    struct audit *audit = audit_new(c, req, NULL);
+    struct buf line = BUF_EMPTY;
+    for (int32_t i = 0; i < record->rules_count && i < AUDITED_RULES_MAX; i++) {
+        describe_rule(c, group, &record->rules[i], &line);
+    }
+    if (first->text.len > 0) {
+        put_field(c, &line, first->kind == POLICY_PIN ? "member" : "reason", first->text);
+    }
+    audit_add(audit, 0, RECORD_GROUP_POLICY, record, "group_%s group=%s changes=%d%.*s",
+              rebalance_cause_name(group_policy_cause(first)),
+              effect_text(&c->effects, group->name), record->rules_count, (int)line.len,
+              (const char *)line.data);
+    buf_close(&line);
+    return audit;
+}
+
+/* The batch is proposed at once, so that no other request decides on the old policy. */
+static void propose(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    struct request *req,
+                    struct record_group_policy *record)
+{
+    if (!batch_may_bump_epoch(runtime)) {
+        wait_for_epoch(c, runtime, req);
+        return;
+    }
+    record->epoch = batch_next_epoch(runtime);
+    if (batch_add(c, runtime, req, NULL, RECORD_GROUP_POLICY, record)) {
+        runtime->consumer->batch.cause = group_policy_cause(record->rules);
+        req->is_audited = true;
+        batch_propose(c, runtime, audit_of(c, req, runtime->slot->committed, record));
+    }
+}
+
+static void created(struct coordinator *c,
+                    struct proposal *proposal,
+                    const struct apply_result *apply_results,
+                    int count)
+{
+    c->counters.groups_created += apply_results[count - 1].id != 0;
+    if (proposal->req != NULL) {
+        request_dispatch(c, proposal->req);
+    }
+}
+
+static struct request_error check_limits(struct coordinator *c,
+                                         struct request *req,
+                                         const struct group *group,
+                                         struct policy_rules changes)
+{
+    const struct group_policy_request *request = req->body;
+    struct policy_rules merged = group_policy_merge(c->state, group, changes, &c->effects.arena);
+    int64_t growth = group_ext(group)->policy == NULL ? 0 : -group_ext(group)->policy->size;
+    ready_charge(c, merged.count, 0);
+    if (!group_policy_fits(merged)) {
+        return reply_format_error(req, KAFKA_POLICY_VIOLATION,
+                                  "A group may have %d pauses, %d pins and %d draining members. A "
+                                  "paused topic counts as one pause.",
+                                  LIMIT_PAUSES, LIMIT_PINS, LIMIT_DRAINS);
+    }
+    for (int32_t i = 0; i < merged.count; i++) {
+        growth += state_size_of_rule(&merged.at[i]);
+    }
+    return growth <= 0
+               ? REQUEST_ERROR_NONE
+               : state_quota_reserve(c, req, STATE_QUOTA_MEMBERS, request->group_id, growth);
+}
+
+/* This function and the next delay the request, unless they return an error. */
+static struct request_error create_group(struct coordinator *c,
+                                         struct request *req,
+                                         struct span name)
+{
+    struct request_error failure = shard_requests_check_group(c, req, name);
+    if (failure.error == KAFKA_NONE) {
+        struct record_group_created record = {name, state_quota_creator(c, req)};
+        struct buf records = BUF_EMPTY;
+        record_append(&records, RECORD_GROUP_CREATED, &record);
+        proposal_submit(c, req, &records, created);
+    }
+    return failure;
+}
+
+static struct request_error change(struct coordinator *c,
+                                   struct request *req,
+                                   struct group_slot *slot,
+                                   struct record_group_policy *record)
+{
+    const struct group *group = slot->committed;
+    struct request_error failure = upgrade_check_policy(c, slot, req);
+    if (failure.error == KAFKA_NONE) {
+        failure =
+            check_limits(c, req, group, (struct policy_rules){record->rules, record->rules_count});
+    }
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    if (group->consumer == NULL) {
+        return upgrade_for_policy(c, slot, req);
+    }
+    propose(c, runtime_of(c, slot), req, record);
+    return REQUEST_ERROR_NONE;
+}
+
+/* ---- The request ---- */
+
+static void answer(struct coordinator *c,
+                   struct request *req,
+                   const struct group *group,
+                   struct policy_rules selected)
+{
+    reply_send(c, req, policy_progress(c, req, group, selected));
+}
+
+static struct request_error decide(struct coordinator *c,
+                                   struct request *req,
+                                   struct group_slot *slot,
+                                   struct policy_rules selected)
+{
+    static const struct group missing;
+    const struct group_policy_request *request = req->body;
+    const struct group *group = slot == NULL ? &missing : slot->committed;
+    struct record_group_policy record = {.group = group->id};
+    record.rules = arena_alloc_raw(&c->effects.arena, (size_t)selected.count * sizeof *selected.at);
+    ready_charge(c, selected.count, 0);
+    for (int32_t i = 0; i < selected.count; i++) {
+        if (is_change(group, &selected.at[i])) {
+            record.rules[record.rules_count++] = selected.at[i];
+        }
+    }
+    if (record.rules_count == 0) {
+        answer(c, req, group, selected);
+        return REQUEST_ERROR_NONE;
+    }
+    return slot == NULL ? create_group(c, req, request->group_id) : change(c, req, slot, &record);
+}
+
+void group_policy_handle(struct coordinator *c, struct request *req)
+{
+    const struct group_policy_request *request = req->body;
+    struct group_slot *slot = state_group(c->state, request->group_id);
+    struct policy_rules selected = {0};
+    if (read_barrier_delays(c, req)) {
+        return; /* a deposed leader must not report that there is nothing to change */
+    }
+    struct request_error failure = policy_select(c, req, slot, &selected);
+    if (failure.error == KAFKA_NONE) {
+        failure = decide(c, req, slot, selected);
+    }
+    if (failure.error != KAFKA_NONE) {
+        reply_send(c, req, shard_requests_error(req, failure));
+    }
+}
+
+void *group_policy_error(struct request *req, int16_t error)
+{
+    return shard_requests_error(req, (struct request_error){error, SPAN_NULL});
+}

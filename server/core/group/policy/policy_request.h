@@ -1,0 +1,26 @@
+/* The GroupPolicy request (shard_requests.def): changes one kind of rule in a group's policy
+ * (state/group/group_policy.h), and reports whether the change has taken effect.
+ *
+ * A request is atomic and idempotent. It is handled again after each write, until nothing is left
+ * to change: the group is created, then upgraded, and then gets its rules. */
+#ifndef SERVER_CORE_GROUP_POLICY_POLICY_REQUEST_H
+#define SERVER_CORE_GROUP_POLICY_POLICY_REQUEST_H
+
+#include "server/core/group/runtime/runtime.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/topics/shard_requests.h"
+
+/* Validates and authorizes the request. Sets [*selected] to the rules that it stores or removes,
+ * sorted and in the effects arena. [slot] is NULL if the group does not exist. */
+struct request_error policy_select(struct coordinator *c,
+                                   struct request *req,
+                                   const struct group_slot *slot,
+                                   struct policy_rules *selected);
+
+/* Builds the response, once the policy has all [selected] changes. */
+struct group_policy_response *policy_progress(struct coordinator *c,
+                                              struct request *req,
+                                              const struct group *group,
+                                              struct policy_rules selected);
+
+#endif

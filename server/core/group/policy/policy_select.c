@@ -1,0 +1,258 @@
+/* Resolves the names in a GroupPolicy request to rules. */
+#include <stdlib.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/core/group/policy/policy_request.h"
+#include "server/core/group/runtime/session.h"
+#include "server/core/group/worker/shard_id.h"
+#include "server/core/request/authorize.h"
+#include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/topic/shard_names.h"
+
+struct selection {
+    struct coordinator *c;
+    struct request *req;
+    const struct group_policy_request *request;
+    const struct group_slot *slot;
+    struct policy_rule common; /* the fields that all rules share */
+    struct policy_rule *rules;
+    int32_t count;
+};
+
+static void reserve(struct selection *s, int32_t count)
+{
+    s->rules = arena_alloc_raw(&s->c->effects.arena, (size_t)(count + 1) * sizeof *s->rules);
+}
+
+static void add(struct selection *s, uint64_t subject, int32_t partition)
+{
+    s->common.subject = subject;
+    s->common.partition = partition;
+    s->rules[s->count++] = s->common;
+}
+
+static void sort_unique(struct selection *s)
+{
+    int32_t kept = 0;
+    qsort(s->rules, (size_t)s->count, sizeof *s->rules, group_policy_compare);
+    for (int32_t i = 0; i < s->count; i++) {
+        if (kept == 0 || group_policy_compare(&s->rules[kept - 1], &s->rules[i]) != 0) {
+            s->rules[kept++] = s->rules[i];
+        }
+    }
+    s->count = kept;
+}
+
+/* The name is not quoted, because it may be a worker's secret. */
+static struct request_error no_member(void)
+{
+    return (struct request_error){KAFKA_RESOURCE_NOT_FOUND,
+                                  SPAN_LITERAL("The group has no such member. rosterctl group "
+                                               "members lists their names, ids and hosts.")};
+}
+
+static struct request_error select_settings(struct selection *s)
+{
+    reserve(s, s->request->settings_count);
+    for (int32_t i = 0; i < s->request->settings_count; i++) {
+        const struct group_policy_request_setting *setting = &s->request->settings[i];
+        s->common.is_removed = setting->value < 0;
+        s->common.value = setting->value < 0 ? 0 : setting->value;
+        add(s, (uint64_t)setting->key, -1);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+/* ---- Pauses and pins ---- */
+
+/* [name] is a topic, or with [is_shard] "topic/shard". */
+static struct request_error add_named(struct selection *s, struct span name, bool is_shard)
+{
+    const uint8_t *slash = is_shard && name.len > 0 ? memchr(name.data, '/', name.len) : NULL;
+    struct span topic = slash == NULL ? name : span_of(name.data, (size_t)(slash - name.data));
+    struct request_error denial = authorize_item(s->c, s->req, ACL_READ, ACL_TOPIC, topic);
+    if (denial.error != KAFKA_NONE) {
+        return denial;
+    }
+    struct shard_id id = is_shard ? shard_id_read(s->c->state, name)
+                                  : (struct shard_id){state_topic(s->c->state, name), -1};
+    if (id.topic == NULL || (is_shard && shard_names_phase(id.topic, id.partition) != SHARD_LIVE)) {
+        return reply_format_error(s->req, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                  "There is no %s \"%.*s\". Nothing was changed.%s",
+                                  is_shard ? "shard" : "topic", REPLY_SPAN(name),
+                                  is_shard && slash == NULL ? " Write a shard as topic/name." : "");
+    }
+    add(s, id.topic->id, id.partition);
+    return REQUEST_ERROR_NONE;
+}
+
+static struct request_error select_named(struct selection *s)
+{
+    const struct group_policy_request *request = s->request;
+    struct request_error failure = REQUEST_ERROR_NONE;
+    reserve(s, request->shards_count + request->topics_count + 1 +
+                   group_policy_rules(s->slot->committed, POLICY_PAUSE).count);
+    for (int32_t i = 0; i < request->shards_count && failure.error == KAFKA_NONE; i++) {
+        failure = add_named(s, request->shards[i], true);
+    }
+    for (int32_t i = 0; i < request->topics_count && failure.error == KAFKA_NONE; i++) {
+        failure = add_named(s, request->topics[i], false);
+    }
+    if (request->all) {
+        add(s, 0, -1);
+    }
+    return failure;
+}
+
+/* Whether one of the first [count] rules, which are sorted, covers the whole topic. */
+static bool has_topic(const struct selection *s, int32_t count, uint64_t topic)
+{
+    struct policy_rule key = {.kind = POLICY_PAUSE, .subject = topic, .partition = -1};
+    return s->request->all ||
+           bsearch(&key, s->rules, (size_t)count, sizeof key, group_policy_compare) != NULL;
+}
+
+/* A resume removes the pauses within its scope, and fails if a wider one would remain. */
+static struct request_error extend_resume(struct selection *s)
+{
+    sort_unique(s);
+    int32_t named = s->count;
+    for (int32_t i = 0; i < named; i++) {
+        const struct policy_rule *wider =
+            group_policy_pause(s->slot->committed, s->rules[i].subject, -1);
+        if (wider != NULL && !has_topic(s, named, wider->subject)) {
+            return reply_format_error(s->req, KAFKA_OPERATION_NOT_ATTEMPTED,
+                                      "The whole %s is paused, and can only be resumed as a whole.",
+                                      wider->subject == 0 ? "group" : "topic");
+        }
+    }
+    struct policy_rules pauses = group_policy_rules(s->slot->committed, POLICY_PAUSE);
+    for (int32_t i = 0; i < pauses.count; i++) {
+        const struct topic *topic = state_topic_by_id(s->c->state, pauses.at[i].subject);
+        if (topic == NULL || !has_topic(s, named, topic->id)) {
+            continue;
+        }
+        if (!authorize_allows(s->c, s->req, ACL_READ, ACL_TOPIC, topic->name)) {
+            return (struct request_error){
+                KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                SPAN_LITERAL("Resuming all needs READ on each topic that has a pause.")};
+        }
+        add(s, topic->id, pauses.at[i].partition);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+static struct request_error select_pauses(struct selection *s)
+{
+    if (s->request->reason.len > LIMIT_PAUSE_REASON_BYTES) {
+        return reply_format_error(s->req, KAFKA_INVALID_REQUEST, "A reason has at most %d bytes.",
+                                  LIMIT_PAUSE_REASON_BYTES);
+    }
+    if (!s->request->removes) {
+        s->common.value = s->request->wall_ms;
+        s->common.text = s->request->reason;
+        s->common.user = principal_is_user(s->req->principal) ? s->req->principal->name : SPAN_NULL;
+        if (s->common.user.len > LIMIT_USER_NAME_BYTES) {
+            s->common.user.len = LIMIT_USER_NAME_BYTES;
+        }
+    }
+    struct request_error failure = select_named(s);
+    return failure.error == KAFKA_NONE && s->request->removes ? extend_resume(s) : failure;
+}
+
+static struct request_error select_pins(struct selection *s)
+{
+    s->common.text = s->request->member;
+    if (!s->request->removes && group_policy_member(s->slot->committed, s->common.text) == NULL) {
+        return no_member();
+    }
+    return select_named(s);
+}
+
+/* ---- Drains ---- */
+
+/* [host] is the client's address, or the host name in a worker's "HOST:PID". */
+static bool is_on_host(const struct member *member, struct span host)
+{
+    struct span address = member->client_host; /* with a leading "/" */
+    struct span process =
+        consumer_is_worker(member) ? consumer_worker_of(member)->process : SPAN_NULL;
+    return span_equal(address, host) ||
+           (address.len > 0 && span_equal(span_of(address.data + 1, address.len - 1), host)) ||
+           (process.len > host.len && process.data[host.len] == ':' &&
+            span_equal(span_of(process.data, host.len), host));
+}
+
+static bool is_in_rack(const struct group *group, const struct member *member, struct span rack)
+{
+    if (member->consumer != NULL) {
+        return span_equal(member->consumer->subscription->rack_id, rack);
+    }
+    struct consumer_protocol_subscription subscription;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    bool is_in = consumer_protocol_read_subscription(group_member_metadata(group, member), &arena,
+                                                     &subscription) &&
+                 span_equal(subscription.rack_id, rack);
+    arena_close(&arena);
+    return is_in;
+}
+
+static bool is_other_user(const struct selection *s, const struct member *member)
+{
+    const struct member_session *session =
+        s->slot->runtime == NULL ? NULL : session_find(s->slot->runtime, member->member_id);
+    return authorize_is_other_user(s->req, member) ||
+           (session != NULL && principal_is_user(session->principal) && s->req->principal != NULL &&
+            !span_equal(session->principal->name, s->req->principal->name));
+}
+
+static struct request_error select_drains(struct selection *s)
+{
+    const struct group_policy_request *request = s->request;
+    const struct group *group = s->slot->committed;
+    const struct member *named =
+        request->member.len > 0 ? group_policy_member(group, request->member) : NULL;
+    int32_t count = request->member.len > 0 ? named != NULL : group->members_count;
+    int32_t delay_ms = group_policy_setting(group, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
+    bool has_other_user = false;
+    s->common.value = request->wall_ms + (request->wait_for_spare ? delay_ms : 0);
+    reserve(s, count);
+    ready_charge(s->c, count, group->consumer == NULL ? group->bytes : 0);
+    for (int32_t i = 0; i < count; i++) {
+        const struct member *member = named != NULL ? named : group->members[i];
+        if (named != NULL || (request->host.len > 0 && is_on_host(member, request->host)) ||
+            (request->rack.len > 0 && is_in_rack(group, member, request->rack))) {
+            has_other_user = has_other_user || is_other_user(s, member);
+            add(s, member->id, -1);
+        }
+    }
+    if (has_other_user) {
+        return authorize_item(s->c, s->req, ACL_DELETE, ACL_GROUP, request->group_id);
+    }
+    return s->count == 0 ? no_member() : REQUEST_ERROR_NONE;
+}
+
+struct request_error policy_select(struct coordinator *c,
+                                   struct request *req,
+                                   const struct group_slot *slot,
+                                   struct policy_rules *selected)
+{
+    const struct group_policy_request *request = req->body;
+    struct selection s = {c, req, request, slot,
+                          .common = {.kind = request->kind, .is_removed = request->removes}};
+    if (slot == NULL && request->kind != POLICY_SETTING) {
+        return reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\".",
+                                  REPLY_SPAN(request->group_id));
+    }
+    struct request_error failure = request->kind == POLICY_SETTING ? select_settings(&s)
+                                   : request->kind == POLICY_PAUSE ? select_pauses(&s)
+                                   : request->kind == POLICY_PIN   ? select_pins(&s)
+                                                                   : select_drains(&s);
+    if (failure.error == KAFKA_NONE) {
+        sort_unique(&s);
+        *selected = (struct policy_rules){s.rules, s.count};
+        failure.error = group_policy_are_valid(*selected) ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
+    }
+    return failure;
+}

@@ -1,0 +1,106 @@
+"""The routes of a group's policy: validation, limits, durability, and the end of each rule."""
+
+import unittest
+
+import groups
+import http_api
+import worker_api
+
+
+class Policy(worker_api.Case):
+    def ask(self, method, path, body=None, status=(200, 202, 204)):
+        path = path if path.startswith("/") else "/v1/groups/g/" + path
+        answer = http_api.send(self.cluster.admin_ports[1], method, path, body)
+        self.assertIn(answer.status, status if isinstance(status, tuple) else [status], answer)
+        return answer.json
+
+    def rules(self, kind, field="shard"):
+        return [rule[field] for rule in self.ask("GET", "policy")[kind]]
+
+    def join(self, name="a", **about):
+        member = worker_api.Member(self.cluster, name=name, **about)
+        member.send_heartbeat()
+        return member
+
+    def test_settings_create_the_group_and_change_one_by_one(self):
+        self.begin()
+        for body in ({"rebalance_delay_ms": 3_600_001}, {"max_shards": -1}, {"crash_backoff": 1},
+                     {"max_shards": 1, "other": 1}):
+            self.ask("PUT", "settings", body, 400)
+        self.ask("PUT", "settings", {"max_shards": None})
+        self.ask("POST", "pause", {"all": True}, 404)
+        self.ask("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
+        self.ask("PUT", "settings", {"max_shards": None, "crash_backoff": False})
+        self.assertEqual(self.ask("GET", "policy")["settings"], {
+            "rebalance_delay_ms": 3_600_000, "max_shards": None, "crash_backoff": False})
+
+    def test_a_refused_request_changes_nothing(self):
+        self.begin()
+        self.join()
+        before = self.ask("GET", "policy")
+        for path, body, status in (
+                ("pause", {"shards": ["jobs/0", "jobs/4"]}, 404), ("pause", {"shards": [""]}, 404),
+                ("pause", {"topics": ["jobs", "none"]}, 404), ("pause", {}, 400),
+                ("pause", {"all": True, "reason": "r" * 257}, 400), ("drain", {}, 400),
+                ("drain", {"member": "a", "rack": "r"}, 400), ("drain", {"member": "b"}, 404),
+                ("drain", {"host": "127.0.0"}, 404), ("undrain", {"rack": "r"}, 404)):
+            self.ask("POST", path, body, status)
+        self.ask("PUT", "pins/jobs/0", {"member": "b"}, 404)
+        self.assertEqual(self.ask("GET", "policy"), before)
+
+    def test_each_change_is_in_the_history_once(self):
+        self.begin()
+        self.join()
+        for cause, *request in (
+                ("settings", "PUT", "settings", {"max_shards": 9}),
+                ("pause", "POST", "pause", {"shards": ["jobs/1", "jobs/1"]}),
+                ("resume", "POST", "resume", {"all": True}),
+                ("pin", "PUT", "pins/jobs/0", {"member": "a"}), ("unpin", "DELETE", "pins/jobs/0"),
+                ("drain", "POST", "drain", {"host": "127.0.0.1"}),
+                ("undrain", "POST", "undrain", {"member": "a"})):
+            self.ask(*request)
+            self.ask(*request)
+            causes = [entry["cause"] for entry in self.ask("GET", "history")["rebalances"]]
+            self.assertEqual(causes.count(cause), 1, causes)
+
+    def test_limits_and_restart(self):
+        self.begin(shards=1001)
+        self.join()
+        self.ask("POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)],
+                                   "reason": "r" * 256})
+        self.ask("POST", "pause", {"shards": ["jobs/1000"]}, 409)
+        for p in range(1001):
+            self.ask("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
+        before = self.ask("GET", "policy")
+        self.cluster.kill(1)
+        self.cluster.start(1)
+        self.cluster.wait_leader()
+        self.assertEqual(self.ask("GET", "policy"), before)
+
+    def test_rules_end_with_their_subjects(self):
+        self.begin()
+        self.ask("POST", "/v1/topics/bots/shards", {"create": ["x", "y"]})
+        member = self.join()
+        self.ask("POST", "pause", {"shards": ["bots/x", "bots/y", "jobs/0"]})
+        self.ask("PUT", "pins/bots/x", {"member": "a"})
+        self.ask("POST", "drain", {"member": "a"})
+        member.leave()
+        self.join()
+        self.assertEqual((self.rules("drains", "member"), self.rules("pins")), ([], ["bots/x"]))
+        self.ask("DELETE", "/v1/topics/bots/shards/x")
+        self.ask("DELETE", "/v1/topics/jobs")
+        self.cluster.create_topic("jobs", 4)
+        self.assertEqual((self.rules("pauses"), self.rules("pins")), (["bots/y"], []))
+
+    def test_a_classic_group_is_upgraded_and_keeps_its_range_assignor(self):
+        self.begin()
+        self.cluster.create_topic("more", 4)
+        member = self.member(self.cluster, "g", "m", topics=("jobs", "more"), session_ms=600_000)
+        groups.rebalance([member], [("jobs", 0)])
+        self.ask("PUT", "settings", {"crash_backoff": True})
+        self.wait(lambda: self.ask("GET", "/v1/groups/g")["assignor"] == "range", 20, "no range")
+        self.assertEqual(self.ask("GET", "/v1/groups/g")["type"], "consumer")
+
+
+if __name__ == "__main__":
+    unittest.main()
