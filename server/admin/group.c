@@ -33,15 +33,16 @@ static int32_t find_place(const struct group *group, uint64_t place)
     return low;
 }
 
-static void copy_page(struct exchange *exchange, const struct group *group, struct page *page)
+static void copy_page(struct exchange *exchange, const struct group_slot *slot, struct page *page)
 {
+    const struct group *group = slot->committed;
     struct arena *arena = &exchange->arena;
     size_t before = arena->used;
     int32_t at = find_place(group, exchange->query.after[0]);
     page->count = 0;
     while (at < group->members_count && page->count < exchange->query.limit &&
            arena->used - before <= ADMIN_PAGE_BYTES) {
-        page->members[page->count] = member_copy(arena, group, group->members[at++]);
+        page->members[page->count] = member_copy(arena, slot, group->members[at++]);
         page->next[page->count++] =
             at < group->members_count ? (int64_t)group->members[at]->place : -1;
     }
@@ -66,7 +67,7 @@ void group_show(struct exchange *exchange, const void *response)
     page_begin_list(exchange, "members");
     struct page page;
     int64_t next = -1;
-    copy_page(exchange, group, &page);
+    copy_page(exchange, slot, &page);
     for (int32_t i = 0, numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
         numbers += member_show(exchange, page.members[i]);
         next = page.next[i];

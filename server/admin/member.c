@@ -1,7 +1,9 @@
 #include "server/admin/member.h"
 
 #include "rpc/kafka/codec.h"
+#include "server/core/group/consumer/placement.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
@@ -23,7 +25,8 @@ struct member_copy {
     /* In a consumer group. */
     const char *state; /* NULL: the group is a classic one */
     struct span rack, regex, address, process;
-    int32_t capacity;  /* 0: it is no worker */
+    int32_t capacity; /* -1: it is no worker */
+    const char *role;
     struct span names; /* of topics, each behind two bytes with its length */
     bool is_long;      /* too many ranges to copy without yielding */
     struct range_set lists[LISTS];
@@ -106,7 +109,7 @@ static void copy_consumer(struct arena *arena,
     copy->is_classic = consumer->is_classic;
     copy->epoch = consumer->epoch;
     copy->state = consumer->is_away ? "away" : states[consumer->state];
-    copy->capacity = consumer_worker_of(member)->capacity;
+    copy->capacity = consumer_is_worker(member) ? consumer->worker->capacity : -1;
     copy->rack = arena_copy(arena, consumer->subscription->rack_id);
     copy->regex = arena_copy(arena, consumer->subscription->regex);
     copy->address = arena_copy(arena, consumer_worker_of(member)->address);
@@ -119,14 +122,25 @@ static void copy_consumer(struct arena *arena,
     }
 }
 
+static const char *role_of(const struct group_slot *slot, const struct member *member)
+{
+    if (group_policy_drain(slot->committed, member) != NULL) {
+        return "draining";
+    }
+    return placement_is_spare(slot, member) ? "spare" : "active";
+}
+
 const struct member_copy *member_copy(struct arena *arena,
-                                      const struct group *group,
+                                      const struct group_slot *slot,
                                       const struct member *member)
 {
+    const struct group *group = slot->committed;
     struct member_copy *copy = arena_alloc_raw(arena, sizeof *copy);
     *copy = (struct member_copy){
         .group = group->id,
         .id = member->id,
+        .capacity = -1,
+        .role = role_of(slot, member),
         .member_id = arena_copy(arena, member->member_id),
         .instance_id = arena_copy(arena, member->instance_id),
         .client_id = arena_copy(arena, member->client_id),
@@ -285,15 +299,16 @@ int32_t member_show(struct exchange *exchange, const struct member_copy *member)
     to_json_set(json, "rebalance_timeout_ms", json_integer(member->rebalance_timeout_ms));
     to_json_set(json, "is_leader", json_boolean(member->is_leader));
     to_json_set(json, "protocol",
-                json_string(member->is_classic     ? "classic"
-                            : member->capacity > 0 ? "worker"
-                                                   : "consumer"));
-    if (member->capacity > 0) {
+                json_string(member->is_classic      ? "classic"
+                            : member->capacity >= 0 ? "worker"
+                                                    : "consumer"));
+    if (member->capacity >= 0) {
         to_json_set(json, "capacity", json_integer(member->capacity));
     }
     if (!span_is_null(member->process)) {
         to_json_set(json, "process", to_json_text(member->process));
     }
+    to_json_set(json, "role", json_string(member->role));
     to_json_set(json, "epoch", json_integer(member->epoch));
     to_json_set(json, "state", member->state == NULL ? json_null() : json_string(member->state));
     to_json_set(json, "subscribed_regex", to_json_text(member->regex));

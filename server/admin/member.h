@@ -7,12 +7,12 @@
 
 struct arena;
 struct exchange;
-struct group;
+struct group_slot;
 struct member;
 struct member_copy;
 
 const struct member_copy *member_copy(struct arena *arena,
-                                      const struct group *group,
+                                      const struct group_slot *slot,
                                       const struct member *member);
 /* Adds the member to the open list (page.h). Returns how many partitions and topics it has. */
 int32_t member_show(struct exchange *exchange, const struct member_copy *member);

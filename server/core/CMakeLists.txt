@@ -102,6 +102,11 @@ add_library(core STATIC
     group/consumer/deleted_topic.c
     group/consumer/loads.c
     group/consumer/patterns.c
+    group/consumer/placement.c
+    group/consumer/placement_assign.c
+    group/consumer/placement_limit.c
+    group/consumer/placement_roles.c
+    group/consumer/plan.c
     group/consumer/reconcile.c
     group/consumer/regex_acl.c
     group/consumer/assignable_shards.c

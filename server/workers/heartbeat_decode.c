@@ -5,11 +5,12 @@
 #include "server/http/body.h"
 #include "server/http/exchange.h"
 #include "server/http/respond.h"
+#include "server/system/clock.h"
 #include "server/system/worker_id.h"
 
 #define FIELDS                                                                                \
     "version topics session_ms address name capacity rack release_ms start offsets released " \
-    "finished load leaving delta wait_ms process failures rejoin"
+    "finished load leaving draining delta wait_ms process failures rejoin"
 
 enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
 static const double load_max = 1e12;
@@ -81,6 +82,15 @@ static bool read_flag(struct exchange *exchange, const json_t *json, const char 
     const json_t *value = find(json, name);
     *out = json_is_true(value);
     return value == NULL || json_is_boolean(value) || reject_field(exchange, name, "true or false");
+}
+
+static bool read_draining(struct exchange *exchange,
+                          const json_t *json,
+                          struct worker_heartbeat_request *req)
+{
+    bool is_valid = read_flag(exchange, json, "draining", &req->draining);
+    req->wall_ms = req->draining ? clock_wall_ms() : 0;
+    return is_valid;
 }
 
 static bool read_start(struct exchange *exchange, const json_t *json, bool *starts_latest)
@@ -290,6 +300,6 @@ bool heartbeat_decode(struct exchange *exchange,
            read_load(exchange, json, req) && read_failures(exchange, json, req) &&
            read_flag(exchange, json, "rejoin", &req->rejoin) &&
            read_flag(exchange, json, "leaving", &req->leaving) &&
-           read_flag(exchange, json, "delta", &req->delta) &&
+           read_draining(exchange, json, req) && read_flag(exchange, json, "delta", &req->delta) &&
            read_number(exchange, json, "wait_ms", &req->wait_ms);
 }

@@ -130,6 +130,10 @@ void heartbeat_encode(struct exchange *exchange,
         json_writer_set_number(out, "max_text_bytes",
                                driver_limits(&exchange->server->driver)->offset_metadata_bytes_max);
     }
+    if (response->drained) {
+        json_writer_name(out, SPAN_LITERAL("drained"));
+        buf_append(out, "true", 4);
+    }
     if (response->since != 0) {
         json_writer_set_number(out, "since", response->since);
     }

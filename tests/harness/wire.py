@@ -142,8 +142,8 @@ class Reader:
 class Connection:
     """One connection to a node; a context manager."""
 
-    def __init__(self, host, port, timeout_s=timing.REPLY_S, client_id="test"):
-        self.socket = socket.create_connection((host, port), timeout=timeout_s)
+    def __init__(self, host, port, timeout_s=timing.REPLY_S, client_id="test", source=None):
+        self.socket = socket.create_connection((host, port), timeout_s, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.client_id, self.correlation_id = client_id, 0
         self.awaited = collections.deque()

@@ -237,8 +237,14 @@ static bool is_shown(const struct kafka_field *f, int version, const uint8_t *va
     if (!value_is_on_wire(f, version) || (f->tag >= 0 && value_is_default(f, value))) {
         return false;
     }
-    static const char *const rare[] = {
-        "authorized_operations", "since", "has_shards", "time_ms", "text", "release", "refused"};
+    static const char *const rare[] = {"authorized_operations",
+                                       "since",
+                                       "has_shards",
+                                       "time_ms",
+                                       "text",
+                                       "release",
+                                       "refused",
+                                       "drained"};
     for (size_t i = 0; i < sizeof rare / sizeof rare[0]; i++) {
         if (strcmp(f->name, rare[i]) == 0 && value_is_default(f, value)) {
             return false;

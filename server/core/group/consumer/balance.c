@@ -87,9 +87,12 @@ static bool has_weights(const struct coordinator *c,
 {
     const struct group *group = runtime->slot->committed;
     bool has_any = job->has_weights || c->now_ms < runtime->consumer->balance.loads_valid_until_ms;
-    for (int32_t i = 1; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
+    int32_t common = 0; /* the assignor does not see members without capacity */
+    for (int32_t i = 0; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
          i++) {
-        has_any = job_capacity(group->members[i]) != job_capacity(group->members[0]);
+        int32_t capacity = job_capacity(group->members[i]);
+        common = common == 0 ? capacity : common;
+        has_any = capacity != 0 && capacity != common;
     }
     return has_any;
 }

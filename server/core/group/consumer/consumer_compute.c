@@ -45,6 +45,9 @@ static void start_due_work(struct coordinator *c, struct group_runtime *runtime)
         target_start_trial(c, runtime);
     }
     subscription_scan_release(c, runtime);
+    if (runtime->pending_writes == 0) {
+        placement_check(c, runtime);
+    }
     if (runtime->pending_writes == 0 && cg->failures.is_check_due) {
         failure_move_check(c, runtime);
     }
@@ -69,6 +72,7 @@ void consumer_compute_process(struct coordinator *c, struct group_runtime *runti
     }
     if (runtime->slot->committed->members_count == 0) {
         consumer_shards_close(&cg->shards);
+        placement_reset(c, &cg->placement);
         return;
     }
     if (cg->yields) {

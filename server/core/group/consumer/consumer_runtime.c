@@ -55,6 +55,7 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     cg->target_ms = INT64_MIN;
     cg->patterns_ms = INT64_MIN;
     runtime->consumer = cg;
+    placement_init(c, runtime);
     balance_init(c, runtime);
     failures_init(&cg->failures);
 }
@@ -98,6 +99,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &cg->resume);
     deadline_clear(&c->deadlines, &cg->target_due);
     deadline_clear(&c->deadlines, &cg->patterns_due);
+    placement_reset(c, &cg->placement);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);
     batch_close(&cg->batch);

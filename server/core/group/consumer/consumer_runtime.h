@@ -13,6 +13,7 @@
 #include "server/core/group/consumer/consumer_shards.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/placement.h"
 #include "server/core/group/consumer/subscription_scan.h"
 #include "server/core/group/runtime/runtime.h"
 
@@ -63,6 +64,7 @@ struct consumer_runtime {
     struct batch batch;
     struct balance balance;
     struct failures failures;
+    struct placement placement;
     struct subscription_scan scan;
 
     /* The target (target.h). */

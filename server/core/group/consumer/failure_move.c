@@ -40,7 +40,8 @@ static const struct member *source_of(const struct coordinator *c,
     int32_t at = ranges_before(target, report->topic, report->partition);
     bool is_kept = at < target.count && target.at[at].topic == report->topic &&
                    target.at[at].first <= report->partition;
-    return is_kept ? owner : NULL;
+    return is_kept && !placement_is_pinned(group, owner, report->topic, report->partition) ? owner
+                                                                                           : NULL;
 }
 
 /* 0 if the shard has not failed on the member; otherwise higher for a more recent failure. */
@@ -68,12 +69,13 @@ static void choose_destination(const struct coordinator *c,
                                struct move *move)
 {
     int64_t size_max = min(c->limits.member_partitions_max, LIMIT_HEARTBEAT_SHARDS);
+    const struct group_slot *slot = state_group_by_id(c->state, group->id);
     int32_t candidates = 0;
     for (int64_t i = 0; i < group->members_count; i++) {
         const struct member *member =
             group->members[(i + group->generation) % group->members_count];
         if (member == move->from || !consumer_is_worker(member) || member->consumer->is_away ||
-            target_size(member) >= size_max ||
+            target_size(member) >= size_max || placement_room(slot, member) == 0 ||
             !consumer_subscribes_by_name(member, move->topic->name)) {
             continue;
         }
@@ -84,8 +86,8 @@ static void choose_destination(const struct coordinator *c,
     }
     if (move->to != NULL) {
         int64_t parts = min(candidates, SPREAD);
-        move->shards_max =
-            min((target_size(move->from) + parts - 1) / parts, size_max - target_size(move->to));
+        int64_t room = min(size_max - target_size(move->to), placement_room(slot, move->to));
+        move->shards_max = min((target_size(move->from) + parts - 1) / parts, room);
     }
 }
 

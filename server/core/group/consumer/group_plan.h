@@ -10,7 +10,7 @@ enum { REQUEST_GROUP_PLAN = 20180 };
 
 struct group_plan_request {
     struct span group_id;
-    struct span without; /* member id or instance id to leave out; may be null */
+    struct span without; /* member id or instance id to drain; may be null */
 };
 
 struct planned_move {

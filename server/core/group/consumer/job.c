@@ -6,6 +6,7 @@
 #include "rpc/base/ensure.h"
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/job_subscriptions.h"
+#include "server/core/group/consumer/plan.h"
 #include "server/core/group/consumer/topic_names.h"
 #include "server/core/request/principal.h"
 #include "server/core/state/state.h"
@@ -37,6 +38,8 @@ void job_free(struct job *job)
         }
     }
     job_subscriptions_free(job->subscriptions);
+    plan_release(job->previous_plan);
+    plan_release(job->plan);
     topic_names_release(job->topic_names, job->creator);
     arena_close(&job->arena);
     free(job);

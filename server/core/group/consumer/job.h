@@ -22,6 +22,8 @@ struct topic_names;
 struct group;
 struct job_subscriptions;
 struct member;
+struct placement_input;
+struct plan;
 struct principal;
 struct state;
 
@@ -89,12 +91,16 @@ struct job {
     } unowned;
     bool is_exhausted;
 
+    /* JOB_TARGET, for placement.h. All are NULL if the group needs none. */
+    struct placement_input *placement;
+    struct plan *previous_plan, *plan; /* counted references */
+
     /* JOB_TARGET, for load-based balancing (balance.h). */
     bool has_weights; /* an operator has set a shard weight */
     bool is_trial;    /* no records are written */
     bool is_plan;     /* the trial is a dry run for the request with sequence [plan_request] */
     uint64_t plan_request;
-    uint64_t without; /* the member that the dry run leaves out; 0: none */
+    uint64_t without; /* the member that the dry run drains; 0: none */
     int32_t moves_percent;
     float **loads; /* by topic and partition; NULL: the job needs none */
     int32_t loads_count;
@@ -153,6 +159,6 @@ void job_free(struct job *job);
 void job_assign(struct job *job);
 /* Steps of job_assign(): convert loads to assignor weights; compute moves and totals. */
 void job_weigh(struct job *job);
-void job_compare(struct job *job, const struct assignor_assignment *shares, int32_t shares_count);
+void job_compare(struct job *job, const struct assignor_assignment *assignments);
 
 #endif

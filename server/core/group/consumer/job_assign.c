@@ -4,6 +4,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/placement_steps.h"
 #include "server/core/limits.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state_size.h"
@@ -89,22 +90,6 @@ static void write_target(struct job *job, struct assignor_result result, struct 
 
 /* ---- Running the assignor ---- */
 
-/* The input without the member that a dry run leaves out, which is moved to the end. */
-static struct assignor_input remaining(struct job *job)
-{
-    struct assignor_input input = job->input;
-    struct assignor_member *members = (struct assignor_member *)(uintptr_t)input.members;
-    for (int32_t i = 0; job->without != 0 && i < input.member_count; i++) {
-        if (job->members[i] == job->without) {
-            struct assignor_member absent = members[i];
-            input.member_count--;
-            memmove(&members[i], &members[i + 1], (size_t)(input.member_count - i) * sizeof absent);
-            members[input.member_count] = absent;
-        }
-    }
-    return input;
-}
-
 /* Returns the number of partitions removed. It keeps the oldest topics, so that a new topic never
  * revokes anything. */
 static int64_t cut_topics(struct assignor_assignment *assignment, int32_t topics_max)
@@ -152,8 +137,10 @@ void job_assign(struct job *job)
     }
     struct arena scratch; /* may be large, so it is freed here and not in the event loop */
     arena_init(&scratch, SIZE_MAX);
-    struct assignor_input input = remaining(job);
-    struct assignor_result result = assignor_assign(job->assignor, &input, &scratch);
+    struct assignor_input input = job->input;
+    struct assignor_result result = job->placement != NULL
+                                        ? placement_assign(job, &scratch)
+                                        : assignor_assign(job->assignor, &input, &scratch);
     for (int32_t i = 0; job->member_topics_max > 0 && i < input.member_count; i++) {
         job->unowned.member_topics += cut_topics(&result.assignments[i], job->member_topics_max);
     }
@@ -163,7 +150,7 @@ void job_assign(struct job *job)
     }
     job->balancing_moves = result.moves;
     if (job->is_plan || (!job->is_trial && result.moves > 0)) {
-        job_compare(job, result.assignments, input.member_count);
+        job_compare(job, result.assignments);
     }
     if (!job->is_trial) {
         write_target(job, result, &scratch);

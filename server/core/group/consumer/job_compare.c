@@ -23,7 +23,7 @@ static void add_assignment(struct job *job,
     }
 }
 
-void job_compare(struct job *job, const struct assignor_assignment *shares, int32_t shares_count)
+void job_compare(struct job *job, const struct assignor_assignment *assignments)
 {
     const struct assignor_input *input = &job->input;
     size_t *first = arena_alloc(&job->arena, (size_t)input->topic_count * sizeof *first);
@@ -43,9 +43,7 @@ void job_compare(struct job *job, const struct assignor_assignment *shares, int3
         const struct assignor_member *member = &input->members[i];
         add_assignment(job, first, i, BEFORE,
                        (struct assignor_assignment){member->current, member->current_count, 0});
-        if (i < shares_count) {
-            add_assignment(job, first, i, AFTER, shares[i]);
-        }
+        add_assignment(job, first, i, AFTER, assignments[i]);
     }
     for (size_t i = 0; i < count; i++) {
         struct job_move move = job->moves[i];

@@ -70,6 +70,7 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_
     cg->building->member_topics_max = c->limits.member_topics_max;
     cg->building->member_partitions_max = c->limits.member_partitions_max;
     balance_prepare(c, runtime, cg->building);
+    placement_prepare(c, runtime, cg->building);
     cg->target_job = ++c->next_job;
     target_build(c, runtime);
 }
@@ -156,6 +157,7 @@ static void on_applied(struct coordinator *c,
         return;
     }
     cg->target_ms = c->now_ms;
+    placement_on_target_applied(c, runtime);
     c->counters.targets++;
     effects_log(&c->effects, EFFECT_INFO,
                 "target_computed group=%s epoch=%d members=%d assignor=%s took_ms=%lld",
@@ -185,6 +187,7 @@ static void propose(struct coordinator *c, struct group_runtime *runtime)
     state_quota_force_reserve(c, &proposal->reserved,
                               job->weight - state_size_of_assignments(group->consumer));
     balance_on_target_proposed(c, runtime, job);
+    placement_on_target_proposed(&cg->placement, job);
     if (job->is_exhausted) {
         effects_log(&c->effects, EFFECT_WARN, "target_unbalanced group=%s epoch=%d members=%d",
                     effect_text(&c->effects, group->name), job->epoch, group->members_count);

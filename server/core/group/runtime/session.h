@@ -24,6 +24,7 @@ struct worker_session {
     uint64_t offsets_proposal;   /* the number of its last proposal outside a batch */
     int32_t revoke_poll_ms;      /* length of the next long poll during a revocation */
     int64_t drained_ms;          /* when its bucket for LIMIT_IDLE_HEARTBEATS is empty */
+    bool sent_drained;           /* the last response said so */
     bool is_warned;              /* the truncation of its assignment has been logged */
     struct range_set awaited;    /* to be released by revoke_due; the ranges are on the heap */
     uint64_t awaited_version;    /* the worker's version when [awaited] was computed */

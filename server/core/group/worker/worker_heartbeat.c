@@ -11,6 +11,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/handlers.h"
 #include "server/core/request/authorize.h"
+#include "server/core/state/group/group_policy.h"
 
 static void *failure(struct request *req, int16_t error, struct span text)
 {
@@ -177,11 +178,19 @@ static bool awaits_target(const struct worker_heartbeat *hb)
            hb->c->now_ms < worker_poll_deadline_ms(hb);
 }
 
+static bool starts_drain(const struct worker_heartbeat *hb)
+{
+    return hb->request->draining && !hb->has_proposed_drain && !consumer_is_fenced(hb->member) &&
+           group_policy_drain(hb->group, hb->member) == NULL;
+}
+
 static void decide(struct worker_heartbeat *hb)
 {
     renew_session(hb);
     if (hb->request->leaving && hb->member->consumer->subscription->topics_count > 0) {
         worker_join_unsubscribe(hb);
+    } else if (starts_drain(hb)) {
+        worker_join_drain(hb);
     } else if (awaits_target(hb)) {
         long_poll_begin(hb->c, hb->session, &hb->long_poll, worker_poll_deadline_ms(hb));
     } else if (propose_changes(hb)) {

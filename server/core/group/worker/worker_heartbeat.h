@@ -31,6 +31,7 @@ struct worker_heartbeat {
     bool is_reported;  /* its offsets and releases were written or rejected */
     bool has_written;  /* it has proposed a record */
     bool is_permitted; /* its principal may read the topics of its member */
+    bool has_proposed_drain;
 
     int32_t writable_count; /* of its offsets, at worker_offsets_propose() */
 
@@ -69,6 +70,8 @@ void worker_reply_unknown_member(const struct worker_heartbeat *hb, const char *
 void worker_join(struct worker_heartbeat *hb, struct group_slot *slot);
 /* Clears the subscription of a worker that is leaving. Delays or rejects the request. */
 void worker_join_unsubscribe(struct worker_heartbeat *hb);
+/* Starts the drain that the worker asks for. Delays or rejects the request. */
+void worker_join_drain(struct worker_heartbeat *hb);
 
 /* Adds changed offsets to the record, and rejected ones to the response. */
 void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_heartbeat *record);

@@ -1,4 +1,4 @@
-/* Adds a worker to its group, and unsubscribes it when it starts a graceful leave. */
+/* Adds a worker to its group, and drains or unsubscribes it before it leaves. */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_join.h"
 #include "server/core/group/consumer/consumer_member.h"
@@ -9,6 +9,7 @@
 #include "server/core/group/worker/departed.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/authorize.h"
+#include "server/core/state/group/group_policy.h"
 
 static struct record_consumer_member record_of(const struct worker_heartbeat *hb)
 {
@@ -25,7 +26,7 @@ static struct record_consumer_member record_of(const struct worker_heartbeat *hb
         .rebalance_timeout_ms = request->release_ms,
         .topics = request->topics,
         .topics_count = request->topics_count,
-        .capacity = request->capacity,
+        .capacity = request->capacity == 0 ? STORED_CAPACITY_ZERO : request->capacity,
         .address = span_is_empty(request->address) ? SPAN_NULL : request->address,
         .process = span_is_empty(request->process) ? SPAN_NULL : request->process,
         .user = principal_is_user(hb->req->principal) ? hb->req->principal->name : SPAN_NULL,
@@ -158,6 +159,23 @@ void worker_join(struct worker_heartbeat *hb, struct group_slot *slot)
     }
 }
 
+/* Batches a record that bumps the group epoch. False: the request was delayed or rejected. */
+static bool propose_change(const struct worker_heartbeat *hb,
+                           enum record_type type,
+                           const void *record,
+                           enum rebalance_cause cause)
+{
+    if (!batch_may_bump_epoch(hb->runtime)) {
+        wait_for_epoch(hb->c, hb->runtime, hb->req);
+    } else if (batch_has_session(hb->runtime, hb->session)) {
+        pending_write_wait(hb->c, hb->runtime, hb->req);
+    } else if (batch_add(hb->c, hb->runtime, hb->req, hb->session, type, record)) {
+        hb->runtime->consumer->batch.cause = cause;
+        return true;
+    }
+    return false;
+}
+
 void worker_join_unsubscribe(struct worker_heartbeat *hb)
 {
     const struct member *member = hb->member;
@@ -174,12 +192,23 @@ void worker_join_unsubscribe(struct worker_heartbeat *hb)
         .session_timeout_ms = member->session_timeout_ms,
         .rebalance_timeout_ms = member->rebalance_timeout_ms,
     };
-    if (!batch_may_bump_epoch(hb->runtime)) {
-        wait_for_epoch(hb->c, hb->runtime, hb->req);
-    } else if (batch_has_session(hb->runtime, hb->session)) {
-        pending_write_wait(hb->c, hb->runtime, hb->req);
-    } else if (batch_add(hb->c, hb->runtime, hb->req, hb->session, RECORD_CONSUMER_MEMBER,
-                         &record)) {
-        hb->runtime->consumer->batch.cause = CAUSE_LEAVE;
-    }
+    propose_change(hb, RECORD_CONSUMER_MEMBER, &record, CAUSE_LEAVE);
+}
+
+void worker_join_drain(struct worker_heartbeat *hb)
+{
+    struct policy_rule rule = {
+        .kind = POLICY_DRAIN,
+        .subject = hb->member->id,
+        .partition = -1,
+        .value = hb->request->wall_ms +
+                 group_policy_setting(hb->group, GROUP_SETTING_REBALANCE_DELAY_MS, 0),
+    };
+    struct record_group_policy record = {
+        .group = hb->group->id,
+        .epoch = batch_next_epoch(hb->runtime),
+        .rules = &rule,
+        .rules_count = 1,
+    };
+    hb->has_proposed_drain = propose_change(hb, RECORD_GROUP_POLICY, &record, CAUSE_DRAIN);
 }

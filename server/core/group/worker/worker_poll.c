@@ -2,6 +2,7 @@
  * client never sleeps and cannot spin. */
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/placement.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/request/read_barrier.h"
 
@@ -35,7 +36,8 @@ int64_t worker_poll_deadline_ms(const struct worker_heartbeat *hb)
 static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
 {
     const struct worker_session *worker = hb->session->consumer->worker;
-    if (hb->req->skips_long_poll) {
+    bool is_newly_drained = !worker->sent_drained && placement_is_drained(hb->group, hb->member);
+    if (hb->req->skips_long_poll || is_newly_drained) {
         return hb->received_ms;
     }
     if (version != (uint64_t)hb->request->version && !hb->has_written &&
@@ -98,5 +100,6 @@ void worker_poll(struct worker_heartbeat *hb)
                                  ? LIMIT_ASK_FIRST_MS
                                  : (int32_t)min(2 * worker->revoke_poll_ms, LIMIT_ASK_LONGEST_MS);
     worker->sent_version = version;
+    worker->sent_drained = hb->response->drained = placement_is_drained(hb->group, hb->member);
     worker_reply(hb, update);
 }

@@ -1,6 +1,7 @@
 /* Reconciles a worker with its target assignment. Unlike a Kafka consumer, it gains free shards
  * while it still has others to release, and each released shard is free immediately. */
 #include "server/core/group/consumer/deleted_topic.h"
+#include "server/core/group/consumer/placement.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_heartbeat.h"
 #include "server/core/state/consumer/consumer_owners.h"
@@ -61,6 +62,15 @@ static void warn_if_cut(const struct worker_heartbeat *hb, int64_t wanted)
                 (long long)wanted, LIMIT_HEARTBEAT_SHARDS);
 }
 
+/* Shards count towards max_shards until they are released. Pins can make the target larger. */
+static int64_t room_of(const struct worker_heartbeat *hb, const struct range_set *target)
+{
+    const struct current_assignment *held = hb->member->consumer->current;
+    int64_t max = placement_max_shards(hb->group);
+    int64_t wanted = range_set_partitions(target);
+    return (wanted > max ? wanted : max) - (held == NULL ? 0 : held->partitions);
+}
+
 static void take_step(const struct worker_heartbeat *hb,
                       struct range_set released,
                       struct record_worker_heartbeat *record)
@@ -75,8 +85,9 @@ static void take_step(const struct worker_heartbeat *hb,
     struct range_set revoked = range_set_minus(arena, &owned, &target);
     struct range_set lacking = range_set_minus(arena, &target, &owned);
     int64_t kept = range_set_partitions(&owned) - range_set_partitions(&revoked);
-    struct range_set gained =
-        take_free(hb, &lacking, LIMIT_HEARTBEAT_SHARDS - (hb->request->delta ? 0 : kept));
+    int64_t fits = LIMIT_HEARTBEAT_SHARDS - (hb->request->delta ? 0 : kept);
+    int64_t room = room_of(hb, &target) + range_set_partitions(&released);
+    struct range_set gained = take_free(hb, &lacking, room < fits ? room : fits);
     warn_if_cut(hb, range_set_partitions(&target));
 
     record->lacks_some = range_set_partitions(&gained) < range_set_partitions(&lacking);

@@ -77,10 +77,10 @@ static void put(struct apply *apply,
     struct consumer_worker worker = {.address = record->address,
                                      .user = record->user,
                                      .process = record->process,
-                                     .capacity = record->capacity,
+                                     .capacity = record->capacity < 0 ? 0 : record->capacity,
                                      .starts_latest = record->starts_latest};
     struct consumer_member consumer = {.subscription = &subscription,
-                                       .worker = record->capacity > 0 ? &worker : NULL,
+                                       .worker = record->capacity != 0 ? &worker : NULL,
                                        .is_classic = record->is_classic};
     struct member_state fields = state_of(record);
     fields.consumer = &consumer;
@@ -130,7 +130,7 @@ void apply_consumer_member(struct apply *apply, const void *body)
     }
     struct group *group = state_edit_group(state, slot);
     group_edit_ext(group)->empty_since_ms = -1;
-    group->had_workers |= record->capacity > 0;
+    group->had_workers |= record->capacity != 0;
     put(apply, group, old, record);
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(state, group, count);

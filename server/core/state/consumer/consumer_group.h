@@ -68,7 +68,7 @@ struct consumer_worker {
     struct span address; /* null: none */
     struct span user;    /* the authenticated user; null: anonymous */
     struct span process; /* "HOST:PID"; null: not given */
-    int32_t capacity;    /* at least 1 */
+    int32_t capacity;    /* 0: it gets only pinned shards */
     bool starts_latest;  /* a shard without an offset begins at its reported end */
     bool is_replaced;    /* fenced because another worker took its name */
     int32_t back_ms;     /* how long it may be away */
@@ -76,6 +76,9 @@ struct consumer_worker {
     uint64_t first_version;
     uint64_t version; /* 0: no assignment yet */
 };
+
+/* A capacity of 0 in records and snapshots, where 0 means that the member is not a worker. */
+enum { STORED_CAPACITY_ZERO = -1 };
 
 /* Stored inside the member's allocation, as is [worker] with its strings. */
 struct consumer_member {

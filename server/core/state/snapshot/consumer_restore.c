@@ -166,11 +166,11 @@ bool consumer_restore_member(struct state *state,
                                      .user = row->user,
                                      .process = row->process,
                                      .is_replaced = row->is_replaced,
-                                     .capacity = row->capacity,
+                                     .capacity = row->capacity < 0 ? 0 : row->capacity,
                                      .starts_latest = row->starts_latest,
                                      .first_version = row->first_version};
     struct consumer_member consumer = {.subscription = &subscription,
-                                       .worker = row->capacity > 0 ? &worker : NULL,
+                                       .worker = row->capacity != 0 ? &worker : NULL,
                                        .is_classic = row->is_classic};
     struct member_state whole = member_state_of(base);
     whole.consumer = &consumer;

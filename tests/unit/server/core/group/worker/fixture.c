@@ -94,6 +94,22 @@ const struct shard_names_response *fixture_create(int32_t first, int32_t count, 
     return fixture_request(SHARD_REQUEST_ShardNames, 0, &request);
 }
 
+void fixture_policy(struct group_policy_request request)
+{
+    request.group_id = SPAN_LITERAL("g");
+    request.wall_ms = fixture.harness.now_ms;
+    const struct group_policy_response *response =
+        fixture_request(SHARD_REQUEST_GroupPolicy, 0, &request);
+    ensure(response->error_code == 0);
+}
+
+void fixture_set(enum group_setting setting, int32_t value)
+{
+    struct group_policy_request_setting change = {(int32_t)setting, value};
+    fixture_policy((struct group_policy_request){
+        .kind = POLICY_SETTING, .settings = &change, .settings_count = 1});
+}
+
 /* ---- Workers ---- */
 
 static void report(int worker, struct worker_heartbeat_request *request)
@@ -147,7 +163,9 @@ static void send_heartbeat(int worker)
     request.topics = &topic;
     request.topics_count = 1;
     request.session_ms = MINUTE_MS;
-    request.capacity = fixture.workers[worker].capacity;
+    request.capacity = fixture.workers[worker].capacity < 0 ? 0 : fixture.workers[worker].capacity;
+    request.draining = fixture.workers[worker].is_draining;
+    request.wall_ms = fixture.harness.now_ms;
     request.wait_ms = 0;
     report(worker, &request);
     report_failures(worker, &request);
@@ -157,6 +175,7 @@ static void send_heartbeat(int worker)
             fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
         ensure(told->error_code == 0);
         fixture.workers[worker].version = told->version;
+        fixture.workers[worker].is_drained = told->drained;
         for (int32_t i = 0; i < told->shards_count; i++) {
             take(worker, told->shards[i].shard, told->shards[i].owner_epoch);
         }
@@ -168,7 +187,7 @@ static void send_heartbeat(int worker)
 void fixture_heartbeat(void)
 {
     for (int i = 0; i < FIXTURE_WORKERS; i++) {
-        if (fixture.workers[i].capacity > 0) {
+        if (fixture.workers[i].capacity != 0) {
             send_heartbeat(i);
         }
     }

@@ -4,6 +4,7 @@
 #define TESTS_UNIT_SERVER_CORE_GROUP_WORKER_FIXTURE_H
 
 #include "server/core/group/worker/worker_requests.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 #include "server/core/topics/shard_requests.h"
 #include "tests/unit/server/core/harness.h"
@@ -11,7 +12,8 @@
 enum { FIXTURE_WORKERS = 8, FIXTURE_SHARDS = 1001, MINUTE_MS = 60000 };
 
 struct fixture_worker {
-    int32_t capacity; /* 0: it does not run */
+    int32_t capacity; /* 0: it does not run; -1: it has the capacity 0 */
+    bool is_draining, is_drained;
     int64_t version;
     int32_t failures; /* the count that it reports for each of its shards; 0: no report */
 };
@@ -41,6 +43,10 @@ const void *fixture_request(int16_t key, int16_t version, const void *request);
 /* The names of the shards [first, first + count). */
 struct span *fixture_names(int32_t first, int32_t count);
 const struct shard_names_response *fixture_create(int32_t first, int32_t count, int32_t weight);
+
+/* Changes the policy of "g", which must succeed. */
+void fixture_policy(struct group_policy_request request);
+void fixture_set(enum group_setting setting, int32_t value);
 
 /* Each running worker heartbeats and releases its revoked shards. The first has the id "A". */
 void fixture_heartbeat(void);

@@ -311,10 +311,10 @@ Test(balance, a_plan_writes_nothing_and_comes_true)
     const struct group_plan_response *without = plan(SPAN_LITERAL("B"));
     cr_assert_eq(((const struct group_plan_response *)*level)->moves_total, 0);
     cr_assert_eq(without->moves_total, 4);
-    cr_assert_eq(without->totals[2].partitions[1], 0);
+    cr_assert_eq(without->totals[1].partitions[1], 0);
     cr_assert_eq(plan(SPAN_LITERAL("X"))->failure.error, KAFKA_UNKNOWN_MEMBER_ID);
     cr_assert_eq(group()->hash, hash);
-    double after[] = {without->totals[0].load[1], without->totals[1].load[1]};
+    double after[] = {without->totals[0].load[1], without->totals[2].load[1]};
     fixture.workers[1].capacity = 0;
     fixture_work(2 * MINUTE_MS);
     cr_assert(fixture.moves == 4 && load_of(0) == after[0] && load_of(2) == after[1]);
@@ -323,8 +323,11 @@ Test(balance, a_plan_writes_nothing_and_comes_true)
 Test(balance, a_plan_lists_its_first_moves)
 {
     begin(1, LIMIT_PLANNED_MOVES + 1, 0);
+    cr_assert_eq(plan(SPAN_LITERAL("A"))->moves_total, 0, "nobody could take its shards");
+    fixture_set(GROUP_SETTING_REBALANCE_DELAY_MS, MINUTE_MS);
+    fixture_add_workers(1, 1);
     const struct group_plan_response *without = plan(SPAN_LITERAL("A"));
     cr_assert_eq(without->moves_total, LIMIT_PLANNED_MOVES + 1);
     cr_assert_eq(without->moves_count, LIMIT_PLANNED_MOVES);
-    cr_assert_null(without->moves[0].to);
+    cr_assert_eq(without->moves[0].to, &without->members[1]);
 }

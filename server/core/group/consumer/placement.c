@@ -1,0 +1,260 @@
+#include "server/core/group/consumer/placement.h"
+
+#include "server/core/containers/ids.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/placement_steps.h"
+#include "server/core/group/runtime/pending_write.h"
+#include "server/core/state/group/group_policy.h"
+
+static int32_t delay_of(const struct group *group)
+{
+    return group_policy_setting(group, GROUP_SETTING_REBALANCE_DELAY_MS, 0);
+}
+
+static int32_t target_size(const struct member *member)
+{
+    return member->consumer->target == NULL ? 0 : (int32_t)member->consumer->target->partitions;
+}
+
+/* ---- Queries ---- */
+
+int32_t placement_max_shards(const struct group *group)
+{
+    int32_t max = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
+    return max == 0 ? INT32_MAX : max;
+}
+
+bool placement_is_spare(const struct group_slot *slot, const struct member *member)
+{
+    const struct consumer_runtime *cg = slot->runtime == NULL ? NULL : slot->runtime->consumer;
+    if (cg == NULL || cg->placement.plan == NULL) {
+        return false;
+    }
+    struct plan_member key = plan_identify(member);
+    const struct plan_member *found = plan_find(cg->placement.plan, &key);
+    return found != NULL && found->role == PLAN_SPARE;
+}
+
+bool placement_is_drained(const struct group *group, const struct member *member)
+{
+    return consumer_partitions_of(member) == 0 && group_policy_drain(group, member) != NULL;
+}
+
+int32_t placement_room(const struct group_slot *slot, const struct member *member)
+{
+    int32_t room = placement_max_shards(slot->committed) - target_size(member);
+    bool is_active = job_capacity(member) > 0 && !placement_is_spare(slot, member) &&
+                     group_policy_drain(slot->committed, member) == NULL;
+    return is_active && room > 0 ? room : 0;
+}
+
+bool placement_is_pinned(const struct group *group,
+                         const struct member *member,
+                         uint64_t topic,
+                         int32_t partition)
+{
+    const struct policy_rule *pin = group_policy_find(group, POLICY_PIN, topic, partition);
+    return pin != NULL && group_policy_member(group, pin->text) == member;
+}
+
+/* ---- Plans ---- */
+
+/* Plans follow a write, so the last entry's timestamp is the wall clock. The deadline may come from
+ * another node's clock, so the wait is capped at the delay. */
+static int64_t drain_ms_of(const struct coordinator *c,
+                           const struct group *group,
+                           const struct member *member)
+{
+    const struct policy_rule *drain = group_policy_drain(group, member);
+    if (drain == NULL) {
+        return PLAN_NEVER;
+    }
+    int64_t wall_ms = state_totals(c->state)->stamp_ms;
+    int64_t left_ms = drain->value < wall_ms ? 0 : drain->value - wall_ms;
+    return c->now_ms + (left_ms < delay_of(group) ? left_ms : delay_of(group));
+}
+
+/* A plan in which all members have just joined. */
+static struct plan *list_members(const struct coordinator *c, const struct group *group)
+{
+    struct plan *plan = plan_new(group->members_count);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        struct plan_member *entry = &plan->members[i];
+        *entry = plan_identify(group->members[i]);
+        entry->is_away = group->members[i]->consumer->is_away;
+        entry->joined_ms = c->now_ms;
+        entry->drain_ms = drain_ms_of(c, group, group->members[i]);
+    }
+    return plan;
+}
+
+/* Members with an empty target count as spares, unless there are too few shards for all. */
+static struct plan *plan_of_target(const struct coordinator *c, const struct group *group)
+{
+    struct plan *plan = list_members(c, group);
+    bool has_spares = false;
+    for (int32_t i = 0; i < group->members_count && delay_of(group) > 0; i++) {
+        has_spares = has_spares || target_size(group->members[i]) > 1;
+    }
+    for (int32_t i = 0; i < group->members_count; i++) {
+        struct plan_member *entry = &plan->members[i];
+        struct ranges target = consumer_target_of(group->members[i]);
+        entry->shards = range_set_new(&plan->arena, target.count);
+        for (int32_t k = 0; k < target.count; k++) {
+            range_set_push(&entry->shards, &plan->arena, target.at[k]);
+        }
+        if (target.count > 0) {
+            entry->joined_ms = INT64_MIN;
+        } else if (entry->drain_ms != PLAN_NEVER || job_capacity(group->members[i]) == 0) {
+            entry->role = PLAN_EXCLUDED;
+        } else if (has_spares) {
+            entry->role = PLAN_SPARE;
+        }
+    }
+    return plan;
+}
+
+void placement_reset(struct coordinator *c, struct placement *placement)
+{
+    plan_release(placement->plan);
+    plan_release(placement->proposed);
+    placement->plan = placement->proposed = NULL;
+    placement->is_due = false;
+    deadline_clear(&c->deadlines, &placement->due);
+}
+
+/* Takes over the reference to [plan], which may be NULL. */
+static void install(struct coordinator *c, struct group_runtime *runtime, struct plan *plan)
+{
+    struct placement *placement = &runtime->consumer->placement;
+    placement_reset(c, placement);
+    placement->plan = plan;
+    int64_t due_ms =
+        plan == NULL ? PLAN_NEVER : plan_due_ms(plan, delay_of(runtime->slot->committed));
+    if (due_ms != PLAN_NEVER) {
+        deadline_set(&c->deadlines, &placement->due, due_ms);
+    }
+}
+
+static void wait_ended(void *ctx, struct deadline *deadline)
+{
+    struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, placement.due);
+    cg->placement.is_due = true;
+    runtime_mark_dirty(ctx, cg->runtime);
+}
+
+void placement_init(struct coordinator *c, struct group_runtime *runtime)
+{
+    deadline_init(&runtime->consumer->placement.due, wait_ended);
+    if (delay_of(runtime->slot->committed) > 0) {
+        install(c, runtime, plan_of_target(c, runtime->slot->committed));
+    }
+}
+
+/* ---- Jobs ---- */
+
+static bool is_needed(const struct group *group)
+{
+    bool has_any = delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX ||
+                   group_policy_rules(group, POLICY_PIN).count > 0 ||
+                   group_policy_rules(group, POLICY_DRAIN).count > 0;
+    for (int32_t i = 0; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
+         i++) {
+        has_any = job_capacity(group->members[i]) == 0;
+    }
+    return has_any;
+}
+
+static int32_t index_of(const struct plan *plan, const struct member *member)
+{
+    struct plan_member key = plan_identify(member);
+    return (int32_t)(plan_find(plan, &key) - plan->members);
+}
+
+static void copy_pins(const struct group *group, struct job *job)
+{
+    struct placement_input *input = job->placement;
+    struct policy_rules pins = group_policy_rules(group, POLICY_PIN);
+    input->pins = arena_alloc(&job->arena, (size_t)pins.count * sizeof *input->pins);
+    for (int32_t i = 0; i < pins.count; i++) {
+        const struct member *member = group_policy_member(group, pins.at[i].text);
+        int32_t topic = ids_find(job->topics, job->input.topic_count, pins.at[i].subject);
+        if (member != NULL && topic >= 0) {
+            input->pins[input->pins_count++] =
+                (struct placement_pin){topic, pins.at[i].partition, index_of(job->plan, member)};
+        }
+    }
+}
+
+void placement_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct member *without = group_member_by_id(group, job->without);
+    if (without == NULL && !is_needed(group)) {
+        return;
+    }
+    job->previous_plan = runtime->consumer->placement.plan;
+    if (job->previous_plan == NULL) {
+        job->previous_plan = plan_of_target(c, group);
+    } else {
+        job->previous_plan->references++;
+    }
+    job->plan = list_members(c, group);
+    if (without != NULL) {
+        job->plan->members[index_of(job->plan, without)].drain_ms = c->now_ms;
+    }
+    job->placement = arena_alloc(&job->arena, sizeof *job->placement);
+    job->placement->now_ms = c->now_ms;
+    job->placement->delay_ms = delay_of(group);
+    job->placement->max_shards = placement_max_shards(group);
+    copy_pins(group, job);
+}
+
+void placement_on_target_proposed(struct placement *placement, struct job *job)
+{
+    plan_release(placement->proposed);
+    placement->proposed = job->plan;
+    job->plan = NULL;
+}
+
+void placement_on_target_applied(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct plan *plan = runtime->consumer->placement.proposed;
+    runtime->consumer->placement.proposed = NULL;
+    install(c, runtime, plan);
+}
+
+/* ---- The end of a wait ---- */
+
+static void on_epoch_bumped(struct coordinator *c,
+                            struct group_runtime *runtime,
+                            const struct write_result *outcome)
+{
+    (void)outcome;
+    runtime->consumer->placement.is_due = false;
+    consumer_runtime_count_epoch(c, runtime, CAUSE_DELAY);
+    runtime_mark_dirty(c, runtime);
+}
+
+static void on_failed(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      const struct write_result *outcome)
+{
+    if (outcome->is_rejected) {
+        pending_write_retry(c, runtime);
+    }
+}
+
+void placement_check(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    if (!runtime->consumer->placement.is_due || batch_is_epoch_locked(runtime) ||
+        group->consumer->assignment_epoch != group->generation) {
+        return;
+    }
+    struct buf records = BUF_EMPTY;
+    struct record_consumer_imbalance bump = {
+        .group = group->id, .epoch = batch_next_epoch(runtime), .cause = CAUSE_DELAY};
+    record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
+    pending_write_propose(c, runtime, &records, on_epoch_bumped, on_failed);
+}

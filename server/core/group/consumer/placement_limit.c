@@ -1,0 +1,108 @@
+/* Step 3 of placement_steps.h. Pinned shards do not count towards the limit. */
+#include "server/core/group/consumer/placement_steps.h"
+
+struct allocation {
+    const struct placement_run *run;
+    int32_t *room;   /* per member */
+    int32_t *cursor; /* per topic: no earlier subscriber has room */
+};
+
+static struct allocation allocation_new(const struct placement_run *run)
+{
+    return (struct allocation){run, placement_ints(run, run->members_count, 0),
+                               placement_ints(run, run->job->input.topic_count, 0)};
+}
+
+/* Plans the shard for the member, if that has room. */
+static bool give(const struct allocation *allocation, struct placed_shard *shard, int32_t member)
+{
+    if (member == NO_MEMBER || allocation->room[member] == 0) {
+        return false;
+    }
+    allocation->room[member]--;
+    shard->planned = member;
+    return true;
+}
+
+static bool give_to_any(const struct allocation *allocation, struct placed_shard *shard)
+{
+    for (int32_t *at = &allocation->cursor[shard->topic]; *at < allocation->run->members_count;
+         ++*at) {
+        if (allocation->room[*at] > 0 && placement_subscribes(allocation->run, *at, shard->topic)) {
+            return give(allocation, shard, *at);
+        }
+    }
+    return false;
+}
+
+static bool is_unowned(const struct placed_shard *shard)
+{
+    return shard->planned == NO_MEMBER && !shard->is_withheld;
+}
+
+/* The order in which shards get room, so that none that is running stops for one that is not. */
+enum priority { STAYS, MOVES, STARTS, PRIORITIES };
+
+static enum priority priority_of(const struct placed_shard *shard, int32_t assigned)
+{
+    return shard->current == assigned ? STAYS : shard->current != NO_MEMBER ? MOVES : STARTS;
+}
+
+int32_t placement_limit(const struct placement_run *run)
+{
+    struct allocation allocation = allocation_new(run);
+    int32_t *assigned = placement_ints(run, run->shards_count, NO_MEMBER);
+    int32_t unowned = 0;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        allocation.room[i] =
+            run->members[i].role == PLAN_ACTIVE ? run->job->placement->max_shards : 0;
+    }
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (!run->shards[i].is_pinned) {
+            assigned[i] = run->shards[i].planned;
+            run->shards[i].planned = NO_MEMBER;
+        }
+    }
+    for (enum priority priority = STAYS; priority < PRIORITIES; priority++) {
+        for (int32_t i = 0; i < run->shards_count; i++) {
+            struct placed_shard *shard = &run->shards[i];
+            if (priority_of(shard, assigned[i]) == priority && assigned[i] != NO_MEMBER &&
+                !give(&allocation, shard, assigned[i])) {
+                give(&allocation, shard, shard->current);
+            }
+        }
+        unowned = 0;
+        for (int32_t i = 0; i < run->shards_count && priority != STAYS; i++) {
+            struct placed_shard *shard = &run->shards[i];
+            if (priority_of(shard, assigned[i]) <= priority && assigned[i] != NO_MEMBER &&
+                is_unowned(shard)) {
+                unowned += !give_to_any(&allocation, shard);
+            }
+        }
+    }
+    return unowned;
+}
+
+void placement_keep_unowned(const struct placement_run *run)
+{
+    struct allocation allocation = allocation_new(run);
+    const struct assignor_member *members = run->job->input.members;
+    for (int32_t i = 0; i < run->members_count; i++) {
+        bool is_draining = run->members[i].role == PLAN_EXCLUDED &&
+                           run->members[i].drain_ms != PLAN_NEVER && members[i].current_count > 0;
+        allocation.room[i] = is_draining ? run->job->placement->max_shards : 0;
+    }
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (is_unowned(&run->shards[i])) {
+            give(&allocation, &run->shards[i], run->shards[i].target);
+        }
+    }
+    for (int32_t i = 0; i < run->members_count; i++) {
+        allocation.room[i] = members[i].capacity > 0 ? allocation.room[i] : 0;
+    }
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (is_unowned(&run->shards[i])) {
+            give_to_any(&allocation, &run->shards[i]);
+        }
+    }
+}

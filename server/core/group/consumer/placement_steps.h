@@ -1,0 +1,69 @@
+/* The steps of placement (placement.h) around the assignor. They run in any thread.
+ *
+ * 1. placement_roles.c chooses the active members. A spare inherits the shards of the member that
+ * it replaces, so the assignor finds nothing else to move.
+ * 2. placement_assign.c runs the assignor for the active members and the unpinned shards.
+ * 3. placement_limit.c enforces max_shards, and returns to draining members what nobody can take.
+ *
+ * Members and topics are indices into the job's input. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STEPS_H
+#define SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STEPS_H
+
+#include "server/core/group/consumer/job.h"
+#include "server/core/group/consumer/plan.h"
+
+enum { NO_MEMBER = -1 };
+
+struct placement_pin {
+    int32_t topic, partition, member;
+};
+
+struct placement_input {
+    int64_t now_ms;
+    int32_t delay_ms;
+    int32_t max_shards; /* INT32_MAX: no limit */
+    struct placement_pin *pins;
+    int32_t pins_count;
+};
+
+struct placed_shard {
+    int32_t topic, partition;
+    /* Its owner, or NO_MEMBER: */
+    int32_t target;  /* in the group's target, if that member still subscribes */
+    int32_t current; /* for the assignor: the same, or the spare that replaces it */
+    int32_t planned; /* in the result */
+    bool is_withheld;
+    bool is_pinned;
+};
+
+struct placement_run {
+    const struct job *job;
+    struct plan_member *members; /* of job->plan */
+    int32_t members_count;
+    struct placed_shard *shards; /* by topic and partition */
+    int32_t shards_count;
+    int32_t *first; /* per topic: the index of its partition 0 */
+    struct arena *scratch;
+};
+
+/* Like assignor_assign(), for a job with a placement. Completes job->plan. */
+struct assignor_result placement_assign(const struct job *job, struct arena *scratch);
+
+/* ---- For the steps ---- */
+
+/* NULL: the job has no such shard. [topic] may be -1. */
+struct placed_shard *placement_shard(const struct placement_run *run,
+                                     int32_t topic,
+                                     int32_t partition);
+bool placement_subscribes(const struct placement_run *run, int32_t member, int32_t topic);
+/* Returns [count] copies of [value] in the scratch arena. */
+int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value);
+
+/* Sets the roles, and changes [current] for inherited shards. */
+void placement_choose_roles(const struct placement_run *run);
+/* Returns the number of shards for which no active member has room. */
+int32_t placement_limit(const struct placement_run *run);
+/* Plans unowned shards for the members that are still draining. */
+void placement_keep_unowned(const struct placement_run *run);
+
+#endif

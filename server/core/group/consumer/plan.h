@@ -1,0 +1,49 @@
+/* The result of placement (placement.h): each member's role and planned assignment. Only the leader
+ * has it. A plan is immutable once its job has run, so the next job reads it without a copy. */
+#ifndef SERVER_CORE_GROUP_CONSUMER_PLAN_H
+#define SERVER_CORE_GROUP_CONSUMER_PLAN_H
+
+#include "server/core/state/ranges/range_set.h"
+
+struct member;
+
+#define PLAN_NEVER INT64_MAX
+
+enum plan_role {
+    PLAN_ACTIVE,   /* the assignor assigns to it */
+    PLAN_SPARE,    /* it waits for a member to replace */
+    PLAN_EXCLUDED, /* it is drained, or has no capacity or no topics */
+};
+
+/* Times are on the coordinator's monotonic clock. */
+struct plan_member {
+    /* Unlike member.id, these two survive the restart of a static member. */
+    uint32_t place;
+    uint64_t name_hash;
+
+    enum plan_role role;
+    bool is_away;
+    int64_t joined_ms; /* INT64_MIN: before the first plan */
+    int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
+    struct range_set shards;
+};
+
+struct plan {
+    int32_t references;          /* counted in the event loop */
+    struct plan_member *members; /* in the order of the group */
+    int32_t members_count;
+    struct arena arena;
+};
+
+/* A plan with one reference and zeroed members. */
+struct plan *plan_new(int32_t members_count);
+void plan_release(struct plan *plan); /* accepts NULL */
+
+/* An entry in which only the member's identity is set. */
+struct plan_member plan_identify(const struct member *member);
+/* The entry of the same member, or NULL. [plan] may be NULL. O(log members). */
+const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key);
+/* When the first spare or draining member stops waiting, or PLAN_NEVER. */
+int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms);
+
+#endif

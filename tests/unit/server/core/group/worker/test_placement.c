@@ -1,0 +1,248 @@
+/* Rebalance delay, drains, pins and max_shards, as workers see them (docs/guides/deploys.md). */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "server/core/containers/hash.h"
+#include "server/core/state/consumer/consumer_group.h"
+#include "tests/unit/server/core/group/worker/fixture.h"
+
+enum { A, B, C, D, SHARDS = 12, DELAY_MS = 2 * MINUTE_MS };
+
+TestSuite(placement, .init = fixture_init, .fini = fixture_close);
+
+static const struct group *group(void)
+{
+    return state_group(coordinator_state(fixture.harness.core), SPAN_LITERAL("g"))->committed;
+}
+
+static struct span id_of(int worker)
+{
+    return span_of(&"ABCDEFGH"[worker], 1);
+}
+
+static int32_t held_by(int worker)
+{
+    const struct member *member = group_find_member(group(), id_of(worker));
+    return member == NULL || member->consumer->current == NULL
+               ? 0
+               : member->consumer->current->partitions;
+}
+
+/* Lets the workers reconcile, and compares their numbers of shards with [expected]. */
+static void expect(const char *expected)
+{
+    char text[128] = "";
+    fixture_add_workers(0, 0);
+    for (int i = 0; i < FIXTURE_WORKERS && fixture.workers[i].version != 0; i++) {
+        snprintf(text + strlen(text), sizeof text - strlen(text), " %d", held_by(i));
+    }
+    cr_assert_str_eq(text + 1, expected, "\"%s\" is not \"%s\"", text + 1, expected);
+}
+
+static void begin(int workers, int32_t delay_ms)
+{
+    fixture_create(0, SHARDS, -1);
+    fixture_add_workers(workers, 1);
+    fixture_set(GROUP_SETTING_REBALANCE_DELAY_MS, delay_ms);
+    fixture.moves = 0;
+}
+
+static void leave(int worker)
+{
+    fixture_request(
+        WORKER_REQUEST_WorkerLeave, 0,
+        &(struct worker_leave_request){.group_id = SPAN_LITERAL("g"), .member_id = id_of(worker)});
+    fixture.workers[worker].capacity = 0;
+}
+
+static void set_drained(int worker, bool is_drained)
+{
+    fixture_policy((struct group_policy_request){
+        .kind = POLICY_DRAIN, .removes = !is_drained, .member = id_of(worker)});
+}
+
+static void set_pinned(int worker, bool is_pinned)
+{
+    struct span shard = SPAN_LITERAL("t/s0");
+    fixture_policy((struct group_policy_request){.kind = POLICY_PIN,
+                                                 .removes = !is_pinned,
+                                                 .shards = &shard,
+                                                 .shards_count = 1,
+                                                 .member = id_of(worker)});
+}
+
+static void fail_over(void)
+{
+    fixture_wait(100);
+    harness_depose(&fixture.harness);
+    coordinator_elected(fixture.harness.core, 1, fixture.harness.now_ms);
+    harness_drain(&fixture.harness);
+    fixture_wait(100);
+}
+
+/* ---- Spares ---- */
+
+Test(placement, a_group_that_starts_does_not_wait)
+{
+    fixture_create(0, SHARDS, -1);
+    fixture_set(GROUP_SETTING_REBALANCE_DELAY_MS, DELAY_MS);
+    fixture_add_workers(3, 1);
+    expect("4 4 4");
+}
+
+Test(placement, each_settled_member_has_one_spare_until_the_delay_ends)
+{
+    begin(1, DELAY_MS);
+    fixture_add_workers(2, 1);
+    fixture_work(DELAY_MS - 10000);
+    expect("6 0 6");
+    fixture_work(10000);
+    expect("4 4 4");
+}
+
+Test(placement, spares_inherit_whole_assignments_also_after_a_failover)
+{
+    for (int32_t i = 0; i < SHARDS; i++) {
+        fixture_create(i, 1, 10 + i * i);
+    }
+    begin(2, DELAY_MS);
+    struct fixture before = fixture;
+    fixture_add_workers(2, 1);
+    int32_t epoch = group()->generation;
+    fail_over();
+    fixture_heartbeat();
+    cr_assert_eq(group()->generation, epoch);
+    leave(B);
+    fixture.workers[A].is_draining = true;
+    fixture_add_workers(0, 0);
+    cr_assert_eq(fixture.moves, SHARDS);
+    for (int i = 0; i < SHARDS; i++) {
+        cr_assert_eq(fixture.owner[i], before.owner[i] == B ? C : D);
+    }
+}
+
+Test(placement, without_a_spare_shards_are_reassigned_at_once)
+{
+    begin(3, DELAY_MS);
+    leave(A);
+    expect("0 6 6");
+}
+
+/* ---- Drains ---- */
+
+Test(placement, a_drain_waits_for_a_spare_until_its_deadline_under_any_leader)
+{
+    begin(3, DELAY_MS);
+    fixture.workers[B].is_draining = true;
+    expect("4 4 4");
+    fixture.workers[A].is_draining = true;
+    fixture_add_workers(1, 1);
+    expect("4 0 4 4");
+    fixture_work(DELAY_MS - 20000);
+    fixture_set(GROUP_SETTING_CRASH_BACKOFF,
+                0); /* like a new leader's first entry, it has a time */
+    fail_over();
+    expect("4 0 4 4");
+    cr_assert(fixture.workers[B].is_drained && !fixture.workers[A].is_drained);
+    fixture_work(20000);
+    expect("0 0 6 6");
+    cr_assert(fixture.workers[A].is_drained);
+}
+
+Test(placement, a_drain_leaves_no_shard_unowned)
+{
+    begin(2, DELAY_MS);
+    set_drained(A, true);
+    expect("0 12");
+    set_drained(B, true);
+    fixture_create(SHARDS, 1, -1);
+    expect("0 13");
+    set_drained(A, false);
+    expect("13 0");
+}
+
+/* ---- Pins ---- */
+
+Test(placement, a_member_without_capacity_gets_only_its_pins)
+{
+    begin(1, 0);
+    fixture_add_workers(1, -1);
+    expect("12 0");
+    set_pinned(B, true);
+    expect("11 1");
+    cr_assert_eq(fixture.owner[0], B);
+    set_drained(B, true);
+    expect("12 0");
+    set_drained(B, false);
+    expect("11 1");
+    leave(B);
+    expect("12 0");
+}
+
+Test(placement, failing_shards_respect_pins_spares_and_the_limit)
+{
+    begin(2, 10 * DELAY_MS);
+    int failing = fixture.owner[0];
+    set_pinned(failing, true);
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 8);
+    fixture_add_workers(1, 1);
+    fixture.workers[failing].failures = 100;
+    fixture_work(30000);
+    expect(failing == A ? "4 8 0" : "8 4 0");
+    cr_assert_eq(fixture.owner[0], failing);
+}
+
+/* ---- The limit ---- */
+
+Test(placement, the_limit_excludes_pins_and_overrides_the_delay)
+{
+    begin(2, DELAY_MS);
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 3);
+    expect("3 3");
+    cr_assert_eq(fixture.moves, 0);
+    set_pinned(B, true);
+    expect("3 4");
+    fixture_add_workers(1, 1);
+    expect("3 4 3");
+    set_drained(A, true);
+    expect("3 4 3");
+}
+
+Test(placement, the_limit_overrides_weights_without_churn)
+{
+    begin(2, 0);
+    fixture_create(0, 1, 1000);
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 6);
+    expect("6 6");
+    int32_t epoch = group()->generation;
+    fixture_work(10 * MINUTE_MS);
+    cr_assert_eq(group()->generation, epoch);
+}
+
+Test(placement, after_random_changes_a_shard_is_unowned_only_if_all_are_full)
+{
+    int32_t max = SHARDS;
+    begin(1, DELAY_MS);
+    for (uint64_t step = 1, workers = 1; step < 800; step++) {
+        uint64_t draw = hash_of_id(step);
+        if (step % 100 == 0) {
+            fixture_add_workers(1, (int32_t)(++workers / 4 + 1));
+        } else if (draw % 8 == 0) {
+            fail_over();
+        } else if (draw % 8 == 1) {
+            max = (int32_t)(draw / 8 % SHARDS + 1);
+            fixture_set(GROUP_SETTING_MAX_SHARDS, max);
+        } else {
+            set_drained((int)(draw / 8 % workers), draw % 2 == 0);
+        }
+        fixture_add_workers(0, 0);
+        int32_t held = 0;
+        bool has_room = false;
+        for (int i = 0; i < (int)workers; i++) {
+            cr_assert_leq(held_by(i), max);
+            held += held_by(i);
+            has_room = has_room || (!fixture.workers[i].is_drained && held_by(i) < max);
+        }
+        cr_assert(held == SHARDS || !has_room, "step %d", (int)step);
+    }
+}
