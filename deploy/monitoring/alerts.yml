@@ -166,14 +166,46 @@ groups:
         annotations:
           summary: "The rebalance of group {{ $labels.group }} does not end."
 
+      # The 2m windows bridge the time that a new leader needs to make a finding again.
       - alert: RosterGroupStalled
         expr: |-
-          max by (job, namespace, group)
-          (roster_group_stalled_seconds > 60 and roster_group_members > 0)
-        for: 10m
+          max by (job, namespace, group, code)
+          (max_over_time(roster_group_finding{code="stalled"}[2m]))
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has a partition with a lag and without commits."
+          summary: "Group {{ $labels.group }} has {{ $value }} shards that make no progress."
+          description: "Run: rosterctl group doctor {{ $labels.group }}"
+
+      - alert: RosterShardsFailing
+        expr: |-
+          max by (job, namespace, group, code)
+          (max_over_time(roster_group_finding{code=~"failing|backing_off"}[2m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has {{ $value }} shards whose work keeps failing."
+          description: "Run: rosterctl group doctor {{ $labels.group }}"
+
+      - alert: RosterShardsUnowned
+        expr: |-
+          max by (job, namespace, group, code)
+          (max_over_time(roster_group_finding{code=~"unowned|no_members"}[2m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has shards that nobody works on."
+          description: "Run: rosterctl group doctor {{ $labels.group }}"
+
+      - alert: RosterGroupDegraded
+        expr: |-
+          max by (job, namespace, group, code)
+          (max_over_time(roster_group_finding{level="warning"}[2m]))
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: "Group {{ $labels.group }} has the finding {{ $labels.code }}."
+          description: "Run: rosterctl group doctor {{ $labels.group }}"
 
       - alert: RosterKafkaNotSeen
         expr: max by (job, namespace) (roster_kafka_refresh_ok) == 0

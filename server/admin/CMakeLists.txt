@@ -20,6 +20,13 @@ add_library(admin STATIC
     groups.c
     gateway_status.c
     gateway_lists.c
+    health/check_group.c
+    health/check_members.c
+    health/check_shards.c
+    health/finding.c
+    health/health.c
+    health/report.c
+    health/shard_status.c
     lag.c
     member.c
     metrics/exposition.c

@@ -30,6 +30,7 @@ static void close_port(void *ctx)
 {
     struct admin *admin = ctx;
     port_close(&admin->port);
+    health_close(&admin->health);
 }
 
 bool admin_open(struct admin *admin,
@@ -72,6 +73,7 @@ bool admin_open(struct admin *admin,
         .limit_status = 409,
     };
     port_open(&admin->port, server_port_env(server), &options);
+    health_open(&admin->health, server);
     server->admin.close = close_port;
     server->admin.stopping = stopping;
     server->admin.is_busy = is_busy;

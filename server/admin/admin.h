@@ -3,6 +3,7 @@
 #ifndef SERVER_ADMIN_ADMIN_H
 #define SERVER_ADMIN_ADMIN_H
 
+#include "server/admin/health/health.h"
 #include "server/admin/limits.h"
 #include "server/http/port.h"
 #include "server/http/route.h"
@@ -13,6 +14,7 @@ struct admin {
     int scrapes;                                           /* up to ADMIN_SCRAPES */
     struct exchange *offset_lookups[ADMIN_OFFSET_LOOKUPS]; /* waiting for Kafka, or NULL */
     struct port port;
+    struct health health;
     const struct port *workers; /* for its metrics */
 };
 

@@ -9,6 +9,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/admin/group_topics.h"
 #include "server/admin/handlers.h"
+#include "server/admin/health/report.h"
 #include "server/admin/limits.h"
 #include "server/core/coordinator.h"
 #include "server/core/group/admin/group_state.h"
@@ -42,6 +43,7 @@ json_t *group_summary(struct exchange *exchange, const struct group_slot *slot)
         group->consumer == NULL ? json_null() : json_integer(group->consumer->assignment_epoch));
     to_json_set(json, "member_count", json_integer(group->members_count));
     to_json_set(json, "offset_count", json_integer(group->offsets.count));
+    health_report_set(exchange, group, json);
     return json;
 }
 
@@ -66,9 +68,15 @@ static bool equal_ignoring_case(struct span a, struct span b)
     return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
 }
 
-static bool matches_filter(const struct query *query, const struct group_slot *slot)
+static bool matches_filter(const struct exchange *exchange, const struct group_slot *slot)
 {
+    const struct query *query = &exchange->query;
     const struct group *group = slot->committed;
+    if (!span_is_null(query->healthy) &&
+        equal_ignoring_case(query->healthy, SPAN_LITERAL("true")) !=
+            health_report_is_healthy(exchange, group)) {
+        return false;
+    }
     if (!span_is_null(query->prefix) &&
         (group->name.len < query->prefix.len ||
          memcmp(group->name.data, query->prefix.data, query->prefix.len) != 0)) {
@@ -108,7 +116,7 @@ void groups_show(struct exchange *exchange, const void *response)
         const struct group_slot *slot = state_next_group(state, &at);
         any = slot != NULL;
         uint64_t id = any ? slot->committed->id : 0;
-        if (!any || !matches_filter(query, slot) ||
+        if (!any || !matches_filter(exchange, slot) ||
             !(sees_all || authz_may_describe(exchange, ACL_GROUP, slot->committed->name)) ||
             !works_on_topic(exchange, slot->committed, &scanned) ||
             (slot = state_group_by_id(state, id)) == NULL) {

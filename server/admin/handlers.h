@@ -33,6 +33,7 @@ show_handler group_offsets_show;
 show_handler group_seek_show;
 show_handler group_owners_show;
 show_handler group_history_show;
+show_handler group_health_show;
 show_handler group_plan_route_show;
 show_handler group_remove_member_show;
 show_handler group_start_show;

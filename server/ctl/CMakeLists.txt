@@ -14,6 +14,7 @@ add_executable(rosterctl
     cron_status.c
     gateway.c
     group_describe.c
+    group_doctor.c
     group_export.c
     group_history.c
     group_import.c

@@ -66,6 +66,7 @@ ctl_command group_delete_run;
 ctl_command group_seek_run;
 ctl_command group_export_run;
 ctl_command group_import_run;
+ctl_command group_doctor_run;
 ctl_command group_history_run;
 ctl_command group_plan_run;
 ctl_command group_remove_member_run;

@@ -1314,6 +1314,7 @@ ROUTES = (
         "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)]}),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
+    ("GET", "/v1/groups/{group}/health", "crowd", "", None),
     ("POST", "/v1/groups/{group}/remove-member", "crowd", "", lambda e, i: {"member": "m" * 60000}),
     ("PUT", "/v1/groups/{group}/start", "rich", "", lambda e, i: {"at": "earliest"}),
     ("GET", "/v1/groups/{group}/policy", "rich", "", None),

@@ -90,3 +90,28 @@ void family_groups_partitions(struct exposition *out,
         put_field(out, scan->partitions[i].labels, &scan->partitions[i].lag, field, unit);
     }
 }
+
+void family_groups_unowned(struct exposition *out, const struct group_scan *scan)
+{
+    static const char *const reasons[UNOWNED_REASONS] = {"paused", "backing_off", "no_subscriber",
+                                                         "limit", "unassigned"};
+    for (int32_t i = 0; i < scan->groups_count; i++) {
+        const struct group_scan_group *group = &scan->groups[i];
+        for (int k = 0; group->is_healthy >= 0 && k < UNOWNED_REASONS; k++) {
+            put_field(out,
+                      exposition_print(out->arena, "%s,reason=\"%s\"", group->labels, reasons[k]),
+                      &group->unowned[k], 0, EXPOSITION_WHOLE);
+        }
+    }
+}
+
+void family_groups_findings(struct exposition *out, const struct group_scan *scan, bool of_shards)
+{
+    for (int32_t i = 0; i < scan->groups_count; i++) {
+        const struct group_scan_series *series =
+            of_shards ? scan->groups[i].shard_findings : scan->groups[i].findings;
+        for (; series != NULL; series = series->next) {
+            put_field(out, series->labels, &series->value, 0, EXPOSITION_WHOLE);
+        }
+    }
+}

@@ -1,19 +1,20 @@
 #include "server/admin/metrics/group_scan.h"
 
+#include "server/admin/health/report.h"
 #include "server/admin/metrics/exposition.h"
 #include "server/admin/metrics/top_k.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
 enum {
-    STALLED_MS = 60000, /* as in the alert RosterGroupStalled */
-    SMALL_LAG = 1000,   /* a lag below this does not raise a group's rank */
-    ID_BITS = 56,       /* of a key; the bits above have the rank */
-    SERIES_STEPS = 8    /* to make the labels of a series */
+    SMALL_LAG = 1000, /* a lag below this does not raise a group's rank */
+    ID_BITS = 56,     /* of a key; the bits above have the rank */
+    SERIES_STEPS = 8  /* to make the labels of a series */
 };
 
 /* Lags are as large as clients like, so their sum needs more than 64 bits. */
@@ -28,6 +29,7 @@ struct scanner {
     struct yield *yield;
     int64_t wall_ms;
     int32_t partitions_max;
+    int32_t shard_findings_count;
     uint64_t creator; /* the last one that was looked up */
     lag_sum omitted_lag;
 };
@@ -69,12 +71,64 @@ static void add_lag(struct group_scan_group *sum, const struct lag *lag)
 {
     if (lag->offsets >= 0) {
         sum->lag = clamped((lag_sum)max_i64(sum->lag, 0) + lag->offsets);
-        sum->stalled_ms = max_i64(sum->stalled_ms, lag->offsets > 0 ? lag->commit_age_ms : 0);
     }
     sum->time_lag_ms = max_i64(sum->time_lag_ms, lag->time_ms);
     if (lag->commit_age_ms >= 0 &&
         (sum->commit_age_ms < 0 || lag->commit_age_ms < sum->commit_age_ms)) {
         sum->commit_age_ms = lag->commit_age_ms;
+    }
+}
+
+static const char *shard_labels(struct scanner *s, const char *group, struct shard_id id)
+{
+    struct shard_digits digits;
+    struct span name = shard_names_of(id.topic, id.partition, &digits);
+    s->yield->steps += SERIES_STEPS;
+    return exposition_print(s->arena, "%s,topic=\"%.*s\",partition=\"%d\",shard=\"%.*s\"", group,
+                            (int)id.topic->name.len, (const char *)id.topic->name.data,
+                            id.partition, (int)name.len,
+                            name.len == 0 ? "" : (const char *)name.data);
+}
+
+static void add_series(struct scanner *s,
+                       const struct group_scan_series **list,
+                       const char *labels,
+                       const struct finding *finding,
+                       int64_t value)
+{
+    const struct finding_kind *kind = &finding_kinds[finding->code];
+    struct group_scan_series *series = arena_alloc(s->arena, sizeof *series);
+    *series =
+        (struct group_scan_series){exposition_print(s->arena, "%s,code=\"%s\",level=\"%s\"", labels,
+                                                    kind->code, finding_severities[kind->severity]),
+                                   value, *list};
+    *list = series;
+    s->yield->steps += SERIES_STEPS;
+}
+
+static void add_health(struct scanner *s, struct group_scan_group *sum, uint64_t group)
+{
+    const struct group_health *health = health_of_group(health_of(s->exchange), group);
+    if (health == NULL) {
+        sum->is_healthy = sum->stalled_ms = sum->load_milli = -1;
+        return;
+    }
+    sum->is_healthy = health->severity == SEVERITY_INFO;
+    sum->has_error = health->severity == SEVERITY_ERROR;
+    sum->stalled_ms = health->stalled_ms;
+    sum->load_milli = health->load < 1e15 ? (int64_t)(health->load * 1000 + 0.5) : INT64_MAX;
+    for (int i = 0; i < UNOWNED_REASONS; i++) {
+        sum->unowned[i] = health->unowned[i];
+    }
+    for (int32_t i = 0; sum->labels != NULL && i < health->findings_count; i++) {
+        const struct finding *finding = &health->findings[i];
+        add_series(s, &sum->findings, sum->labels, finding, finding->count);
+        for (int32_t k = 0; k < finding->shards_count; k++) {
+            struct shard_id id = health_report_shard(s->exchange, finding->shards[k]);
+            if (id.topic != NULL && s->shard_findings_count++ < s->partitions_max) {
+                add_series(s, &sum->shard_findings, shard_labels(s, sum->labels, id), finding, 1);
+            }
+        }
     }
 }
 
@@ -84,11 +138,8 @@ static void keep_partition(struct scanner *s,
                            int32_t partition,
                            struct lag lag)
 {
-    const char *labels =
-        exposition_print(s->arena, "%s,topic=\"%.*s\",partition=\"%d\"", group,
-                         (int)topic->name.len, (const char *)topic->name.data, partition);
+    const char *labels = shard_labels(s, group, (struct shard_id){topic, partition});
     s->scan->partitions[s->scan->partitions_count++] = (struct group_scan_partition){labels, lag};
-    s->yield->steps += SERIES_STEPS;
 }
 
 /* [labels]: those of a group that is shown, or NULL. If offsets are deleted during a yield, others
@@ -99,10 +150,17 @@ static struct group_scan_group sum_up(struct scanner *s,
                                       const char *labels)
 {
     const struct group *group = slot->committed;
-    bool is_rebalancing = group_state_all[group_state_of(slot)].is_rebalancing;
-    int32_t failing = failures_count(slot);
     struct group_scan_group sum = {
-        labels, group->members_count, group->generation, is_rebalancing, -1, -1, -1, -1, failing};
+        .labels = labels,
+        .members = group->members_count,
+        .epoch = group->generation,
+        .is_rebalancing = group_state_all[group_state_of(slot)].is_rebalancing,
+        .lag = -1,
+        .time_lag_ms = -1,
+        .commit_age_ms = -1,
+        .failing_shards = failures_count(slot),
+    };
+    add_health(s, &sum, group->id);
     uint64_t id = group->id;
     uint32_t count = group->offsets.count;
     bool keeps =
@@ -130,16 +188,15 @@ static struct group_scan_group sum_up(struct scanner *s,
 }
 
 /* First come groups that an alert may be about, then those whose lag has more digits, then those
- * with members. The result is below 128. */
+ * with members. The result is below 256. */
 static uint64_t rank_of(const struct group_scan_group *group)
 {
-    bool is_unhealthy = group->is_rebalancing || group->failing_shards > 0 ||
-                        (group->members > 0 && group->stalled_ms > STALLED_MS);
+    uint64_t urgency = group->has_error ? 2 : group->is_rebalancing || group->is_healthy == 0;
     uint64_t digits = 0;
     for (int64_t lag = group->lag; lag >= SMALL_LAG; lag /= 10) {
         digits++;
     }
-    return (uint64_t)is_unhealthy << 6 | digits << 1 | (group->members > 0);
+    return urgency << 6 | digits << 1 | (group->members > 0);
 }
 
 /* ---- All groups ---- */

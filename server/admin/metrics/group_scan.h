@@ -7,16 +7,27 @@
 #ifndef SERVER_ADMIN_METRICS_GROUP_SCAN_H
 #define SERVER_ADMIN_METRICS_GROUP_SCAN_H
 
+#include "server/admin/health/health.h"
 #include "server/admin/lag.h"
 #include "server/core/group/admin/group_state.h"
 
 struct exchange;
 
+/* A list of series of one metric. */
+struct group_scan_series {
+    const char *labels;
+    int64_t value;
+    const struct group_scan_series *next;
+};
+
 /* A number is -1 if it is not known. metrics.def explains them. */
 struct group_scan_group {
     const char *labels;
     int64_t members, epoch, is_rebalancing, lag, time_lag_ms, commit_age_ms, stalled_ms;
-    int64_t failing_shards;
+    int64_t failing_shards, is_healthy, load_milli;
+    bool has_error; /* among its findings */
+    int64_t unowned[UNOWNED_REASONS];
+    const struct group_scan_series *findings, *shard_findings;
 };
 
 struct group_scan_partition {

@@ -48,9 +48,11 @@ class Alone(http_api.SingleNodeTest):
         self.assertEqual(answer.status, 200, answer)
 
     def test_documents_alerts_and_dashboard_fit(self):
-        self.begin()
+        self.begin({"health.threshold.ms": 120})
         self.change("end", {0: 9})
         self.commit("g", {0: (1, -1, "ts=1")})
+        groups.rebalance([self.member(self.cluster, "g", "m", session_ms=600_000)], [("jobs", 0)])
+        self.wait(lambda: "roster_shard_finding" in self.scrape().series, 10, "no finding")
         scraped = self.scrape()
         page = ROOT / "docs/reference/metrics.md"
         text = "\n".join([page.read_text().split(MARK)[0] + MARK, *reference(scraped), ""])
@@ -105,8 +107,6 @@ class Alone(http_api.SingleNodeTest):
         ages = scraped.by("roster_partition_commit_age_seconds", "partition", group="g")
         self.assertGreater(ages["0"], ages["2"])
         self.assertEqual(scraped("roster_group_commit_age_seconds", group="g"), ages["2"])
-        self.assertEqual(scraped.by("roster_group_stalled_seconds", "group"),
-                         {"g": ages["0"], "done": 0})
 
     def test_what_is_left_out_is_counted(self):
         def shown():

@@ -126,7 +126,7 @@ class Visibility(https_api.Case):
                 ("monitor", "/metrics"),
                 ("ann", "/v1/groups", "/v1/topics", "/v1/topics/open/shards/a/holders",
                  *(f"/v1/groups/mixed{part}{query}" for query in ("", "?stale=true")
-                   for part in ("", "/offsets", "/owners", "/history")))):
+                   for part in ("", "/offsets", "/owners", "/history", "/health")))):
             for path in paths:
                 self.assertIn(b"hidden-", self.as_root("GET", path).body, path)
                 seen = self.send("GET", path, who=bearer(user))

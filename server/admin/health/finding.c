@@ -1,0 +1,39 @@
+#include "server/admin/health/finding.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+const struct finding_kind finding_kinds[FINDING_CODES] = {
+#define FINDING(id_, code_, severity_, ...) {code_, SEVERITY_##severity_, __VA_ARGS__},
+#include "server/admin/health/findings.def"
+#undef FINDING
+};
+
+const char *const finding_severities[] = {"info", "warning", "error"};
+
+void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition)
+{
+    if (finding->shards_count < FINDING_EXAMPLES) {
+        finding->shards[finding->shards_count++] = (struct range){topic, partition, 1};
+    }
+}
+
+void finding_add_member(struct finding *finding, uint64_t member)
+{
+    for (int32_t i = 0; i < finding->members_count; i++) {
+        if (finding->members[i] == member) {
+            return;
+        }
+    }
+    if (finding->members_count < FINDING_EXAMPLES) {
+        finding->members[finding->members_count++] = member;
+    }
+}
+
+void finding_set_detail(struct finding *finding, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(finding->detail, sizeof finding->detail, format, arguments);
+    va_end(arguments);
+}

@@ -1,0 +1,42 @@
+/* A finding: one reason why a group needs attention. findings.def lists the kinds. */
+#ifndef SERVER_ADMIN_HEALTH_FINDING_H
+#define SERVER_ADMIN_HEALTH_FINDING_H
+
+#include "server/core/state/ranges/ranges.h"
+
+enum finding_code {
+#define FINDING(id_, ...) FINDING_##id_,
+#include "server/admin/health/findings.def"
+#undef FINDING
+    FINDING_CODES
+};
+
+/* A group is healthy if it has no finding above SEVERITY_INFO. */
+enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_ERROR };
+
+struct finding_kind {
+    const char *code;
+    enum severity severity;
+    const char *unit, *message, *advice;
+};
+extern const struct finding_kind finding_kinds[FINDING_CODES];
+extern const char *const finding_severities[];
+
+enum { FINDING_EXAMPLES = 10, FINDING_DETAIL_BYTES = 256 };
+
+struct finding {
+    enum finding_code code;
+    int32_t count; /* in the unit of its kind; 0: nothing was found */
+    int32_t shards_count, members_count;
+    struct range shards[FINDING_EXAMPLES]; /* each is one shard */
+    uint64_t members[FINDING_EXAMPLES];    /* member.id */
+    char detail[FINDING_DETAIL_BYTES];     /* the evidence; about the first shard, if any */
+};
+
+/* These add an example while there is room, and do not change the count. */
+void finding_add_shard(struct finding *finding, uint64_t topic, int32_t partition);
+void finding_add_member(struct finding *finding, uint64_t member);
+void finding_set_detail(struct finding *finding, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif

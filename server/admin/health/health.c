@@ -1,0 +1,220 @@
+#include "server/admin/health/health.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "server/admin/health/check.h"
+#include "server/core/containers/cow.h"
+#include "server/server.h"
+#include "server/system/clock.h"
+
+enum {
+    PASSES_PER_THRESHOLD = 12,
+    TASK_STEPS = 4096, /* a task then takes no further group, so that requests get their turn */
+    GROUP_STEPS = 8,
+    REST_FACTOR = 20, /* after a task, the monitor rests for this many times its run time */
+    ARENA_KEEP_BYTES = 64 << 10,
+};
+
+/* ---- Tracks ---- */
+
+struct topic_track *check_topic(struct check *check, const struct topic *topic)
+{
+    if (topic == NULL || topic->partitions_count == 0) {
+        return NULL;
+    }
+    struct health *health = check->health;
+    struct topic_track *track = sorted_array_find(&check->track->topics, topic->id);
+    int32_t added = topic->partitions_count - (track == NULL ? 0 : track->count);
+    if (added <= 0) {
+        return track;
+    }
+    if (health->shards_count + added > health->server->config->health_shards_max) {
+        check->findings[FINDING_NOT_MONITORED].count = 1;
+        return track;
+    }
+    if (track == NULL) {
+        track = memory_new(sizeof *track);
+        *track = (struct topic_track){.id = topic->id, .round = 1};
+        sorted_array_put(&check->track->topics, topic->id, track);
+    }
+    size_t size = sizeof *track->shards;
+    track->shards = memory_resize(track->shards, (size_t)topic->partitions_count * size);
+    memset(track->shards + track->count, 0, (size_t)added * size);
+    track->count += added;
+    health->shards_count += added;
+    check->yield->steps += added;
+    return track;
+}
+
+void check_drop_topic(struct health *health, struct group_track *group, struct topic_track *topic)
+{
+    health->shards_count -= topic->count;
+    sorted_array_remove(&group->topics, topic->id);
+    free(topic->shards);
+    free(topic);
+}
+
+static void drop_group(struct health *health, uint64_t id, struct yield *yield)
+{
+    struct group_track *track = sorted_array_find(&health->groups, id);
+    uint64_t at = 0;
+    for (struct topic_track *topic; (topic = sorted_array_next(&track->topics, &at)) != NULL;) {
+        check_drop_topic(health, track, topic);
+        yield_steps(yield, 1);
+    }
+    sorted_array_remove(&health->groups, id);
+    sorted_array_close(&track->topics);
+    free(track->result.findings);
+    free(track);
+}
+
+const struct group_track *check_track_of(const struct health *health, uint64_t group)
+{
+    const struct driver *driver = &health->server->driver;
+    const struct group_track *track = sorted_array_find(&health->groups, group);
+    bool is_current = track != NULL && driver_is_leading(driver) &&
+                      track->term == state_totals(driver_state(driver))->term;
+    return is_current ? track : NULL;
+}
+
+const struct group_health *health_of_group(const struct health *health, uint64_t group)
+{
+    const struct group_track *track = check_track_of(health, group);
+    return track == NULL ? NULL : &track->result;
+}
+
+/* ---- One group ---- */
+
+void check_step(struct check *check, size_t bytes)
+{
+    static const struct group empty;
+    static const struct group_slot deleted = {.committed = &empty};
+    if (yield_step(check->yield, bytes)) {
+        const struct group_slot *slot = state_group_by_id(check->state, check->id);
+        check->slot = slot == NULL ? &deleted : slot;
+    }
+}
+
+static void publish(struct check *check)
+{
+    struct group_health *result = &check->track->result;
+    free(result->findings);
+    *result = check->result;
+    for (enum finding_code code = 0; code < FINDING_CODES; code++) {
+        if (check->findings[code].count > 0) {
+            check->findings[code].code = code;
+            check->findings[result->findings_count++] = check->findings[code];
+            result->severity = MAX(result->severity, finding_kinds[code].severity);
+        }
+    }
+    result->findings =
+        memory_copy(check->findings, (size_t)result->findings_count * sizeof *result->findings);
+}
+
+static void run_check(struct health *health, const struct group_slot *slot, struct yield *yield)
+{
+    int64_t now_ms = driver_now_ms(&health->server->driver);
+    struct check check = {
+        .health = health,
+        .state = driver_state(&health->server->driver),
+        .yield = yield,
+        .threshold_ms = health->server->config->health_threshold_ms,
+        .wall_ms = clock_wall_ms(),
+        .id = slot->committed->id,
+        .slot = slot,
+        .track = sorted_array_find(&health->groups, slot->committed->id),
+    };
+    if (check.track == NULL) {
+        check.track = memory_new(sizeof *check.track);
+        check.track->term = state_totals(check.state)->term;
+        check.track->checked_ms = now_ms;
+        sorted_array_put(&health->groups, check.id, check.track);
+    }
+    /* The cap keeps a pause of this process from counting against the group. */
+    check.track->now_ms += MIN(now_ms - check.track->checked_ms, check.threshold_ms / 4);
+    check.track->checked_ms = now_ms;
+    check_members(&check);
+    check_shards(&check);
+    check_group(&check);
+    publish(&check);
+    arena_reset(&health->arena, ARENA_KEEP_BYTES);
+    yield->steps += GROUP_STEPS;
+}
+
+/* ---- All groups ---- */
+
+/* Checks the next group, or drops an obsolete track before it. Returns false after the last. */
+static bool advance(struct health *health, struct yield *yield)
+{
+    const struct driver *driver = &health->server->driver;
+    uint64_t after_group = health->cursor;
+    uint64_t after_track = health->cursor;
+    const struct group_slot *slot =
+        driver_is_leading(driver) ? state_next_group(driver_state(driver), &after_group) : NULL;
+    if (sorted_array_next(&health->groups, &after_track) != NULL &&
+        (slot == NULL || after_track < after_group ||
+         check_track_of(health, after_track - 1) == NULL)) {
+        drop_group(health, after_track - 1, yield);
+        return true;
+    }
+    health->cursor = slot == NULL ? 0 : after_group;
+    if (slot != NULL && group_protocol_type(slot->committed).len > 0) {
+        run_check(health, slot, yield);
+    }
+    return slot != NULL;
+}
+
+static void work(void *data, struct yield *yield)
+{
+    while (yield->steps < TASK_STEPS && advance(data, yield)) {
+        yield_steps(yield, 1);
+    }
+}
+
+static void waits(void *data)
+{
+    (void)data;
+}
+
+static void schedule(struct health *health, int64_t rest_ms)
+{
+    const struct server *server = health->server;
+    int64_t interval_ms = server->config->health_threshold_ms / PASSES_PER_THRESHOLD;
+    alarm_schedule(&health->alarm, driver_now_ms(&server->driver) +
+                                       MAX(rest_ms, health->cursor == 0 ? interval_ms : 1));
+}
+
+static void done(void *data, bool is_complete)
+{
+    struct health *health = data;
+    if (is_complete) {
+        schedule(health,
+                 scheduler_used_us(&health->server->dispatch.scheduler) * REST_FACTOR / 1000);
+    }
+}
+
+static void on_alarm(void *ctx)
+{
+    static const struct task_kind kind = {work, waits, done};
+    struct health *health = ctx;
+    scheduler_add(&health->server->dispatch.scheduler, &kind, health);
+}
+
+void health_open(struct health *health, struct server *server)
+{
+    *health = (struct health){.server = server};
+    arena_init(&health->arena, SIZE_MAX);
+    alarm_init(&health->alarm, &server->loop, on_alarm, health);
+    schedule(health, 0);
+}
+
+void health_close(struct health *health)
+{
+    for (uint64_t at = 0; sorted_array_next(&health->groups, &at) != NULL;) {
+        drop_group(health, at - 1, NULL);
+    }
+    sorted_array_close(&health->groups);
+    arena_close(&health->arena);
+    alarm_close(&health->alarm);
+}

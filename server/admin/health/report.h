@@ -1,0 +1,20 @@
+/* Shows a group's findings to the user of an admin request. Nothing here yields. */
+#ifndef SERVER_ADMIN_HEALTH_REPORT_H
+#define SERVER_ADMIN_HEALTH_REPORT_H
+
+#include <jansson.h>
+
+#include "server/admin/health/health.h"
+#include "server/core/group/worker/shard_id.h"
+
+struct exchange;
+
+const struct health *health_of(const struct exchange *exchange);
+bool health_report_is_healthy(const struct exchange *exchange, const struct group *group);
+/* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
+ * describe it. */
+struct shard_id health_report_shard(const struct exchange *exchange, struct range shard);
+/* Sets "healthy" and "findings" in [json]. */
+void health_report_set(struct exchange *exchange, const struct group *group, json_t *json);
+
+#endif

@@ -1,0 +1,32 @@
+/* The status of one shard in one group, as findings, the web page and rosterctl show it. */
+#ifndef SERVER_ADMIN_HEALTH_SHARD_STATUS_H
+#define SERVER_ADMIN_HEALTH_SHARD_STATUS_H
+
+#include "server/core/state/state.h"
+
+struct health;
+
+/* In ascending order of urgency. */
+enum shard_status {
+    SHARD_STATUS_INACTIVE, /* needs no owner: it is consumed or deleted, or waits for its parents */
+    SHARD_STATUS_RUNNING,
+    SHARD_STATUS_MOVING, /* its owner has been asked to release it */
+    SHARD_STATUS_PAUSED,
+    SHARD_STATUS_UNOWNED,
+    SHARD_STATUS_STALLED,
+    SHARD_STATUS_BACKING_OFF,
+    SHARD_STATUS_FAILING,
+    SHARD_STATUSES /* number of values */
+};
+
+/* [owner]: the member that holds the shard, or NULL. Only the leader knows the last three
+ * statuses. Does not yield. */
+enum shard_status shard_status_of(const struct health *health,
+                                  const struct group_slot *slot,
+                                  const struct topic *topic,
+                                  int32_t partition,
+                                  const struct member *owner);
+/* "running", for example. */
+const char *shard_status_name(enum shard_status status);
+
+#endif
