@@ -83,13 +83,15 @@ static void change_pauses(struct exchange *exchange, bool removes)
 {
     struct group_policy_request *request = request_new(exchange, POLICY_PAUSE, removes);
     const json_t *json = exchange->json;
-    if (!body_has_only(exchange, json, "shards topics all reason") ||
+    if (!body_has_only(
+            exchange, json,
+            removes ? "shards topics all reason only_reason" : "shards topics all reason") ||
         !body_texts(exchange, json, "shards", LIMIT_PAUSES, &request->shards,
                     &request->shards_count) ||
         !body_texts(exchange, json, "topics", LIMIT_PAUSES, &request->topics,
                     &request->topics_count) ||
         !optional_flag(exchange, "all", &request->all) ||
-        !optional_text(exchange, "reason", &request->reason)) {
+        !optional_text(exchange, removes ? "only_reason" : "reason", &request->reason)) {
         return;
     }
     if (request->all == (request->shards_count + request->topics_count > 0)) {

@@ -1,6 +1,6 @@
 /* POST /v1/groups/{group}/offsets, with the body {"offsets": [{"topic": "jobs", "partition": 3,
- * "offset": 1700}, …], "dry_run": true}: sets the offsets of a group that is new, empty or has only
- * workers. A shard's "name" takes precedence over "partition".
+ * "offset": 1700}, …], "dry_run": true}: sets the offsets of a group that is new or empty, or
+ * of paused and released shards. A shard's "name" takes precedence over "partition".
  *
  * This is an OffsetCommit, which would store the valid partitions of a partly invalid request. Such
  * a request is therefore run as a read, and rejected after the read barrier. */
@@ -15,6 +15,7 @@
 #include "server/core/limits.h"
 #include "server/core/request/reply.h"
 #include "server/core/state/consumer/consumer_group.h"
+#include "server/core/state/group/group_pause.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/authz.h"
@@ -169,8 +170,8 @@ void group_seek_begin(struct exchange *exchange)
 static void refuse_for_members(struct exchange *exchange)
 {
     respond_error(exchange, 409, KAFKA_NON_EMPTY_GROUP,
-                  "The group has members, which would commit their own offsets over these. Stop "
-                  "them, or wait until their sessions have ended.");
+                  "The group has members, which would commit their own offsets over these. Pause "
+                  "the shards and wait until they are released, as rosterctl group seek does.");
 }
 
 static void refuse_unknown(struct exchange *exchange,
@@ -207,29 +208,59 @@ static void refuse_repeated(struct exchange *exchange,
                   (int)shard.len, (const char *)shard.data);
 }
 
-/* The response to a dry run has the offsets that would be replaced, and the names of their shards.
- */
+/* Says what a paused shard is waiting for. */
+static json_t *describe_wait(struct exchange *exchange,
+                             const struct group *group,
+                             struct shard_id id)
+{
+    const struct member *owner = consumer_owner(group, id.topic->id, id.partition);
+    if (owner == NULL) {
+        return json_string("Waiting for the group's next assignment.");
+    }
+    struct span name = span_is_null(owner->instance_id) ? owner->member_id : owner->instance_id;
+    struct span shard = shard_id_write(&exchange->arena, id);
+    return to_json_text(reply_text(&exchange->req, "Waiting for %.*s to release %.*s.",
+                                   REPLY_SPAN(name), REPLY_SPAN(shard)));
+}
+
+/* The response to a dry run has what would be replaced. It is 202 while the owner of a paused shard
+ * may still change that. [group] may be NULL. */
 static void show_present(struct exchange *exchange,
                          const struct offset_commit_request *request,
-                         const struct group_slot *slot)
+                         const struct group *group)
 {
     json_t *json = to_json_object();
     json_t *list = to_json_array();
+    json_t *metadata = to_json_array();
     json_t *names = to_json_array();
+    json_t *pauses = to_json_array();
+    bool is_waiting = false;
     for (int32_t i = 0; i < request->topics_count; i++) {
-        const struct offset_commit_request_topic *asked = &request->topics[i];
-        const struct topic *topic = state_topic(exchange_state(exchange), asked->name);
-        int32_t partition = asked->partitions->partition_index;
-        struct span name = shard_names_label(topic, partition).name;
+        struct shard_id id = shard_of(exchange, &request->topics[i]);
+        struct span name = shard_names_label(id.topic, id.partition).name;
         const struct offset_row *row =
-            slot == NULL ? NULL : offsets_find(&slot->committed->offsets, topic->id, partition);
+            group == NULL ? NULL : offsets_find(&group->offsets, id.topic->id, id.partition);
+        const struct policy_rule *pause =
+            group == NULL ? NULL : group_policy_pause(group, id.topic->id, id.partition);
         to_json_add(names, name.len > 0 ? to_json_text(name) : json_null());
         to_json_add(list, to_json_optional(row == NULL ? -1 : row->offset));
+        to_json_add(metadata, to_json_text(row == NULL ? SPAN_EMPTY : offset_row_metadata(row)));
+        to_json_add(pauses, pause == NULL
+                                ? json_null()
+                                : to_json_text(pause->text.len > 0 ? pause->text : SPAN_EMPTY));
+        if (pause != NULL && !is_waiting &&
+            !group_pause_is_released(group, id.topic->id, id.partition)) {
+            is_waiting = true;
+            to_json_set(json, "message", describe_wait(exchange, group, id));
+        }
     }
     to_json_set(json, "committed", list);
+    to_json_set(json, "metadata", metadata);
     to_json_set(json, "names", names);
-    to_json_set(json, "is_new", json_boolean(slot == NULL));
-    respond_json(exchange, 200, json);
+    to_json_set(json, "pause_reasons", pauses);
+    to_json_set(json, "is_new", json_boolean(group == NULL));
+    to_json_set(json, "has_members", json_boolean(group != NULL && group->members_count > 0));
+    respond_json(exchange, is_waiting ? 202 : 200, json);
 }
 
 static void show_read(struct exchange *exchange, const struct offset_commit_request *request)
@@ -241,11 +272,8 @@ static void show_read(struct exchange *exchange, const struct offset_commit_requ
         refuse_unknown(exchange, &request->topics[unknown], name_of(exchange, unknown));
     } else if (repeated >= 0) {
         refuse_repeated(exchange, &request->topics[repeated]);
-    } else if (slot != NULL && slot->committed->members_count > 0 &&
-               !consumer_has_only_workers(slot->committed)) {
-        refuse_for_members(exchange);
     } else if (is_dry_run(exchange)) {
-        show_present(exchange, request, slot);
+        show_present(exchange, request, slot == NULL ? NULL : slot->committed);
     } else {
         exchange->retry_later = true;
         respond_error(exchange, 503, KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
@@ -263,10 +291,6 @@ static void show_committed(struct exchange *exchange, const struct offset_commit
         respond_no_content(exchange);
     } else if (error == KAFKA_UNKNOWN_MEMBER_ID) {
         refuse_for_members(exchange);
-    } else if (error == KAFKA_REBALANCE_IN_PROGRESS) {
-        exchange->retry_later = true;
-        respond_error(exchange, 503, error,
-                      "Another seek of a worker with very many shards is in progress. Try again.");
     } else if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         respond_error(
             exchange, 404, error,

@@ -130,6 +130,7 @@ add_library(core STATIC
     state/group/group_edit.c
     state/group/group_index.c
     state/group/group_cutover.c
+    state/group/group_pause.c
     state/group/group_policy.c
     state/group/group_policy_edit.c
     state/group/group_shards.c

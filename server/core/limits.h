@@ -31,8 +31,6 @@ enum {
     /* Partitions that a heartbeat reports as owned: INVALID_REQUEST. This is twice the highest
      * value of group.consumer.max.member.partitions, since some may await their revocation. */
     LIMIT_REPORTED_PARTITIONS = 200000,
-    /* Seeks at workers with more ranges run one at a time: REBALANCE_IN_PROGRESS. */
-    LIMIT_SEEK_RANGES = 2000,
 
     /* Users (state/security/user.h). Apply uses all but the last, so these must never change. */
     LIMIT_USERS = 10000,         /* POLICY_VIOLATION */

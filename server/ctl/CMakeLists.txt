@@ -18,6 +18,7 @@ add_executable(rosterctl
     group_export.c
     group_history.c
     group_import.c
+    group_pause.c
     group_plan.c
     group_remove_member.c
     group_rows.c

@@ -458,6 +458,22 @@ static json_t *peek(const struct client *client, enum outcome outcome)
                : json_loadb((const char *)client->response.data, client->response.len, 0, NULL);
 }
 
+/* [step] is the body of a 202, or NULL if the response was lost. */
+static void describe_pending(const json_t *step, char text[MESSAGE_BYTES])
+{
+    const json_t *holder = json_array_get(json_object_get(step, "waiting_for"), 0);
+    const char *message = json_string_value(json_object_get(step, "message"));
+    if (holder != NULL) {
+        snprintf(text, MESSAGE_BYTES, "Waiting for %s to release %s.", ctl_text(holder, "member"),
+                 ctl_text(holder, "shard"));
+    } else {
+        snprintf(text, MESSAGE_BYTES, "%s",
+                 step == NULL      ? "The leader was lost."
+                 : message != NULL ? message
+                                   : "The group is still rebalancing.");
+    }
+}
+
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,
                                        const json_t *body,
@@ -471,10 +487,11 @@ enum ctl_status client_post_until_done(struct client *client,
     for (long ms = POLL_PAUSE_MS;; ms += ms < POLL_PAUSE_MS_MAX ? ms / 2 : 0) {
         outcome = retry(client, &request, SIZE_MAX);
         json_t *step = peek(client, outcome);
-        bool goes_on = outcome == LOST || json_is_false(json_object_get(step, "is_done"));
+        long status = 0;
+        curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
+        bool goes_on = outcome == LOST || (outcome == DONE && status == 202);
         if (goes_on) {
-            snprintf(pending, sizeof pending, "%s",
-                     step != NULL ? ctl_text(step, "message") : "The leader was lost.");
+            describe_pending(step, pending);
         }
         json_decref(step);
         if (!goes_on) {

@@ -32,7 +32,7 @@ enum ctl_status client_request(struct client *client,
                                const json_t *body,
                                json_t **response);
 
-/* Like client_request(), but repeats an idempotent POST until the response has "is_done". Returns
+/* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
  * CTL_UNKNOWN if the timeout expires first. */
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,

@@ -32,6 +32,8 @@ struct ctl {
     const char *weight;
     const char *without;
     const char *to_datetime;
+    const char *reason;
+    bool is_all;
     const char *new_password_file;
     bool generates;
     const char *role;
@@ -63,6 +65,8 @@ ctl_command gateway_forget;
 ctl_command groups_run;
 ctl_command group_describe_run;
 ctl_command group_delete_run;
+ctl_command group_pause_run;
+ctl_command group_resume_run;
 ctl_command group_seek_run;
 ctl_command group_export_run;
 ctl_command group_import_run;

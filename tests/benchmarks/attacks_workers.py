@@ -147,7 +147,7 @@ def _(e, measured):
         e.add_topics(names, 1)
 
 
-@attack("admin", "POST /v1/groups/{group}/offsets, of 500 shards that 500 workers hold")
+@attack("admin", "POST /v1/groups/{group}/offsets, of 500 paused shards of 500 workers")
 def _(e, measured):
     def send_heartbeat(path):
         told = ask(e, "PUT", path, {"version": 0, "wait_ms": 0, "topics": [topic],
@@ -160,6 +160,10 @@ def _(e, measured):
     paths = [MEMBER.format(group=group, member=uuid.uuid4()) for _ in range(count)]
     e.until(lambda: set(at_once(send_heartbeat, paths)) == {1},
             "the workers do not get a shard each")
+    ask_admin(e, "POST", f"/v1/groups/{group}/pause",
+              [{"shards": [f"{topic}/{p}" for p in range(count)]}])
+    e.until(lambda: set(at_once(send_heartbeat, paths)) == {0} and not any(asked.values()),
+            "the workers do not release their shards")
     with measured():
         ask_admin(e, "POST", f"/v1/groups/{group}/offsets", [
             {"offsets": [{"topic": topic, "partition": p, "offset": i} for p in range(count)]}

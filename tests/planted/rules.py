@@ -133,7 +133,6 @@ RULES = {
     2242: part("R24", "a short session ends before its margin", "scenario_worker_lease_length"),
 
     2251: part("R25", "a delta builds on the version of a former member", "scenario_worker_late"),
-    2252: part("R25", "an offset that is in flight undoes a seek", "scenario_worker_seek"),
 
     2261: part("R26", "a name is free while a member holds its shard", "scenario_names_lifecycle"),
     2262: part("R26", "a commit to a deleted shard is stored", "scenario_names_lifecycle"),
@@ -174,6 +173,9 @@ RULES = {
                "gateway.offsets Logins"),
     2306: part("R30", "an abort brings back an offset of an earlier series",
                "gateway.offsets OneNode.test_an_abort_brings_back_no_earlier_series"),
+    2311: part("R31", "a seek is accepted before the target reflects the pause",
+               "scenario_seek_consumers"),
+    2312: part("R31", "a commit after the resume undoes a seek", "scenario_seek_classic"),
 }
 
 # One of each layer.

@@ -15,7 +15,6 @@ struct commit {
     uint64_t group;        /* the group's id; 0: the commit creates the group */
     uint64_t member;       /* the member's id; 0: the commit names none */
     size_t metadata_bytes; /* of the offsets that are to be written */
-    bool is_large_seek;    /* see commit_check_is_large_seek() */
     bool is_full[STATE_QUOTA_METADATA + 1]; /* state quota exceeded, by kind of use */
 };
 
@@ -27,9 +26,6 @@ int16_t commit_check_group(struct coordinator *c,
                            const struct member **member);
 /* Validates a commit to a group that does not exist. KAFKA_NONE: the commit may create it. */
 int16_t commit_check_missing_group(struct coordinator *c, const struct request *req);
-/* Whether the seek takes a shard from a worker with more than LIMIT_SEEK_RANGES ranges. Apply
- * copies all of them, so only one such seek may be in flight. */
-bool commit_check_is_large_seek(const struct group *group, const struct record_worker_seek *seek);
 /* Logs a commit that was rejected by a limit. [limit] is the configuration key. */
 void commit_check_log_limit(struct coordinator *c, const struct request *req, const char *limit);
 /* Counts and logs a commit from an unknown member or with a stale epoch. */

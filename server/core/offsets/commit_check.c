@@ -4,6 +4,7 @@
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/offsets/commit.h"
+#include "server/core/state/group/group_policy.h"
 
 static int16_t check_member(struct coordinator *c,
                             struct group_slot *slot,
@@ -35,9 +36,12 @@ int16_t commit_check_group(struct coordinator *c,
     int32_t generation = request->generation_id_or_member_epoch;
     enum group_phase phase = runtime_phase(slot);
     *member = NULL;
-    if (generation < 0 &&
-        (phase == GROUP_EMPTY || (req->is_operator && consumer_has_only_workers(group)))) {
+    if (generation < 0 && phase == GROUP_EMPTY) {
         return KAFKA_NONE; /* the request's member id is ignored */
+    }
+    if (generation < 0 && request->member_id.len == 0 && span_is_null(request->group_instance_id) &&
+        group_policy_rules(group, POLICY_PAUSE).count > 0) {
+        return KAFKA_NONE; /* apply checks the partitions: R31 (seeks) */
     }
     int16_t error = check_member(c, slot, request, member);
     if (error != KAFKA_NONE) {
@@ -55,21 +59,6 @@ int16_t commit_check_group(struct coordinator *c,
     return phase == GROUP_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
-bool commit_check_is_large_seek(const struct group *group, const struct record_worker_seek *seek)
-{
-    for (int32_t i = 0; i < seek->topics_count; i++) {
-        const struct record_topic_offsets *topic = &seek->topics[i];
-        for (int32_t k = 0; k < topic->offsets_count; k++) {
-            const struct member *owner =
-                consumer_owner(group, topic->topic, (int32_t)topic->offsets[k].partition);
-            if (owner != NULL && consumer_count_ranges(owner) > LIMIT_SEEK_RANGES) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 void commit_check_log_limit(struct coordinator *c, const struct request *req, const char *limit)
 {
     const struct offset_commit_request *request = req->body;
@@ -79,7 +68,7 @@ void commit_check_log_limit(struct coordinator *c, const struct request *req, co
                 effect_text(&c->effects, req->client_host));
 }
 
-/* Admin tools commit without a member id, which is rejected while the group has members. */
+/* Admin tools commit without a member id, which is rejected while members may hold a partition. */
 static void log_non_member(struct coordinator *c,
                            const struct request *req,
                            const struct group *group)
@@ -88,7 +77,7 @@ static void log_non_member(struct coordinator *c,
     const struct member *member = group->members[0];
     effects_log(effects, EFFECT_WARN,
                 "commit_refused group=%s members=%d used_by=%s used_at=%s by=%s host=%s "
-                "hint=\"stop the members, or wait until their sessions have ended\"",
+                "hint=\"pause the partitions with rosterctl group pause, or stop the members\"",
                 effect_text(effects, group->name), group->members_count,
                 effect_text(effects, member->member_id), effect_text(effects, member->client_host),
                 effect_text(effects, req->client_id), effect_text(effects, req->client_host));

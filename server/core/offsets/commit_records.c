@@ -154,12 +154,7 @@ int16_t commit_records_append(struct coordinator *c,
         record_append(records, RECORD_FORWARD_ONLY, &(struct record_forward_only){commit->group});
     }
     bool may_fit = commit->metadata_bytes <= LIMIT_PROPOSAL_BYTES;
-    if (may_fit && req->is_operator && group != NULL && consumer_has_only_workers(group)) {
-        struct record_worker_seek seek = {
-            .group = group->id, .topics = record.topics, .topics_count = record.topics_count};
-        commit->is_large_seek = commit_check_is_large_seek(group, &seek);
-        record_append(records, RECORD_WORKER_SEEK, &seek);
-    } else if (may_fit) {
+    if (may_fit) {
         record_append(records, RECORD_OFFSETS, &record);
     }
     if (!may_fit || records->len > LIMIT_PROPOSAL_BYTES) {

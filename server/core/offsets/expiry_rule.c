@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/state/group/group_policy.h"
 
 void expiry_rule_init(struct expiry_rule *rule,
                       const struct coordinator *c,
@@ -59,7 +60,8 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     bool is_due = offset_row_expire_ms(row) >= 0
                       ? offset_row_expire_ms(row) <= now
                       : base <= now - rule->c->limits.offsets_retention_ms;
-    if (!is_due || (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic))) {
+    if (!is_due || group_policy_pause(rule->group, row->topic, row->partition) != NULL ||
+        (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic))) {
         return EXPIRY_KEEP;
     }
     return offset_row_expire_ms(row) >= 0 ? EXPIRY_EXPLICIT : EXPIRY_RETENTION;

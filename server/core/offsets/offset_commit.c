@@ -158,26 +158,7 @@ static void commit_done(struct coordinator *c,
     reply_items(c, req, commit->response);
 }
 
-/* A separate callback, so that has_large_seek_in_flight() can recognize the proposal. */
-static void large_seek_done(struct coordinator *c,
-                            struct proposal *proposal,
-                            const struct apply_result *apply_results,
-                            int count)
-{
-    commit_done(c, proposal, apply_results, count);
-}
-
 /* ---- The request ---- */
-
-/* Large seeks are expensive to apply, so only one may be in flight. */
-static bool has_large_seek_in_flight(const struct coordinator *c)
-{
-    const struct proposal *proposal = c->proposals.first;
-    while (proposal != NULL && proposal->done != large_seek_done) {
-        proposal = proposal->next;
-    }
-    return proposal != NULL;
-}
 
 static void refuse_commit(struct coordinator *c,
                           struct request *req,
@@ -255,16 +236,12 @@ void offset_commit_handle(struct coordinator *c, struct request *req)
         error =
             commit_records_append(c, req, slot == NULL ? NULL : slot->committed, commit, &records);
     }
-    if (error == KAFKA_NONE && commit->is_large_seek && has_large_seek_in_flight(c)) {
-        error = KAFKA_REBALANCE_IN_PROGRESS;
-    }
     if (error != KAFKA_NONE || records.len == 0) {
         buf_close(&records);
         refuse_commit(c, req, commit->response, error);
         return;
     }
-    proposal_fn *done = commit->is_large_seek ? large_seek_done : commit_done;
-    proposal_submit(c, req, &records, done)->data = commit;
+    proposal_submit(c, req, &records, commit_done)->data = commit;
 }
 
 void *offset_commit_error(struct request *req, int16_t error)

@@ -14,7 +14,7 @@
     X(heartbeats, "heartbeats accepted")                                                  \
     X(commits, "offset commits accepted, by partition")                                   \
     X(commits_fenced, "offset commits refused for their generation or member")            \
-    X(commits_ignored, "entries of offset commits ignored: another member's partition")   \
+    X(commits_ignored, "entries of offset commits ignored: not the member's partition")   \
     X(offsets_rewound, "offsets that a commit has lowered")                               \
     X(rewinds_refused, "commits refused: offsets.rewind.policy")                          \
     X(fetches, "offset fetches answered")                                                 \

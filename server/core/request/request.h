@@ -41,7 +41,7 @@ struct request {
     void (*answered)(struct request *req, const void *response);
 
     struct span about; /* the group that a REQUEST_READ is about; null: none */
-    bool is_operator;  /* from the admin API: a commit may seek workers, a leave is a removal */
+    bool is_operator;  /* from the admin API: a leave is a removal */
     bool is_sliced;    /* use EFFECT_BUILD_RESPONSE; otherwise responses are built inline */
     bool is_large;     /* even its error response takes long to build */
 

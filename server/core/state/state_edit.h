@@ -240,6 +240,8 @@ void group_policy_set(struct cow *cow, struct group *group, struct policy_rules 
 void group_policy_drop(struct cow *cow, struct group_policy *policy); /* accepts NULL */
 /* Removes the rules that are not live. Returns whether there were any. */
 bool group_policy_prune(struct state *state, struct group *group);
+/* Adds the topic's POLICY_SEEK rule if it is missing, and accounts for it. */
+void group_policy_note_seek(struct state *state, struct group *group, uint64_t topic);
 
 /* ---- topic/lineage_edit.c ---- */
 

@@ -68,8 +68,6 @@ class Offsets(http_api.AdminTest):
         self.assertIn("--to-datetime", self.seek(status=USAGE))
         self.assertEqual(self.stored(), {0: 1700, 1: 0})
         self.seek("end", "jobs:0")
-        self.worker()
-        self.assertIn("has members", self.seek(5, status=REFUSED))
         self.assertEqual(self.stored(), {0: 900, 1: 0})
 
     def test_seek_takes_and_shows_the_names_of_shards(self):

@@ -161,6 +161,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                                  ("PUT", pin, named, 204), ("POST", "pause", {"all": True}, 202),
                                  ("POST", "drain", named, 202)):
             self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
+        dry_run = {**body_for("POST", "/offsets", "old"), "dry_run": True}
+        self.assertEqual(ask("POST", "offsets", dry_run), 202)
         consumers.settle([member], 0)
         for *request, status in (("GET", "policy", None, 200), ("POST", "drain", named, 200),
                                  ("POST", "pause", {"all": True}, 200),

@@ -19,12 +19,19 @@ class Operator(worker_api.Case):
 
         epoch = member.shards["jobs/0"]["owner_epoch"]
         seek = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 7}]}
-        for is_dry, status in ((True, 200), (False, 204)):
-            answer = http_api.send(port, "POST", "/v1/groups/g/offsets",
-                                   {**seek, "dry_run": is_dry})
-            self.assertEqual(answer.status, status, answer)
+
+        def post(action, body):
+            return http_api.send(port, "POST", f"/v1/groups/g/{action}", body).status
+
+        self.assertEqual(post("offsets", seek), 409)
+        self.assertEqual(post("pause", {"all": True}), 202)
+        self.assertEqual(post("offsets", {**seek, "dry_run": True}), 202)
+        self.assertEqual(post("offsets", seek), 409)
+        self.settle([member], [0])
+        self.assertEqual(post("offsets", seek), 204)
+        self.assertEqual(post("resume", {"all": True}), 204)
         told = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
-        self.assertEqual((list(told["refused"]), told["release"]), (["jobs/0"], {"jobs/0": epoch}))
+        self.assertEqual(list(told["refused"]), ["jobs/0"])
         self.settle([member], [1])
         self.assertEqual(member.shards["jobs/0"]["offset"], 7)
         self.assertGreater(member.shards["jobs/0"]["owner_epoch"], epoch)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/core/group/consumer/job_subscriptions.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
@@ -98,6 +99,30 @@ static bool scan_shards(struct pass *pass, const struct topic *topic, struct ass
     return assignable->next == out->partition_count;
 }
 
+/* Adds the paused partitions to the withheld ones of a topic whose scan is complete. */
+static void withhold_paused(struct pass *pass,
+                            const struct topic *topic,
+                            struct assignor_topic *out)
+{
+    struct range_set paused = {0};
+    group_policy_paused(pass->group, topic, &paused, pass->arena);
+    pass->cost += LOOKUP;
+    if (paused.count == 0) {
+        return;
+    }
+    uint64_t *bits = out->withheld != NULL ? pass->assignable->withheld_bits
+                                           : lineage_new_bits(topic, pass->arena);
+    for (int32_t i = 0; i < paused.count; i++) {
+        const struct range *range = &paused.ranges[i];
+        for (int32_t p = range->first; p < range->first + range->count && p < out->partition_count;
+             p++) {
+            lineage_mark(bits, p);
+        }
+        pass->cost += range->count;
+    }
+    out->withheld = bits;
+}
+
 /* Returns how many of a topic's partitions fit into the group's limit. */
 static int32_t admit(struct assignable_shards *assignable, int32_t partitions)
 {
@@ -116,6 +141,7 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
     struct assignable_shards *assignable = &subscriptions->assignable;
     struct pass pass = {assignable, &subscriptions->arena, group, 0, max * WORK_UNIT};
     bool starts_latest = group_shards_starts_latest(group);
+    bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
     size_t place = 0;
     if (assignable->topics == NULL) {
         assignable->topics = arena_alloc_raw(
@@ -144,6 +170,9 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
         pass.cost += starts_latest ? LOOKUP : 1;
         if (!outline.exists || is_cut || outline.is_plain ||
             scan_shards(&pass, state_topic_in_order(state, id, &place), out)) {
+            if (has_pauses && out->partition_count > 0) {
+                withhold_paused(&pass, state_topic_in_order(state, id, &place), out);
+            }
             assignable->topics_count++;
             assignable->next = 0;
         }

@@ -3,6 +3,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_pause.h"
 
 enum { LISTED_SHARDS_MAX = 100 };
 
@@ -46,6 +47,10 @@ static void add_holders(struct progress *p, uint64_t id, int32_t partition)
 
 static void add_pause(struct progress *p, const struct policy_rule *pause)
 {
+    if (!group_pause_is_in_target(p->group,
+                                  group_policy_pause(p->group, pause->subject, pause->partition))) {
+        p->response->is_done = false;
+    }
     if (pause->subject != 0) {
         add_holders(p, pause->subject, pause->partition);
         return;

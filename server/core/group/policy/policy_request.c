@@ -20,7 +20,7 @@ static bool is_change(const struct group *group, const struct policy_rule *rule)
     const struct policy_rule *old =
         group_policy_find(group, (enum policy_kind)rule->kind, rule->subject, rule->partition);
     if (rule->is_removed) {
-        return old != NULL;
+        return old != NULL && (rule->text.len == 0 || span_equal(rule->text, old->text));
     }
     switch (rule->kind) {
         case POLICY_PAUSE:

@@ -148,9 +148,9 @@ static struct request_error select_pauses(struct selection *s)
         return reply_format_error(s->req, KAFKA_INVALID_REQUEST, "A reason has at most %d bytes.",
                                   LIMIT_PAUSE_REASON_BYTES);
     }
+    s->common.text = s->request->reason;
     if (!s->request->removes) {
         s->common.value = s->request->wall_ms;
-        s->common.text = s->request->reason;
         s->common.user = principal_is_user(s->req->principal) ? s->req->principal->name : SPAN_NULL;
         if (s->common.user.len > LIMIT_USER_NAME_BYTES) {
             s->common.user.len = LIMIT_USER_NAME_BYTES;

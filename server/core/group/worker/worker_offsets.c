@@ -72,9 +72,6 @@ static const char *add(struct collector *collector,
                    ? "The member does not hold the shard under this owner epoch."
                    : "There is no such shard.";
     }
-    if (range->is_offset_reset) {
-        return "An operator has set the shard's offset.";
-    }
     const struct offset_row *row = offsets_find(&hb->group->offsets, range->topic, id.partition);
     struct record_worker_offset progress = {.topic = range->topic,
                                             .partition = (uint64_t)id.partition,
@@ -148,12 +145,12 @@ static int32_t count_writable(const struct worker_heartbeat *hb, const struct me
         struct worker_shard shard = shard_at(hb->request, i);
         const struct assigned_range *range =
             shard_id_held(shard_id_read(hb->c->state, shard.shard), member, shard.owner_epoch);
-        count += range != NULL && !range->is_offset_reset;
+        count += range != NULL;
     }
     return count;
 }
 
-/* Apply skips an offset if a release or a seek was ahead of it in the log. The offsets are then
+/* Apply skips an offset if a release was ahead of it in the log. The offsets are then
  * collected again, so that the response rejects it. */
 static void on_applied(struct coordinator *c,
                        struct proposal *proposal,

@@ -40,7 +40,7 @@ apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_s
     apply_shards_resharded;
 apply_fn apply_offsets_copied, apply_group_mirrored, apply_group_released, apply_offsets_pending,
     apply_offsets_resolved;
-apply_fn apply_worker_heartbeat, apply_worker_seek;
+apply_fn apply_worker_heartbeat;
 
 /* ---- Lookups (apply.c). On failure they set the result's error and return NULL. ---- */
 
@@ -60,10 +60,10 @@ struct member_state apply_member_state(const struct record_member *from, uint64_
 /* Moves a group to Empty after its last member was removed. */
 void apply_empty(struct apply *apply, struct group *group, int32_t members_before);
 
-/* Validates a commit's member and generation. Returns an error code of record offsets. */
-int16_t apply_validate_commit(const struct state *state,
-                              const struct group *group,
-                              const struct record_offsets *record);
+/* Validates a transactional commit as a whole. Returns an error code of record offsets. */
+int16_t apply_validate_transaction(const struct state *state,
+                                   const struct group *group,
+                                   const struct record_offsets *record);
 /* Mark a commit or a deletion as not yet mirrored to Kafka, if the group has been taken over. Call
  * the first before storing the commit. */
 void apply_offset_sync_committed(struct state *state,

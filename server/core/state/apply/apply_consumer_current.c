@@ -87,7 +87,7 @@ static int32_t grant_part(struct grant *grant,
         return -1;
     }
     push(list, (struct assigned_range){range->topic, at, end - at,
-                                       kept != NULL ? kept->epoch : grant->epoch, false,
+                                       kept != NULL ? kept->epoch : grant->epoch,
                                        kept != NULL ? kept->owner_epoch : grant->position});
     grant->has_new = grant->has_new || kept == NULL;
     return end;
@@ -111,7 +111,7 @@ static bool grant_ranges(struct grant *grant,
             assigned_ranges_seek(&grant->owned, ranges[i].topic, ranges[i].first);
         if (same != NULL && same->first == ranges[i].first && same->count == ranges[i].count) {
             push(list, (struct assigned_range){same->topic, same->first, same->count, same->epoch,
-                                               false, same->owner_epoch});
+                                               same->owner_epoch});
             continue; /* fast path: the range is unchanged */
         }
         for (int32_t at = ranges[i].first; at < end;) {

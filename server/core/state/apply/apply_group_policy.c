@@ -41,6 +41,9 @@ void apply_group_policy(struct apply *apply, const void *body)
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
+    for (int32_t i = 0; i < record->rules_count; i++) {
+        record->rules[i].epoch = record->epoch;
+    }
     struct policy_rules merged = group_policy_merge(state, slot->committed, changes, &state->arena);
     if (!group_policy_fits(merged)) {
         apply->result.error = KAFKA_POLICY_VIOLATION;
@@ -48,6 +51,7 @@ void apply_group_policy(struct apply *apply, const void *body)
     }
     struct group *group = state_edit_group(state, slot);
     group_policy_set(&state->cow, group, merged);
+    group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
     track(state, group, changes.at);
     apply_consumer_raise(apply, group, record->epoch);
     rebalance_tracker_progress(state, group);

@@ -254,9 +254,7 @@ void apply_offsets_pending(struct apply *apply, const void *body)
                                     .topics = record->topics,
                                     .topics_count = record->topics_count};
     struct item item = {.state = state, .slot = slot};
-    if (record->member != 0) {
-        apply->result.error = apply_validate_commit(state, slot->committed, &commit);
-    }
+    apply->result.error = apply_validate_transaction(state, slot->committed, &commit);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }

@@ -2,11 +2,31 @@
  * index, R4 (checked commits), so a removed member cannot commit. */
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply.h"
+#include "server/core/state/group/group_pause.h"
 #include "server/core/state/topic/lineage.h"
 
 /* Maximum number of rows to preallocate. A record may repeat a partition, so more could be
  * wasted. */
 enum { RESERVED_MAX = 16 };
+
+typedef bool partition_test(const struct group *group, uint64_t topic, int32_t partition);
+
+/* Whether [test] returns [result] for any partition of the record. */
+static bool has_partition(const struct group *group,
+                          const struct record_offsets *record,
+                          partition_test *test,
+                          bool result)
+{
+    for (int32_t i = 0; i < record->topics_count; i++) {
+        const struct record_topic_offsets *topic = &record->topics[i];
+        for (int32_t k = 0; k < topic->offsets_count; k++) {
+            if (test(group, topic->topic, ranges_bounded(topic->offsets[k].partition)) == result) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
 
 /* As in Kafka, one partition that the member may not commit fails the whole request. Deleted topics
  * are ignored. */
@@ -30,12 +50,14 @@ static int16_t validate_consumer_commit(const struct state *state,
     return KAFKA_NONE;
 }
 
-int16_t apply_validate_commit(const struct state *state,
-                              const struct group *group,
-                              const struct record_offsets *record)
+static int16_t validate_commit(const struct state *state,
+                               const struct group *group,
+                               const struct record_offsets *record)
 {
     if (record->member == 0) {
-        return group->members_count == 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+        bool is_in_use = group->members_count > 0 &&
+                         has_partition(group, record, group_pause_is_released, false);
+        return is_in_use ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE; /* R31 (seeks) */
     }
     const struct member *member = group_member_by_id(group, record->member);
     if (member == NULL) {
@@ -45,6 +67,18 @@ int16_t apply_validate_commit(const struct state *state,
         return validate_consumer_commit(state, group, member, record);
     }
     return record->generation == group->generation ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
+}
+
+int16_t apply_validate_transaction(const struct state *state,
+                                   const struct group *group,
+                                   const struct record_offsets *record)
+{
+    int16_t error = record->member == 0 ? KAFKA_NONE : validate_commit(state, group, record);
+    if (error == KAFKA_NONE && group->consumer != NULL && group->members_count > 0 &&
+        has_partition(group, record, group_pause_blocks_commit, true)) {
+        return KAFKA_ILLEGAL_GENERATION;
+    }
+    return error;
 }
 
 /* Raises the highest offset that any group has committed. Returns the topic, possibly copied. */
@@ -205,8 +239,9 @@ static bool is_subscribed(struct commit_filter *f, int32_t at)
     return f->is_subscribed[at];
 }
 
-/* Whether another member holds this partition of the record's topic [at], or it is between two
- * owners and the target assignment does not give it to the member that commits. */
+/* Whether another member holds this partition of the record's topic [at], a pause or a seek
+ * protects it, or it is between two owners and the target does not give it to the member that
+ * commits. */
 static bool is_foreign(struct commit_filter *f, int32_t at, int32_t partition)
 {
     const struct topic *topic = state_topic_by_id(f->state, f->record->topics[at].topic);
@@ -217,8 +252,11 @@ static bool is_foreign(struct commit_filter *f, int32_t at, int32_t partition)
     if (owner != NULL) {
         return owner != f->member;
     }
+    if (group_pause_blocks_commit(f->group, topic->id, partition)) {
+        return true;
+    }
     struct ranges target = consumer_target_of(f->member);
-    return consumer_phase(f->group) != CONSUMER_RECONCILED &&
+    return f->group->members_count > 1 && consumer_phase(f->group) != CONSUMER_RECONCILED &&
            ranges_find(target.at, target.count, topic->id, partition) == NULL &&
            !lineage_is_withheld(f->group, topic, partition) &&
            (consumer_subscribes(f->group, f->member, topic) || is_subscribed(f, at));
@@ -232,7 +270,8 @@ static struct record_offsets without_foreign(struct apply *apply,
                                              const struct record_offsets *record)
 {
     struct record_offsets own = *record;
-    if (group->consumer == NULL || group->members_count < 2) {
+    if (group->consumer == NULL ||
+        (group->members_count < 2 && group_policy_all(group).count == 0)) {
         return own;
     }
     const struct member *member = group_member_by_id(group, record->member);
@@ -269,7 +308,7 @@ void apply_offsets(struct apply *apply, const void *body)
         return;
     }
     struct record_offsets own = without_foreign(apply, slot->committed, record);
-    apply->result.error = apply_validate_commit(state, slot->committed, &own);
+    apply->result.error = validate_commit(state, slot->committed, &own);
     if (apply->result.error != KAFKA_NONE) {
         return;
     }
@@ -278,6 +317,11 @@ void apply_offsets(struct apply *apply, const void *body)
         return;
     }
     apply_put_offsets(state, slot, &own);
+    if (own.member == 0 && group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {
+        for (int32_t i = 0; i < own.topics_count; i++) {
+            group_policy_note_seek(state, state_edit_group(state, slot), own.topics[i].topic);
+        }
+    }
 }
 
 static void remove_row(struct state *state, struct group_slot *slot, const struct offset_row *found)

@@ -1,6 +1,5 @@
-/* Records for a worker's heartbeat, and for an operator's seek in a group of workers. */
+/* The record of a worker's heartbeat. */
 #include "rpc/kafka/errors.h"
-#include "server/core/containers/ids.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/worker_step.h"
 #include "server/core/state/consumer/consumer_group.h"
@@ -19,7 +18,7 @@ static void store(struct state *state,
     }
     const struct assigned_range *range = consumer_assigned_range(group, reported->topic, partition);
     const struct offset_row *row = offsets_find(&group->offsets, reported->topic, partition);
-    if (range->owner_epoch != reported->owner_epoch || range->is_offset_reset ||
+    if (range->owner_epoch != reported->owner_epoch ||
         (row != NULL && reported->offset < row->offset)) {
         return;
     }
@@ -95,58 +94,5 @@ void apply_worker_heartbeat(struct apply *apply, const void *body)
     }
     if (record->is_step) {
         worker_step_apply(apply, slot, member, &step);
-    }
-}
-
-static void revoke_sought(struct apply *apply,
-                          struct group_slot *slot,
-                          const struct record_worker_seek *record)
-{
-    struct arena *arena = &apply->state->arena;
-    size_t max_count = 0;
-    for (int32_t i = 0; i < record->topics_count; i++) {
-        max_count += (size_t)record->topics[i].offsets_count;
-    }
-    struct range *ranges = arena_alloc(arena, max_count * sizeof *ranges);
-    uint64_t *owners = arena_alloc(arena, max_count * sizeof *owners);
-    int32_t count = 0;
-    for (int32_t i = 0; i < record->topics_count; i++) {
-        const struct record_topic_offsets *topic = &record->topics[i];
-        for (int32_t k = 0; k < topic->offsets_count; k++) {
-            ranges[count] =
-                (struct range){topic->topic, ranges_bounded(topic->offsets[k].partition), 1};
-            const struct member *owner =
-                consumer_owner(slot->committed, topic->topic, ranges[count].first);
-            if (owner != NULL) {
-                owners[count++] = owner->id;
-            }
-        }
-    }
-    struct range_set sought = range_set_of_unsorted(arena, ranges, count);
-    count = ids_sort(owners, count);
-    for (int32_t i = 0; i < count; i++) {
-        const struct member *owner = group_member_by_id(slot->committed, owners[i]);
-        struct range_set held = consumer_held(owner, arena);
-        worker_step_apply(apply, slot, owner,
-                          &(struct worker_step){.sought = range_set_and(arena, &held, &sought)});
-    }
-}
-
-void apply_worker_seek(struct apply *apply, const void *body)
-{
-    const struct record_worker_seek *record = body;
-    struct state *state = apply->state;
-    struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL ||
-        slot->committed->consumer->workers_count != slot->committed->members_count) {
-        apply->result.error = KAFKA_UNKNOWN_MEMBER_ID;
-        return;
-    }
-    struct record_offsets commit = {
-        .retention_ms = -1, .topics = record->topics, .topics_count = record->topics_count};
-    apply_put_offsets(state, slot, &commit);
-    revoke_sought(apply, slot, record);
-    if (state->events.shards_changed != NULL) {
-        state->events.shards_changed(state->events_ctx, slot);
     }
 }

@@ -30,9 +30,8 @@ static struct assigned_ranges find_free(const struct group *next,
     struct assigned_range *held = arena_alloc_raw(arena, (size_t)kept.count * sizeof *held);
     for (int32_t i = 0; i < kept.count; i++) {
         const struct range *range = &kept.ranges[i];
-        held[i] = (struct assigned_range){range->topic, range->first,
-                                          range->count, consumer->assignment_epoch,
-                                          false,        consumer->last_owner_epoch};
+        held[i] = (struct assigned_range){range->topic, range->first, range->count,
+                                          consumer->assignment_epoch, consumer->last_owner_epoch};
     }
     return (struct assigned_ranges){.at = held, .count = kept.count};
 }

@@ -58,7 +58,6 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_CONSUMER_REMOVED] = apply_consumer_removed,
     [RECORD_CONSUMER_FENCED] = apply_consumer_fenced,
     [RECORD_WORKER_HEARTBEAT] = apply_worker_heartbeat,
-    [RECORD_WORKER_SEEK] = apply_worker_seek,
     [RECORD_CONSUMER_TARGET] = apply_consumer_target,
     [RECORD_CONSUMER_CURRENT] = apply_consumer_current,
     [RECORD_CONSUMER_PATTERNS] = apply_consumer_patterns,

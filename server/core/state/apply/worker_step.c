@@ -19,8 +19,7 @@ static struct assigned_ranges merge(struct arena *arena,
 /* Takes the partitions of [set] out of [from], and returns them. */
 static struct assigned_ranges cut(struct arena *arena,
                                   struct assigned_ranges *from,
-                                  const struct range_set *set,
-                                  bool is_offset_reset)
+                                  const struct range_set *set)
 {
     if (set->count == 0) {
         return (struct assigned_ranges){0};
@@ -41,7 +40,6 @@ static struct assigned_ranges cut(struct arena *arena,
             bool is_in = is_near && next->first <= part.first;
             int32_t edge = is_in ? next->first + next->count : is_near ? next->first : end;
             part.count = (edge < end ? edge : end) - part.first;
-            part.is_offset_reset = from->at[i].is_offset_reset || (is_in && is_offset_reset);
             lists[is_in][counts[is_in]++] = part;
         }
     }
@@ -73,25 +71,22 @@ void worker_step_apply(struct apply *apply,
     uint64_t version = member->consumer->worker->version;
     struct assigned_lists lists = consumer_lists(member);
     bool is_away = step->back_ms > 0;
-    int32_t changed = step->released.count + step->revoked.count + step->sought.count +
-                      step->gained.count + (is_away ? assigned_lists_count(lists) : 0);
+    int32_t changed = step->released.count + step->revoked.count + step->gained.count +
+                      (is_away ? assigned_lists_count(lists) : 0);
     if (!consumer_is_fenced(member) && (version == 0 || changed > 0)) {
         version = next_version(apply, group, member);
     }
 
     struct assigned_ranges owned = is_away ? (struct assigned_ranges){0} : lists.of[0];
     struct assigned_ranges revoking = is_away ? (struct assigned_ranges){0} : lists.of[1];
-    cut(arena, &owned, &step->released, false);
-    cut(arena, &revoking, &step->released, false);
-    revoking = merge(arena, revoking, cut(arena, &owned, &step->revoked, false));
-    revoking = merge(arena, revoking, cut(arena, &owned, &step->sought, false));
-    struct assigned_ranges sought = cut(arena, &revoking, &step->sought, true);
-    revoking = merge(arena, revoking, sought);
+    cut(arena, &owned, &step->released);
+    cut(arena, &revoking, &step->released);
+    revoking = merge(arena, revoking, cut(arena, &owned, &step->revoked));
     struct assigned_range *gained = arena_alloc(arena, (size_t)step->gained.count * sizeof *gained);
     for (int32_t i = 0; i < step->gained.count; i++) {
         const struct range *range = &step->gained.ranges[i];
-        gained[i] = (struct assigned_range){range->topic, range->first, range->count,
-                                            epoch,        false,        version};
+        gained[i] =
+            (struct assigned_range){range->topic, range->first, range->count, epoch, version};
     }
     owned =
         merge(arena, owned, (struct assigned_ranges){.at = gained, .count = step->gained.count});

@@ -5,11 +5,10 @@
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/ranges/range_set.h"
 
-/* Partitions that the worker does not hold are ignored in the first three sets. */
+/* Partitions that the worker does not hold are ignored in the first two sets. */
 struct worker_step {
     struct range_set released;
     struct range_set revoked;
-    struct range_set sought; /* revoked by a seek: the worker's commits are ignored */
     struct range_set gained; /* must not be held by any member */
     bool lacks_some;         /* part of its target is still unassigned */
     int32_t back_ms;         /* above 0: the worker is away for up to this long */

@@ -83,12 +83,6 @@ const struct consumer_worker *consumer_worker_of(const struct member *member)
     return member->consumer->worker == NULL ? &none : member->consumer->worker;
 }
 
-bool consumer_has_only_workers(const struct group *group)
-{
-    return group->consumer != NULL && group->members_count > 0 &&
-           group->consumer->workers_count == group->members_count;
-}
-
 bool consumer_subscribes_by_name(const struct member *member, struct span name)
 {
     const struct consumer_member *consumer = member->consumer;

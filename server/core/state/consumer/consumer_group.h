@@ -162,8 +162,6 @@ bool consumer_is_reconciled(const struct group *group, const struct member *memb
 bool consumer_is_worker(const struct member *member);
 /* The worker state of a consumer group member; all zero if it is not a worker. */
 const struct consumer_worker *consumer_worker_of(const struct member *member);
-/* Whether the group, of either kind, has members, and all of them are workers. */
-bool consumer_has_only_workers(const struct group *group);
 /* Whether the member, of either kind of group, is CONSUMER_FENCED. */
 bool consumer_is_fenced(const struct member *member);
 

@@ -9,7 +9,7 @@ static inline uint64_t hash_held(uint64_t hash, const struct assigned_range *ran
 {
     hash = hash_word(hash, range->topic);
     hash = hash_word(hash, (uint64_t)(uint32_t)range->first << 32 | (uint32_t)range->count);
-    hash = hash_word(hash, (uint64_t)range->is_offset_reset << 32 | (uint32_t)range->epoch);
+    hash = hash_word(hash, (uint32_t)range->epoch);
     return hash_word(hash, range->owner_epoch);
 }
 

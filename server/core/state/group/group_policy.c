@@ -84,6 +84,11 @@ bool group_policy_is_live(const struct state *state,
     if (rule->kind == POLICY_DRAIN) {
         return group_member_by_id(group, rule->subject) != NULL;
     }
+    if (rule->kind == POLICY_SEEK && group->members_count == 0 &&
+        group_policy_pause(group, rule->subject, -1) == NULL &&
+        group_policy_of_topic(group, POLICY_PAUSE, rule->subject).count == 0) {
+        return false;
+    }
     if (rule->kind == POLICY_SETTING || rule->subject == 0) {
         return true;
     }

@@ -7,6 +7,9 @@
  *   POLICY_PIN      topic id             the partition                   member
  *   POLICY_DRAIN    member.id            -1             deadline, Unix ms
  *
+ * Apply adds a POLICY_SEEK rule, keyed like the pause of a topic, when offsets are set under a
+ * pause: R31 (seeks). It ends when the group has neither members nor pauses of that topic.
+ *
  * A drain ends with its member, and a pause or a pin with its shard. Rules of a deleted topic
  * remain until the next change of the policy, and have no effect: R7 (interned ids).
  *
@@ -16,7 +19,14 @@
 
 #include "server/core/state/group/group.h"
 
-enum policy_kind { POLICY_SETTING, POLICY_PAUSE, POLICY_PIN, POLICY_DRAIN, POLICY_KINDS };
+enum policy_kind {
+    POLICY_SETTING,
+    POLICY_PAUSE,
+    POLICY_PIN,
+    POLICY_DRAIN,
+    POLICY_SEEK,
+    POLICY_KINDS
+};
 
 enum group_setting {
 #define SETTING(id_, ...) GROUP_SETTING_##id_,

@@ -4,6 +4,9 @@
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
+/* Each new rule copies the policy. Beyond so many topics with seeks, one rule covers all. */
+enum { SEEK_TOPICS_MAX = 16 };
+
 static bool is_valid(const struct policy_rule *rule)
 {
     bool is_shard =
@@ -21,7 +24,8 @@ static bool is_valid(const struct policy_rule *rule)
         case POLICY_PIN:
             return is_shard && (rule->is_removed || rule->text.len > 0);
         default:
-            return rule->kind == POLICY_DRAIN && rule->partition == -1;
+            return (rule->kind == POLICY_DRAIN || rule->kind == POLICY_SEEK) &&
+                   rule->partition == -1;
     }
 }
 
@@ -87,6 +91,7 @@ static struct group_policy *policy_new(const struct cow *cow,
         policy->size += state_size_of_rule(&rule);
         hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
         hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
+        hash = hash_word(hash, (uint32_t)rule.epoch);
         hash = hash_span(hash_span(hash, rule.text), rule.user);
     }
     policy->count = rules.count;
@@ -123,4 +128,19 @@ bool group_policy_prune(struct state *state, struct group *group)
         group_policy_set(&state->cow, group, live);
     }
     return is_changed;
+}
+
+void group_policy_note_seek(struct state *state, struct group *group, uint64_t topic)
+{
+    bool is_full = group_policy_rules(group, POLICY_SEEK).count >= SEEK_TOPICS_MAX;
+    struct policy_rule rule = {
+        .kind = POLICY_SEEK, .subject = is_full ? 0 : topic, .partition = -1};
+    if (group_policy_find(group, POLICY_SEEK, topic, -1) == NULL &&
+        group_policy_find(group, POLICY_SEEK, 0, -1) == NULL &&
+        group_policy_is_live(state, group, &rule)) {
+        group_policy_set(
+            &state->cow, group,
+            group_policy_merge(state, group, (struct policy_rules){&rule, 1}, &state->arena));
+        state_account_group(state, group, group->members_count);
+    }
 }

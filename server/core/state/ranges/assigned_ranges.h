@@ -12,9 +12,7 @@ struct assigned_range {
     uint64_t topic;
     int32_t first;
     int32_t count;
-    int32_t epoch;        /* the member epoch at which it was assigned (KIP-1251) */
-    bool is_offset_reset; /* an operator has set its offsets, so its worker's commits are
-                           * rejected */
+    int32_t epoch; /* the member epoch at which it was assigned (KIP-1251) */
     /* The fencing token, R15 (owner epochs): it increases with each new owner of the partition,
      * and is unchanged by a failover. */
     uint64_t owner_epoch;

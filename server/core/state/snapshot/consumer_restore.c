@@ -83,7 +83,6 @@ static struct assigned_range *read_held(struct state *state,
                                             .first = ranges_bounded(rows[i].first),
                                             .count = ranges_bounded(rows[i].count),
                                             .epoch = (int32_t)rows[i].epoch,
-                                            .is_offset_reset = rows[i].is_offset_reset,
                                             .owner_epoch = rows[i].owner_epoch};
     }
     if (!assigned_ranges_are_ordered((struct assigned_ranges){.at = ranges, .count = count})) {

@@ -34,7 +34,6 @@ static struct snapshot_assigned_range *held_rows(struct assigned_ranges ranges, 
             .count = (uint64_t)ranges.at->count,
             .epoch = (uint64_t)ranges.at->epoch,
             .owner_epoch = ranges.at->owner_epoch,
-            .is_offset_reset = ranges.at->is_offset_reset,
         };
     }
     return rows;

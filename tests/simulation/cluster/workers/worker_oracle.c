@@ -16,7 +16,7 @@ static const char *key_of(char key[TEXT], const char *what, int shard, int64_t e
 }
 
 /* Reads the shard from the committed state. */
-static struct shard_model look_up(const struct sim *sim, int shard, bool *is_offset_reset)
+static struct shard_model look_up(const struct sim *sim, int shard)
 {
     const struct state *state = coordinator_state(sim->reference);
     const struct group_slot *slot = state_group(state, WORKER_SET_GROUP);
@@ -36,7 +36,6 @@ static struct shard_model look_up(const struct sim *sim, int shard, bool *is_off
         range != NULL || shard_names_phase(topic, now.partition) == SHARD_LIVE ? topic->id : 0;
     now.epoch = range == NULL ? 0 : (int64_t)range->owner_epoch;
     now.offset = row == NULL ? 0 : row->offset;
-    *is_offset_reset = range != NULL && range->is_offset_reset;
     return now;
 }
 
@@ -59,20 +58,17 @@ void worker_oracle_applied(struct sim *sim, struct span records)
     char key[TEXT];
     struct dict *dict = sim->oracle->dict;
     int type = records.len == 0 ? 0 : records.data[0];
-    bool is_seek =
-        type == RECORD_WORKER_SEEK || type == RECORD_OFFSETS || type == RECORD_GROUP_CREATED;
-    sim->worker_set->seeks += type == RECORD_WORKER_SEEK;
+    bool is_seek = type == RECORD_OFFSETS || type == RECORD_GROUP_CREATED;
+    sim->worker_set->seeks += type == RECORD_OFFSETS;
     sim->worker_set->fencings += type == RECORD_CONSUMER_FENCED;
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
-        bool is_offset_reset = false;
         struct shard_model was = sim->worker_set->shard_models[s];
-        struct shard_model now = sim->worker_set->shard_models[s] =
-            look_up(sim, s, &is_offset_reset);
+        struct shard_model now = sim->worker_set->shard_models[s] = look_up(sim, s);
         bool is_same = now.topic != 0 && now.topic == was.topic && now.partition == was.partition;
-        bool was_sought =
+        bool was_deleted =
             was.epoch != 0 && dict_number(dict, key_of(key, "saved", s, was.epoch), 0) == INT64_MAX;
-        if (is_same && !is_seek &&
-            (now.offset < was.offset || (was_sought && now.offset != was.offset))) {
+        if (is_same && (!is_seek || was.epoch != 0) &&
+            (now.offset < was.offset || (was_deleted && now.offset != was.offset))) {
             sim_fail(sim, "the offset of %.3s goes from %" PRId64 " to %" PRId64,
                      worker_set_shard(s).data, was.offset, now.offset);
         }
@@ -80,10 +76,10 @@ void worker_oracle_applied(struct sim *sim, struct span records)
             sim_fail(sim, "%.3s is freed while h%" PRIu64 " works on it", worker_set_shard(s).data,
                      find_owner(sim, s)->number);
         }
-        /* A seek or a deletion overrides all offsets saved in the epoch. */
-        if (was.epoch != 0 && !was_sought) {
+        /* A deletion overrides all offsets saved in the epoch. */
+        if (was.epoch != 0 && !was_deleted) {
             dict_set_number(dict, key_of(key, "saved", s, was.epoch),
-                            is_same && !is_offset_reset ? now.offset : INT64_MAX);
+                            is_same ? now.offset : INT64_MAX);
         }
         if (now.epoch != was.epoch) {
             dict_set_number(dict, key_of(key, "begun", s, now.epoch), now.offset);

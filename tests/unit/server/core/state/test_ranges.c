@@ -8,8 +8,7 @@ static bool ordered(const struct range *ranges, int32_t count)
 {
     struct assigned_range held[8];
     for (int32_t i = 0; i < count; i++) {
-        held[i] =
-            (struct assigned_range){ranges[i].topic, ranges[i].first, ranges[i].count, 1, false, 1};
+        held[i] = (struct assigned_range){ranges[i].topic, ranges[i].first, ranges[i].count, 1, 1};
     }
     bool is_ordered = ranges_are_ordered(ranges, count);
     cr_assert_eq(assigned_ranges_are_ordered((struct assigned_ranges){.at = held, .count = count}),
@@ -36,8 +35,7 @@ Test(ranges, are_in_order)
 Test(ranges, are_found)
 {
     struct range ranges[] = {{1, 3, 2}, {1, 7, 1}, {4, 0, 5}};
-    struct assigned_range held[] = {
-        {1, 3, 2, 1, false, 1}, {1, 7, 1, 1, false, 1}, {4, 0, 5, 1, false, 1}};
+    struct assigned_range held[] = {{1, 3, 2, 1, 1}, {1, 7, 1, 1, 1}, {4, 0, 5, 1, 1}};
     struct assigned_ranges list = {.at = held, .count = 3};
     for (uint64_t topic = 0; topic < 6; topic++) {
         for (int32_t p = -1; p < 10; p++) {

@@ -488,47 +488,6 @@ static void check_release_pages(int ranges, int pages)
     end();
 }
 
-/* Sends an operator's seek of the worker's first shard. */
-static void seek(void)
-{
-    static struct offset_commit_request_partition partition = {.committed_offset = 7};
-    static struct offset_commit_request_topic named = {.partitions = &partition,
-                                                       .partitions_count = 1};
-    static struct offset_commit_request request = {
-        .generation_id_or_member_epoch = -1, .topics = &named, .topics_count = 1};
-    named.name = names[0];
-    request.group_id = SPAN_LITERAL("g");
-    struct request *req = arena_alloc(&arena, sizeof *req);
-    *req = (struct request){.api_key = API_OffsetCommit,
-                            .api_version = 9,
-                            .body = &request,
-                            .arena = &arena,
-                            .is_operator = true};
-    reply = NULL;
-    coordinator_request(core, req, now_ms);
-    drain();
-}
-
-static int16_t next_seek_error(void)
-{
-    while (reply == NULL) {
-        step();
-    }
-    const struct offset_commit_response *response = reply;
-    reply = NULL;
-    return response->topics->partitions->error_code;
-}
-
-static void check_concurrent_seeks(int ranges, int16_t error)
-{
-    add_worker(ranges);
-    seek();
-    seek();
-    ensure(next_seek_error() == error);
-    ensure(next_seek_error() == KAFKA_NONE);
-    end();
-}
-
 /* A consumer gets all its ranges in one response, and then reports so many partitions. */
 static void check_report(int count, int16_t error)
 {
@@ -605,8 +564,6 @@ int main(void)
     check_release_pages(LIMIT_HEARTBEAT_SHARDS, 1);
     check_release_pages(LIMIT_HEARTBEAT_SHARDS + 1, 2);
     check_release_pages(3 * LIMIT_HEARTBEAT_SHARDS, 3);
-    check_concurrent_seeks(LIMIT_SEEK_RANGES, KAFKA_NONE);
-    check_concurrent_seeks(LIMIT_SEEK_RANGES + 1, KAFKA_REBALANCE_IN_PROGRESS);
     check_report(LIMIT_REPORTED_PARTITIONS, KAFKA_NONE);
     check_report(LIMIT_REPORTED_PARTITIONS + 1, KAFKA_INVALID_REQUEST);
     check_confirmed_responses();

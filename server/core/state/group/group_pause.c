@@ -1,0 +1,22 @@
+#include "server/core/state/group/group_pause.h"
+
+bool group_pause_is_in_target(const struct group *group, const struct policy_rule *pause)
+{
+    return group->members_count == 0 ||
+           (group->consumer != NULL && group->consumer->assignment_epoch >= pause->epoch);
+}
+
+bool group_pause_is_released(const struct group *group, uint64_t topic, int32_t partition)
+{
+    const struct policy_rule *pause = group_policy_pause(group, topic, partition);
+    return pause != NULL && group_pause_is_in_target(group, pause) &&
+           (group->members_count == 0 || consumer_owner(group, topic, partition) == NULL);
+}
+
+bool group_pause_blocks_commit(const struct group *group, uint64_t topic, int32_t partition)
+{
+    return (group_policy_pause(group, topic, partition) != NULL ||
+            group_policy_find(group, POLICY_SEEK, topic, -1) != NULL ||
+            group_policy_find(group, POLICY_SEEK, 0, -1) != NULL) &&
+           consumer_owner(group, topic, partition) == NULL;
+}

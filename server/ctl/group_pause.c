@@ -1,0 +1,125 @@
+/* rosterctl group pause and group resume, and the pause of a seek. */
+#include "server/ctl/group_pause.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/ctl/client.h"
+#include "server/ctl/plan.h"
+
+#define SEEK_REASON "seek"
+
+/* So many of the longest names fit into the default of admin.request.max.bytes. */
+enum { SEEK_SHARDS = 100 };
+
+/* [scope] lists topics and shards. If it is empty, the whole group is meant. */
+static enum ctl_status post(struct ctl *ctl,
+                            const char *group,
+                            const char *action,
+                            const json_t *scope,
+                            const char *reason)
+{
+    json_t *body =
+        json_pack("{ss*}", strcmp(action, "/pause") == 0 ? "reason" : "only_reason", reason);
+    if (body == NULL) {
+        ctl_error("the reason is not valid UTF-8");
+        return CTL_USAGE;
+    }
+    if (json_array_size(scope) == 0) {
+        json_object_set_new(body, "all", json_true());
+    }
+    for (size_t i = 0; i < json_array_size(scope); i++) {
+        json_t *name = json_array_get(scope, i);
+        const char *list = strchr(json_string_value(name), '/') != NULL ? "shards" : "topics";
+        if (json_object_get(body, list) == NULL) {
+            json_object_set_new(body, list, json_array());
+        }
+        json_array_append(json_object_get(body, list), name);
+    }
+    json_t *response;
+    char *path = client_path("/v1/groups/", group, action);
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, &response);
+    json_decref(response);
+    json_decref(body);
+    free(path);
+    return status;
+}
+
+static enum ctl_status run(struct ctl *ctl,
+                           int argc,
+                           char **argv,
+                           const char *action,
+                           const char *done)
+{
+    if (ctl->is_all == (argc > 1)) {
+        ctl_error("name either topics and shards (TOPIC or TOPIC/SHARD), or --all");
+        return CTL_USAGE;
+    }
+    json_t *scope = json_array();
+    enum ctl_status status = CTL_OK;
+    for (int i = 1; i < argc && status == CTL_OK; i++) {
+        char *separator = strpbrk(argv[i], "/:");
+        if (separator != NULL) {
+            *separator = '/';
+        }
+        if (json_array_append_new(scope, json_string(argv[i])) != 0) {
+            ctl_error("a name is not valid UTF-8");
+            status = CTL_USAGE;
+        }
+    }
+    if (status == CTL_OK) {
+        status = post(ctl, argv[0], action, scope, ctl->reason);
+    }
+    if (status == CTL_OK && (ctl->is_json || ctl->is_all)) {
+        ctl_print_done(ctl, "group", argv[0], done);
+    }
+    for (int i = 1; i < argc && status == CTL_OK && !ctl->is_json; i++) {
+        printf("%s %s\n", argv[i], done);
+    }
+    json_decref(scope);
+    return status;
+}
+
+enum ctl_status group_pause_run(struct ctl *ctl, int argc, char **argv)
+{
+    return run(ctl, argc, argv, "/pause", "paused");
+}
+
+enum ctl_status group_resume_run(struct ctl *ctl, int argc, char **argv)
+{
+    return run(ctl, argc, argv, "/resume", "resumed");
+}
+
+json_t *group_pause_scope(const json_t *plan, const json_t *reasons)
+{
+    json_t *shards = json_array();
+    json_t *topics = json_array();
+    json_t *seen = json_object();
+    for (size_t i = 0; i < json_array_size(plan); i++) {
+        const json_t *row = json_array_get(plan, i);
+        const char *topic = ctl_text(row, "topic");
+        const char *reason = json_string_value(json_array_get(reasons, i));
+        if (reason != NULL && strcmp(reason, SEEK_REASON) != 0) {
+            continue;
+        }
+        json_array_append_new(shards, json_sprintf("%s/%s", topic, plan_shard(row)));
+        if (json_object_get(seen, topic) == NULL) {
+            json_object_set_new(seen, topic, json_true());
+            json_array_append_new(topics, json_string(topic));
+        }
+    }
+    bool are_many = json_array_size(shards) > SEEK_SHARDS;
+    json_decref(seen);
+    json_decref(are_many ? shards : topics);
+    return are_many ? topics : shards;
+}
+
+enum ctl_status group_pause_begin(struct ctl *ctl, const char *group, const json_t *scope)
+{
+    return json_array_size(scope) == 0 ? CTL_OK : post(ctl, group, "/pause", scope, SEEK_REASON);
+}
+
+enum ctl_status group_pause_end(struct ctl *ctl, const char *group, const json_t *scope)
+{
+    return json_array_size(scope) == 0 ? CTL_OK : post(ctl, group, "/resume", scope, SEEK_REASON);
+}

@@ -1,0 +1,116 @@
+"""docs/guides/pause.md with kafka-python consumers that commit automatically."""
+
+import json
+import threading
+import unittest
+
+import http_api
+import kafka
+from programs import OK, REFUSED, USAGE, rosterctl
+
+WAIT_S = 60
+
+
+class Consumer(threading.Thread):
+    """Keeps the positions of its partitions, by number."""
+
+    def __init__(self, servers):
+        super().__init__(daemon=True)
+        self.servers, self.positions, self.is_stopping = servers, {}, False
+        self.start()
+
+    def run(self):
+        consumer = kafka.KafkaConsumer(
+            "jobs", bootstrap_servers=self.servers, group_id="g", api_version=(2, 1, 0),
+            auto_commit_interval_ms=50, heartbeat_interval_ms=100, session_timeout_ms=60000,
+            fetch_max_wait_ms=50)
+        while not self.is_stopping:
+            consumer.poll(50)
+            self.positions = {at.partition: consumer.position(at) for at in consumer.assignment()}
+        consumer.close()
+
+    def stop(self):
+        self.is_stopping = True
+        self.join(WAIT_S)
+
+
+class Seek(http_api.AdminTest):
+    def setUp(self):
+        super().setUp()
+        self.consumers = []
+        self.cluster = self.start(1, {"group.consumer.assignment.interval.ms": 0})
+
+    def tearDown(self):
+        for consumer in self.consumers:
+            consumer.stop()
+        super().tearDown()
+
+    def ctl(self, verb, *words, status=OK):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g",
+                         *words)
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def reasons(self):
+        policy = http_api.send(self.cluster.admin_ports[1], "GET", "/v1/groups/g/policy").json
+        return [pause["reason"] for pause in policy["pauses"]]
+
+    def load(self, text):
+        path = self.cluster.node_dir(1) / "offsets"
+        path.write_text(text)
+        return self.ctl("import", path, "--execute")
+
+    def consume(self, partitions, consumers):
+        self.cluster.create_topic("jobs", partitions)
+        self.ctl("seek", 50, "jobs", "--execute")
+        self.consumers = [Consumer(self.cluster.bootstrap()) for _ in range(consumers)]
+        self.wait(lambda: all(each.positions for each in self.consumers), WAIT_S, "no assignment")
+        self.expect(dict.fromkeys(range(partitions), 50))
+
+    def expect(self, positions):
+        self.wait(lambda: sorted(item for each in self.consumers for item in each.positions.items())
+                  == sorted(positions.items()), WAIT_S, f"the positions are not {positions}")
+
+    def test_consumers_follow_a_seek_and_its_undo(self):
+        self.consume(partitions=3, consumers=3)
+        self.assertIn("will be paused", self.ctl("seek", 7, "jobs/1"))
+        printed = self.ctl("seek", 7, "jobs/1", "--execute")
+        self.expect({0: 50, 1: 7, 2: 50})
+        _, undo = printed.split("rosterctl group import 'g' - --execute <<'EOF'\n")
+        self.load(undo.removesuffix("EOF\n"))
+        self.expect({0: 50, 1: 50, 2: 50})
+
+    def test_a_seek_resumes_only_the_pauses_of_seeks(self):
+        self.consume(partitions=3, consumers=1)
+        self.ctl("pause", "jobs/0", "--reason", "bad record")
+        self.ctl("pause", "jobs:1", "--reason", "seek")
+        self.expect({2: 50})
+        self.assertEqual(self.reasons(), ["bad record", "seek"])
+        self.ctl("seek", 7, "--execute")
+        self.expect({1: 7, 2: 7})
+        self.ctl("resume", "--all")
+        self.expect({0: 7, 1: 7, 2: 7})
+
+    def test_a_seek_of_many_shards_keeps_other_pauses(self):
+        self.consume(partitions=102, consumers=1)
+        self.ctl("pause", "jobs/0")
+        self.ctl("seek", 7, "--execute")
+        self.expect(dict.fromkeys(range(1, 102), 7))
+
+    def test_the_undo_has_the_metadata(self):
+        self.cluster.create_topic("jobs", 2)
+        before = {"offsets": [{"topic": "jobs", "partition": 0, "offset": 5, "metadata": "it's"}]}
+        self.load(json.dumps(before))
+        self.assertEqual(json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"],
+                         before)
+
+    def test_mistakes_pause_nothing(self):
+        self.consume(partitions=1, consumers=1)
+        self.assertIn("--all", self.ctl("pause", status=USAGE))
+        self.ctl("pause", "jobs", "--all", status=USAGE)
+        self.ctl("pause", "jobs/0", "jobs/1", status=REFUSED)
+        self.assertEqual(self.reasons(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
