@@ -21,9 +21,12 @@
 #include "server/core/request/audit.h"
 #include "server/core/request/reply.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/group/group_policy.h"
 
 /* A request fails after its records were applied without effect this many times. */
 enum { ATTEMPTS_MAX = 8 };
+/* Applying a drain copies the group's policy. So many rules fill a batch like one request. */
+enum { RULES_PER_REQUEST = 256 };
 
 /* Reserves the ids of a member that joins in this batch against concurrent joins. */
 struct batch_claim {
@@ -215,6 +218,9 @@ bool batch_add(struct coordinator *c,
     }
     record_append(&cg->batch.records, type, record);
     cg->batch.requests++;
+    if (type == RECORD_GROUP_POLICY) {
+        cg->batch.requests += group_policy_all(runtime->slot->committed).count / RULES_PER_REQUEST;
+    }
     if (session != NULL) {
         ensure(!batch_has_session(runtime, session));
         session->consumer->batch = cg->batch.number;

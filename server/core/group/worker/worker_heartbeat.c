@@ -178,10 +178,12 @@ static bool awaits_target(const struct worker_heartbeat *hb)
            hb->c->now_ms < worker_poll_deadline_ms(hb);
 }
 
+/* At LIMIT_DRAINS, a later heartbeat starts the drain. */
 static bool starts_drain(const struct worker_heartbeat *hb)
 {
     return hb->request->draining && !hb->has_proposed_drain && !consumer_is_fenced(hb->member) &&
-           group_policy_drain(hb->group, hb->member) == NULL;
+           group_policy_drain(hb->group, hb->member) == NULL &&
+           group_policy_rules(hb->group, POLICY_DRAIN).count < LIMIT_DRAINS;
 }
 
 static void decide(struct worker_heartbeat *hb)
