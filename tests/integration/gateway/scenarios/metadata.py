@@ -30,7 +30,7 @@ class MetadataSync:
         return json.loads(self.testbed.rosterctl("-o", "json", *words))
 
     def ids(self):
-        return {row["topic"]: row["id"] for row in self.shown("topics")["topics"]}
+        return {row["topic"]: row["id"] for row in self.shown("topic", "list")["topics"]}
 
     def offsets(self, member="committed"):
         return {row["topic"]: row[member]
