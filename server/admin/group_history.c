@@ -3,7 +3,9 @@
 #include "server/admin/group_summary.h"
 #include "server/admin/handlers.h"
 #include "server/core/group/runtime/rebalance_cause.h"
+#include "server/core/group/worker/shard_id.h"
 #include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/topic/shard_names.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
@@ -73,6 +75,25 @@ static json_t *show_move(const struct topic *topic, const struct rebalance_move 
     return json;
 }
 
+static json_t *show_awaited(struct exchange *exchange, const struct rebalance *r)
+{
+    if (span_is_null(r->awaited_member)) {
+        return json_null();
+    }
+    const struct topic *topic = state_topic_by_id(exchange_state(exchange), r->awaited_topic);
+    struct span shard = SPAN_NULL;
+    if (topic != NULL && authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        shard =
+            topic->labels != NULL
+                ? shard_id_join(&exchange->arena, topic->name, r->awaited_name)
+                : shard_id_write(&exchange->arena, (struct shard_id){topic, r->awaited_partition});
+    }
+    json_t *json = to_json_object();
+    to_json_set(json, "member", to_json_text(r->awaited_member));
+    to_json_set(json, "shard", to_json_text(shard));
+    return json;
+}
+
 static void add_rebalance(struct exchange *exchange, const struct rebalance *r, int64_t now_ms)
 {
     static const char *const outcomes[PROGRESSES] = {"running", "running", "done", "overtaken"};
@@ -82,6 +103,8 @@ static void add_rebalance(struct exchange *exchange, const struct rebalance *r, 
     to_json_set(json, "outcome", json_string(outcomes[r->progress]));
     to_json_set(json, "cause", json_string(rebalance_cause_name((enum rebalance_cause)r->cause)));
     to_json_set(json, "member", show_member(r));
+    to_json_set(json, "reason", to_json_text(r->reason));
+    to_json_set(json, "waited_for", show_awaited(exchange, r));
     to_json_set(json, "members_before", json_integer(r->members_before));
     to_json_set(json, "members_after", json_integer(r->members));
     set_times(json, r, now_ms);
@@ -119,10 +142,42 @@ static bool copy_pending_rebalance(struct exchange *exchange,
     r->cause = (int8_t)runtime->cause;
     r->member_id = arena_copy(arena, buf_span(&runtime->cause_member));
     r->client_id = arena_copy(arena, buf_span(&runtime->cause_client));
+    r->reason = arena_copy(arena, rebalance_cause_reason(runtime));
     r->members = r->members_before = group->members_count;
     r->began_ms =
         clock_wall_ms() - (driver_now_ms(&exchange->server->driver) - runtime->started_ms);
     return true;
+}
+
+/* Names a member for which the running rebalance [r] is still waiting, if there is one. */
+static void find_awaited(struct exchange *exchange,
+                         const struct group_slot *slot,
+                         struct rebalance *r)
+{
+    const struct group *group = slot->committed;
+    const struct member *member = NULL;
+    if (group->consumer == NULL && slot->runtime != NULL &&
+        slot->runtime->stage != REBALANCE_IDLE) {
+        member = group_member_by_id(group, rebalance_cause_awaited(slot->runtime));
+    }
+    for (int32_t i = 0; group->consumer != NULL && member == NULL && i < group->members_count;
+         i++) {
+        struct assigned_ranges asked = consumer_revoking(group->members[i]);
+        if (asked.count > 0) {
+            const struct topic *topic =
+                state_topic_by_id(exchange_state(exchange), asked.at->topic);
+            member = group->members[i];
+            r->awaited_topic = asked.at->topic;
+            r->awaited_partition = asked.at->first;
+            if (topic != NULL && topic->labels != NULL) {
+                r->awaited_name =
+                    arena_copy(&exchange->arena, shard_names_label(topic, asked.at->first).name);
+            }
+        }
+    }
+    if (member != NULL) {
+        r->awaited_member = arena_copy(&exchange->arena, rebalance_history_name(member));
+    }
 }
 
 void group_history_show(struct exchange *exchange, const void *response)
@@ -135,9 +190,13 @@ void group_history_show(struct exchange *exchange, const void *response)
     }
     struct rebalance *copies = arena_alloc(arena, (REBALANCE_HISTORY_ENTRIES + 1) * sizeof *copies);
     int32_t count = copy_pending_rebalance(exchange, slot, copies);
-    for (int32_t at = rebalance_history_count(slot->committed) - 1; at >= 0; at--) {
+    for (int32_t at = rebalance_history_count(slot->committed) - 1;
+         at >= 0 && count < exchange->query.limit; at--) {
         count += rebalance_history_decode(rebalance_history_encoded(slot->committed, at, arena),
                                           arena, &copies[count]);
+    }
+    if (count > 0 && copies[0].progress < PROGRESS_DONE) {
+        find_awaited(exchange, slot, copies);
     }
     int64_t now_ms = clock_wall_ms();
     page_begin_object(exchange, to_json_object());

@@ -53,6 +53,10 @@ static void add_rebalance(struct table *table, const json_t *rebalance)
     table_cell(table, ctl_text(rebalance, "outcome"));
     table_cell(table, ctl_text(rebalance, "took_ms"));
     table_cell(table, phases);
+    const json_t *awaited = json_object_get(rebalance, "waited_for");
+    table_cell(table, ctl_text(awaited, "member"));
+    table_cell(table, ctl_text(awaited, "shard"));
+    table_cell(table, ctl_text(rebalance, "reason"));
 }
 
 static void add_moves(struct table *table, const json_t *rebalance)
@@ -108,7 +112,8 @@ enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)
         ctl_print_json(history);
     } else if (status == CTL_OK) {
         print(history,
-              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVES OUTCOME TOOK-MS PHASES-MS",
+              "BEGAN EPOCH CAUSE MEMBER CLIENT-ID HOST MEMBERS MOVES OUTCOME TOOK-MS PHASES-MS "
+              "WAITED-FOR TO-RELEASE REASON",
               add_rebalance);
         putchar('\n');
         print(history, "EPOCH SHARDS FROM TO", add_moves);

@@ -101,6 +101,7 @@ void rebalance_begin(struct coordinator *c,
     }
     rebalance_cause_set(runtime, cause, member_id, client_id);
     runtime->initiator = 0;
+    runtime->last_rejoined = 0;
     runtime->is_second_round = false;
     fail_syncs(c, runtime);
     rebalance_limiter_release(c, runtime); /* the rebalance needs their JoinGroups */
@@ -170,6 +171,7 @@ void rebalance_join(struct coordinator *c,
         rebalance_limiter_count_change(c, runtime, session_member(session));
     }
     if (session->kind == SESSION_MEMBER) {
+        runtime->last_rejoined = session->member;
         session_delay_join(c, session, req);
         session_touch(c, session, request->session_timeout_ms);
     } else {
@@ -178,6 +180,10 @@ void rebalance_join(struct coordinator *c,
         if (is_new && runtime->stage == REBALANCE_DELAYED) {
             await_quiet(c, runtime);
         }
+    }
+    if (runtime->stage == REBALANCE_IDLE && runtime->cause == CAUSE_NONE) {
+        struct span reason = join_request_reason(request);
+        buf_append(&runtime->cause_reason, reason.data, reason.len);
     }
     rebalance_begin(c, runtime, cause, session_id(session), req->client_id);
     if (is_initiator) {

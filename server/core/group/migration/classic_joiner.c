@@ -245,6 +245,7 @@ struct record_consumer_member classic_joiner_record(const struct classic_joiner 
         .is_classic = true,
         .protocols = member.protocols,
         .protocols_count = member.protocols_count,
+        .reason = join_request_reason(req->body),
     };
 }
 

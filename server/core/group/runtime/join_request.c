@@ -5,6 +5,7 @@
 
 #include "server/core/group/runtime/member_id.h"
 #include "server/core/request/coordinator_private.h"
+#include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state_size.h"
 
 int32_t join_request_timeout_ms(const struct request *req)
@@ -13,6 +14,15 @@ int32_t join_request_timeout_ms(const struct request *req)
     return req->api_version == 0 || request->rebalance_timeout_ms < 0
                ? request->session_timeout_ms
                : request->rebalance_timeout_ms;
+}
+
+struct span join_request_reason(const struct join_group_request *request)
+{
+    struct span reason = request->reason;
+    if (reason.len > REBALANCE_HISTORY_REASON_BYTES) {
+        reason.len = REBALANCE_HISTORY_REASON_BYTES;
+    }
+    return reason.len == 0 ? SPAN_NULL : reason;
 }
 
 int64_t join_request_bytes(const struct join_group_request *request)

@@ -9,6 +9,8 @@
 
 /* The rebalance timeout. Version 0 has none, and uses the session timeout. */
 int32_t join_request_timeout_ms(const struct request *req);
+/* Why the client joins (KIP-800), cut to the length that the history keeps; null if not given. */
+struct span join_request_reason(const struct join_group_request *request);
 /* The total size of its protocol names and metadata. */
 int64_t join_request_bytes(const struct join_group_request *request);
 /* The same for a committed member. */

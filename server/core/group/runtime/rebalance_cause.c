@@ -39,6 +39,22 @@ void rebalance_cause_clear(struct group_runtime *runtime)
     runtime->cause = CAUSE_NONE;
     buf_close(&runtime->cause_member);
     buf_close(&runtime->cause_client);
+    buf_close(&runtime->cause_reason);
+}
+
+struct span rebalance_cause_reason(const struct group_runtime *runtime)
+{
+    return runtime->cause_reason.len == 0 ? SPAN_NULL : buf_span(&runtime->cause_reason);
+}
+
+uint64_t rebalance_cause_awaited(const struct group_runtime *runtime)
+{
+    for (const struct member_session *at = runtime->sessions; at != NULL; at = at->next) {
+        if (at->kind == SESSION_MEMBER && at->join == NULL) {
+            return at->member;
+        }
+    }
+    return runtime->last_rejoined;
 }
 
 void rebalance_cause_fill_record(const struct coordinator *c,

@@ -119,6 +119,7 @@ static void runtime_free(struct coordinator *c, struct group_runtime *runtime)
     buf_close(&runtime->vote);
     buf_close(&runtime->cause_member);
     buf_close(&runtime->cause_client);
+    buf_close(&runtime->cause_reason);
     free(runtime);
 }
 

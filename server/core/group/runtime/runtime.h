@@ -77,8 +77,10 @@ struct group_runtime {
     enum rebalance_cause cause;
     struct buf cause_member; /* member id and client id of the cause */
     struct buf cause_client;
-    uint64_t initiator;   /* the member whose JoinGroup began the last rebalance; 0: none did */
-    bool is_second_round; /* it was the second round of a cooperative rebalance */
+    struct buf cause_reason;
+    uint64_t last_rejoined; /* the member that rejoined last, other than the initiator; 0: none */
+    uint64_t initiator;     /* the member whose JoinGroup began the last rebalance; 0: none did */
+    bool is_second_round;   /* it was the second round of a cooperative rebalance */
     struct rebalance_limiter *limiter; /* NULL: no client was charged in the last minute */
 
     /* The members' protocols (group/runtime/protocols.h). */

@@ -18,10 +18,16 @@ bool apply_consumer_can_raise(struct apply *apply,
 
 void apply_consumer_raise(struct apply *apply, struct group *group, int32_t epoch)
 {
+    if (epoch > group->generation && group->members_count > 0) {
+        /* ignored if the record has already set a cause */
+        rebalance_tracker_cause(apply->state, group, CAUSE_TOPICS, NULL);
+    }
+    apply_consumer_set_epoch(apply, group, epoch);
+}
+
+void apply_consumer_set_epoch(struct apply *apply, struct group *group, int32_t epoch)
+{
     if (epoch > group->generation) {
-        if (group->members_count > 0) { /* ignored if the record has already set a cause */
-            rebalance_tracker_cause(apply->state, group, CAUSE_TOPICS, NULL);
-        }
         group->generation = epoch;
         apply->bumped_group = group->id;
     }

@@ -11,6 +11,8 @@ bool apply_consumer_can_raise(struct apply *apply,
                               int32_t epoch,
                               bool changes_members);
 void apply_consumer_raise(struct apply *apply, struct group *group, int32_t epoch);
+/* The same, but starts no rebalance in the history. */
+void apply_consumer_set_epoch(struct apply *apply, struct group *group, int32_t epoch);
 
 /* Decodes ranges into the state's arena. Sets INVALID_REQUEST and returns NULL if unsorted. */
 struct range *apply_consumer_ranges(struct apply *apply,

@@ -87,8 +87,10 @@ static void put(struct apply *apply,
     fields.id = old == NULL || record->is_rejoin ? state->next_id++ : old->id;
     apply->result.id = fields.id;
     apply->last_member = fields.id;
-    if (record->epoch > group->generation) {
-        rebalance_tracker_cause(state, group, record->cause, &fields);
+    /* An earlier record of the proposal may have raised the epoch without starting a rebalance. */
+    if (record->epoch > group->generation ||
+        (apply->bumped_group == group->id && record->epoch > group->consumer->assignment_epoch)) {
+        rebalance_tracker_member(state, group, record->cause, &fields, record->reason);
     }
     if (old != NULL && !span_equal(old->member_id, fields.member_id)) {
         /* its partitions are released */
@@ -201,7 +203,7 @@ void apply_consumer_removed(struct apply *apply, const void *body)
     if (group->members_count == 0) {
         group_edit_ext(group)->empty_since_ms = state->totals.stamp_ms;
     }
-    apply_consumer_raise(apply, group, record->epoch);
-    rebalance_tracker_progress(state, group);
+    apply_consumer_set_epoch(apply, group, record->epoch);
+    rebalance_tracker_removed(state, group);
     state_update_group(state, group, before);
 }

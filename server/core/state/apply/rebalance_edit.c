@@ -6,16 +6,18 @@
 #include "rpc/kafka/codec.h"
 #include "server/core/state/topic/shard_names.h"
 
-bool rebalance_edit_resume(struct rebalance_edit *edit, struct state *state, struct group *group)
+static void init(struct rebalance_edit *edit, struct state *state, struct group *group)
 {
-    struct rebalance *rebalance = &edit->rebalance;
     rebalance_edit_flush(state);
     edit->state = state;
     edit->group = group;
     arena_init(&edit->arena, SIZE_MAX);
-    if (rebalance_history_progress(group) >= PROGRESS_DONE) {
-        return false;
-    }
+}
+
+void rebalance_edit_open(struct rebalance_edit *edit, struct state *state, struct group *group)
+{
+    struct rebalance *rebalance = &edit->rebalance;
+    init(edit, state, group);
     struct span bytes =
         rebalance_history_encoded(group, rebalance_history_count(group) - 1, &edit->arena);
     ensure(rebalance_history_decode(bytes, &edit->arena, rebalance));
@@ -23,7 +25,13 @@ bool rebalance_edit_resume(struct rebalance_edit *edit, struct state *state, str
         edit->moves[i] = rebalance->moves[i];
     }
     rebalance->moves = edit->moves;
-    return true;
+}
+
+bool rebalance_edit_resume(struct rebalance_edit *edit, struct state *state, struct group *group)
+{
+    bool is_running = rebalance_history_progress(group) < PROGRESS_DONE;
+    (is_running ? rebalance_edit_open : init)(edit, state, group);
+    return is_running;
 }
 
 /* Ends the current rebalance and carries its unfinished moves over to [next]. */
@@ -155,11 +163,7 @@ struct span rebalance_edit_text(struct rebalance_edit *edit, struct span text)
 
 struct span rebalance_edit_name(struct rebalance_edit *edit, const struct member *member)
 {
-    struct span name = member->instance_id;
-    if (name.len == 0 && consumer_is_worker(member)) {
-        name = member->consumer->worker->process;
-    }
-    return rebalance_edit_text(edit, name.len > 0 ? name : member->member_id);
+    return rebalance_edit_text(edit, rebalance_history_name(member));
 }
 
 /* Returns null in a numbered topic. The name is copied, because the partition may be reused. */
@@ -170,6 +174,16 @@ static struct span shard_name(struct rebalance_edit *edit, uint64_t id, int32_t 
         return SPAN_NULL;
     }
     return rebalance_edit_text(edit, shard_names_label(topic, partition).name);
+}
+
+void rebalance_edit_set_awaited(struct rebalance_edit *edit,
+                                const struct member *member,
+                                struct range shards)
+{
+    edit->rebalance.awaited_member = rebalance_edit_name(edit, member);
+    edit->rebalance.awaited_topic = shards.topic;
+    edit->rebalance.awaited_partition = shards.first;
+    edit->rebalance.awaited_name = shard_name(edit, shards.topic, shards.first);
 }
 
 /* ---- Moves ---- */

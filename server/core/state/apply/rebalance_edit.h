@@ -15,6 +15,8 @@ struct rebalance_edit {
     struct rebalance_move moves[REBALANCE_HISTORY_MOVES];
 };
 
+/* Opens the newest rebalance, which must exist and may have ended. */
+void rebalance_edit_open(struct rebalance_edit *edit, struct state *state, struct group *group);
 /* Opens the rebalance in progress. Returns false if there is none; do not save in that case. */
 bool rebalance_edit_resume(struct rebalance_edit *edit, struct state *state, struct group *group);
 /* Starts a rebalance, which inherits the previous one's open moves, and returns true. If the one in
@@ -25,6 +27,11 @@ bool rebalance_edit_begin(struct rebalance_edit *edit,
                           int8_t cause);
 /* Records the member that triggered the rebalance. */
 void rebalance_edit_set_trigger(struct rebalance_edit *edit, const struct member_state *member);
+/* Records that the rebalance waited for [member] to release the first of [shards], or to rejoin if
+ * these are all zero. */
+void rebalance_edit_set_awaited(struct rebalance_edit *edit,
+                                const struct member *member,
+                                struct range shards);
 /* Sets the phase and its timestamp. */
 void rebalance_edit_advance(struct rebalance_edit *edit, enum rebalance_progress progress);
 /* Stores the rebalance and frees the edit's memory. */
@@ -36,7 +43,7 @@ struct rebalance_edit *rebalance_edit_cached(struct state *state, struct group *
 /* Saves the cached edit, if any. Call at the end of a proposal; opening an edit also calls it. */
 void rebalance_edit_flush(struct state *state);
 
-/* Copy a string, or a member's name, into the edit's arena, truncated to TIMELINE_TEXT_BYTES. */
+/* Copy a string, or a member's name, into the edit's arena, truncated to the history's limit. */
 struct span rebalance_edit_text(struct rebalance_edit *edit, struct span text);
 struct span rebalance_edit_name(struct rebalance_edit *edit, const struct member *member);
 

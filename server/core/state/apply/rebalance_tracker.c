@@ -34,6 +34,20 @@ void rebalance_tracker_cause(struct state *state,
     }
 }
 
+void rebalance_tracker_member(struct state *state,
+                              struct group *group,
+                              int8_t cause,
+                              const struct member_state *member,
+                              struct span reason)
+{
+    struct rebalance_edit edit;
+    if (rebalance_history_progress(group) != PROGRESS_BEGUN) {
+        begin(&edit, state, group, cause, member);
+        edit.rebalance.reason = reason;
+        rebalance_edit_save(&edit);
+    }
+}
+
 void rebalance_tracker_generation(struct state *state,
                                   struct group *group,
                                   const struct group *next,
@@ -47,9 +61,15 @@ void rebalance_tracker_generation(struct state *state,
     member = member != NULL ? member : group_find_member(group, trigger.member_id);
     trigger = member == NULL ? trigger : member_state_of(member);
     struct rebalance_edit edit;
-    if (begin(&edit, state, group, record->cause, trigger.member_id.len == 0 ? NULL : &trigger) &&
-        state->totals.stamp_ms > 0 && record->took_ms <= (uint64_t)state->totals.stamp_ms) {
-        edit.rebalance.began_ms -= (int64_t)record->took_ms;
+    if (begin(&edit, state, group, record->cause, trigger.member_id.len == 0 ? NULL : &trigger)) {
+        edit.rebalance.reason = record->reason;
+        if (state->totals.stamp_ms > 0 && record->took_ms <= (uint64_t)state->totals.stamp_ms) {
+            edit.rebalance.began_ms -= (int64_t)record->took_ms;
+        }
+    }
+    const struct member *awaited = group_member_by_id(group, record->awaited);
+    if (awaited != NULL) {
+        rebalance_edit_set_awaited(&edit, awaited, (struct range){0});
     }
     rebalance_edit_save(&edit);
 }
@@ -78,6 +98,10 @@ static void track_step(struct rebalance_edit *edit,
     }
     if (lost.count > 0) {
         edit->rebalance.released_ms = edit->state->totals.stamp_ms;
+    }
+    if (lost.count > 0 && consumer_revoking(member).count > 0) {
+        rebalance_edit_set_awaited(edit, member,
+                                   assigned_range_plain(consumer_revoking(member).at));
     }
     if (gained.count > 0) {
         rebalance_edit_assign(edit, gained, name);
@@ -110,6 +134,22 @@ void rebalance_tracker_step(struct state *state,
     }
 }
 
+static bool is_leaving_worker(const struct member *member)
+{
+    return consumer_is_worker(member) && member->consumer->subscription->topics_count == 0;
+}
+
+/* If a removed member still had shards to release, the running rebalance has waited for it. */
+static void track_unreleased(struct state *state, struct group *group, const struct member *member)
+{
+    bool is_awaited = group->consumer != NULL && consumer_revoking(member).count > 0;
+    struct rebalance_edit *edit = is_awaited ? rebalance_edit_cached(state, group) : NULL;
+    if (edit != NULL) {
+        rebalance_edit_set_awaited(edit, member,
+                                   assigned_range_plain(consumer_revoking(member).at));
+    }
+}
+
 void rebalance_tracker_removal(struct state *state,
                                struct group *group,
                                int8_t cause,
@@ -118,14 +158,17 @@ void rebalance_tracker_removal(struct state *state,
 {
     const struct member *first = NULL;
     for (int32_t i = 0; first == NULL && i < count; i++) {
-        first = group_member_by_id(group, members[i]);
-    }
-    if (first == NULL) {
-        return;
+        const struct member *member = group_member_by_id(group, members[i]);
+        first = member != NULL && cause == CAUSE_LEAVE && is_leaving_worker(member) ? NULL : member;
     }
     struct rebalance_edit edit;
-    struct member_state trigger = member_state_of(first);
-    begin(&edit, state, group, cause, &trigger);
+    if (first != NULL) {
+        struct member_state trigger = member_state_of(first);
+        track_unreleased(state, group, first);
+        begin(&edit, state, group, cause, &trigger);
+    } else if (!rebalance_edit_resume(&edit, state, group)) {
+        return;
+    }
     for (int32_t i = 0; group->consumer != NULL && !edit.rebalance.has_more && i < count; i++) {
         const struct member *member = group_member_by_id(group, members[i]);
         if (member != NULL) {
@@ -133,6 +176,16 @@ void rebalance_tracker_removal(struct state *state,
         }
     }
     rebalance_edit_save(&edit);
+}
+
+void rebalance_tracker_removed(struct state *state, struct group *group)
+{
+    struct rebalance_edit edit;
+    if (rebalance_history_count(group) > 0 && rebalance_history_progress(group) != PROGRESS_BEGUN) {
+        rebalance_edit_open(&edit, state, group);
+        rebalance_edit_save(&edit); /* counts the members */
+    }
+    rebalance_tracker_progress(state, group);
 }
 
 /* ---- Completion ---- */

@@ -13,12 +13,21 @@ void rebalance_tracker_cause(struct state *state,
                              struct group *group,
                              int8_t cause,
                              const struct member_state *member);
-/* Call this before members are removed. */
+/* The same for a member that joins or changes; [reason] is that of its JoinGroup, or null. */
+void rebalance_tracker_member(struct state *state,
+                              struct group *group,
+                              int8_t cause,
+                              const struct member_state *member,
+                              struct span reason);
+/* Call this before members are removed. Workers that complete a graceful shutdown start no
+ * rebalance, since they did when they announced it. */
 void rebalance_tracker_removal(struct state *state,
                                struct group *group,
                                int8_t cause,
                                const uint64_t *members,
                                int32_t count);
+/* Call this after members of a consumer group were removed, and its epoch was raised. */
+void rebalance_tracker_removed(struct state *state, struct group *group);
 /* Call this before a classic group gets the members of [next]. */
 void rebalance_tracker_generation(struct state *state,
                                   struct group *group,

@@ -30,6 +30,15 @@ struct rebalance_history {
     struct row *rows[];
 };
 
+struct span rebalance_history_name(const struct member *member)
+{
+    struct span name = member->instance_id;
+    if (name.len == 0 && consumer_is_worker(member)) {
+        name = member->consumer->worker->process;
+    }
+    return name.len > 0 ? name : member->member_id;
+}
+
 int32_t rebalance_history_count(const struct group *group)
 {
     return group_ext(group)->history == NULL ? 0 : group_ext(group)->history->count;

@@ -16,11 +16,12 @@
 #undef BODY
 
 enum {
-    REBALANCE_HISTORY_ENTRIES = 20,     /* per group; the oldest is evicted */
-    REBALANCE_HISTORY_BYTES = 16 << 20, /* over all groups; the oldest is evicted */
-    REBALANCE_HISTORY_ROW_BYTES = 128,  /* accounted overhead per entry */
-    REBALANCE_HISTORY_MOVES = 32,       /* listed per entry; the rest are only counted */
-    REBALANCE_HISTORY_TEXT_BYTES = 80,  /* longer names are shortened in the middle */
+    REBALANCE_HISTORY_ENTRIES = 256,      /* per group; a deploy takes up to three per member */
+    REBALANCE_HISTORY_BYTES = 16 << 20,   /* over all groups; the oldest is evicted */
+    REBALANCE_HISTORY_ROW_BYTES = 128,    /* accounted overhead per entry */
+    REBALANCE_HISTORY_MOVES = 32,         /* listed per entry; the rest are only counted */
+    REBALANCE_HISTORY_TEXT_BYTES = 80,    /* longer names are shortened in the middle */
+    REBALANCE_HISTORY_REASON_BYTES = 255, /* the leader cuts off a longer one */
     /* A classic group's assignments are compared only if they and the member names fit in this. */
     REBALANCE_HISTORY_ASSIGNMENTS_BYTES = 32 << 10,
 };
@@ -32,6 +33,9 @@ enum rebalance_progress {
     PROGRESS_OVERTAKEN, /* the next one began before it was done */
     PROGRESSES          /* number of values */
 };
+
+/* The member's instance id, or else its process, or else its member id. */
+struct span rebalance_history_name(const struct member *member);
 
 int32_t rebalance_history_count(const struct group *group);
 /* Copies encoded entry [at] into [arena]; 0 is the oldest. */
