@@ -18,7 +18,9 @@ add_executable(rosterctl
     group_export.c
     group_history.c
     group_import.c
+    group_members.c
     group_pause.c
+    group_placement.c
     group_plan.c
     group_remove_member.c
     group_rows.c

@@ -216,7 +216,7 @@ enum ctl_status cluster_health_run(struct ctl *ctl, int argc, char **argv)
             ctl_error(
                 "node %s %s", ctl_text(node, "id"),
                 is_up ? "may not vote until it has caught up" : "is down: start or replace it");
-            ctl_errors_set_code("unhealthy");
+            ctl_errors_set_code("UNHEALTHY");
             status = status == CTL_OK ? CTL_REFUSED : status;
         }
     }

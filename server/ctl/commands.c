@@ -27,6 +27,9 @@
     FLAG(is_cluster, "cluster", "the rights are on the cluster"), \
     OPTION(allow, "allow", "OPERATION,...", "allows read, describe, create, alter, all, ..."), \
     OPTION(deny, "deny", "OPERATION,...", "denies these operations")
+#define MEMBERS \
+    OPTION(rack, "rack", "RACK", "in place of MEMBER: all present members in this rack"), \
+    OPTION(host, "host", "HOST", "in place of MEMBER: all present members on this host")
 #define COMMAND(words, operands, min, max, run, summary, example, details, ...) \
     {words, operands, min, max, run, summary, example, details, \
      (const struct command_option[]){__VA_ARGS__, {0}}},

@@ -41,6 +41,11 @@ struct ctl {
     const char *deny;
     const char *group;
     const char *host;
+    const char *rack;
+    const char *rebalance_delay;
+    const char *max_shards;
+    const char *crash_backoff;
+    bool waits_for_spare;
     bool is_cluster;
     const char *partitions;
     bool watches;
@@ -75,6 +80,12 @@ ctl_command group_history_run;
 ctl_command group_plan_run;
 ctl_command group_remove_member_run;
 ctl_command group_start_run;
+ctl_command group_members_run;
+ctl_command group_set_run;
+ctl_command group_drain_run;
+ctl_command group_undrain_run;
+ctl_command group_pin_run;
+ctl_command group_describe_owner_run;
 ctl_command cron_status_run;
 ctl_command topics_run;
 ctl_command topic_create_run;
@@ -108,6 +119,10 @@ ctl_command upgrade_finish_run;
 
 /* False: [text] is not a number from 1 to [max]. */
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out);
+
+/* Splits TOPIC/NAME. Returns the topic, which the caller frees, or reports an error and returns
+ * NULL. */
+char *ctl_split_shard(const char *text, const char **name);
 
 /* Prints a line "rosterctl: …" to stderr. */
 void ctl_error(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -1,26 +1,34 @@
 /* rosterctl group describe: prints the columns of kafka-consumer-groups.sh --describe, and then
- * Roster's own. For a group of workers the columns have the names of their protocol. */
+ * Roster's own. For a group of workers the columns have the names of their protocol.
+ * rosterctl shard owner prints the member of one such row. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/group_members.h"
 #include "server/ctl/group_rows.h"
+#include "server/ctl/list.h"
 #include "server/ctl/table.h"
 
 enum { ATTEMPTS = 3 };
 
-/* Gets another list of the group and adds it to [group]. */
+/* Gets another list of the group and adds it to [group]. [shard] NULL: all shards; otherwise
+ * those of that name. */
 static enum ctl_status add_list(struct client *client,
                                 const char *name,
                                 const char *list,
+                                const char *shard,
                                 json_t *group)
 {
     char after[32];
     json_t *found;
-    snprintf(after, sizeof after, "/%s", list);
-    char *path = client_path("/v1/groups/", name, after);
+    snprintf(after, sizeof after, "/%s%s", list, shard == NULL ? "" : "?shard=");
+    char *route = client_path("/v1/groups/", name, after);
+    char *path = client_path(route, shard == NULL ? "" : shard, "");
+    free(route);
     enum ctl_status status = client_pages(client, path, list, &found);
     free(path);
     if (status == CTL_OK) {
@@ -34,6 +42,7 @@ static enum ctl_status add_list(struct client *client,
  * epoch has changed meanwhile, so that these lists may not fit together. */
 static enum ctl_status fetch_once(struct client *client,
                                   const char *name,
+                                  const char *shard,
                                   json_t **group,
                                   bool *is_settled)
 {
@@ -41,10 +50,10 @@ static enum ctl_status fetch_once(struct client *client,
     char *path = client_path("/v1/groups/", name, "");
     enum ctl_status status = client_pages(client, path, "members", group);
     if (status == CTL_OK) {
-        status = add_list(client, name, "offsets", *group);
+        status = add_list(client, name, "offsets", shard, *group);
     }
     if (status == CTL_OK) {
-        status = add_list(client, name, "owners", *group);
+        status = add_list(client, name, "owners", shard, *group);
     }
     if (status == CTL_OK) {
         status = client_request(client, "GET", path, NULL, &again);
@@ -56,14 +65,17 @@ static enum ctl_status fetch_once(struct client *client,
 }
 
 /* Tries again if the group has changed between the responses. */
-static enum ctl_status fetch(struct client *client, const char *name, json_t **group)
+static enum ctl_status fetch(struct client *client,
+                             const char *name,
+                             const char *shard,
+                             json_t **group)
 {
     enum ctl_status status = CTL_OK;
     bool is_settled = false;
     *group = NULL;
     for (int i = 0; i < ATTEMPTS && status == CTL_OK && !is_settled; i++) {
         json_decref(*group);
-        status = fetch_once(client, name, group, &is_settled);
+        status = fetch_once(client, name, shard, group, &is_settled);
     }
     if (status != CTL_OK) {
         json_decref(*group);
@@ -98,7 +110,8 @@ static void time_cell(struct table *table, const json_t *ms)
 static void print_row(struct table *table,
                       const char *group,
                       const struct group_row *row,
-                      bool has_names)
+                      bool has_workers,
+                      bool has_only_workers)
 {
     table_cell(table, group);
     table_cell(table, row->topic == NULL ? "-" : row->topic);
@@ -110,15 +123,17 @@ static void print_row(struct table *table,
     table_cell(table, ctl_text(row->offset, "committed"));
     table_cell(table, ctl_text(row->offset, "end"));
     table_cell(table, ctl_text(row->offset, "lag"));
-    table_cell(table, ctl_text(row->member, "member_id"));
+    table_cell(table, has_only_workers ? group_members_name(row->member)
+                                       : ctl_text(row->member, "member_id"));
     table_cell(table, ctl_text(row->member, "host"));
     table_cell(table, ctl_text(row->member, "client_id"));
     table_cell(table, ctl_text(row->owner, "owner_epoch"));
     time_cell(table, json_object_get(row->offset, "time_lag_ms"));
     time_cell(table, json_object_get(row->offset, "commit_age_ms"));
-    const char *state = ctl_text(row->member, "state");
-    table_cell(table, strcmp(state, "fenced") == 0 ? "leaving" : state);
-    if (has_names) {
+    table_cell(table, group_members_state(row->member));
+    if (has_only_workers) {
+        table_cell(table, ctl_text(row->member, "address"));
+    } else if (has_workers) {
         bool has_name = json_is_string(json_object_get(row->member, "instance_id"));
         table_cell(table, ctl_text(row->member, has_name ? "instance_id" : "process"));
     }
@@ -151,9 +166,11 @@ static void print(const json_t *group, const struct group_rows *rows)
     size_t workers = count_workers(members);
     table_open(&table, workers == 0                         ? KAFKA_COLUMNS OWN_COLUMNS
                        : workers < json_array_size(members) ? KAFKA_COLUMNS OWN_COLUMNS " NAME"
-                                                            : WORKER_COLUMNS OWN_COLUMNS " NAME");
+                                                            : WORKER_COLUMNS OWN_COLUMNS
+                           " ADDRESS");
     for (size_t i = 0; i < rows->count; i++) {
-        print_row(&table, name, &rows->rows[i], workers > 0);
+        print_row(&table, name, &rows->rows[i], workers > 0,
+                  workers > 0 && workers == json_array_size(members));
     }
     table_print(&table);
     table_close(&table);
@@ -182,24 +199,134 @@ static void print_failures(const json_t *owners)
     table_close(&table);
 }
 
+static void print_section(const json_t *list, const char *head, const char *members)
+{
+    if (json_array_size(list) > 0) {
+        putchar('\n');
+        list_print(list, head, members);
+    }
+}
+
+static void print_policy(const json_t *policy)
+{
+    const char *name;
+    json_t *value;
+    json_t *settings = json_array();
+    json_object_foreach(json_object_get(policy, "settings"), name, value)
+    {
+        if (!json_is_null(value)) {
+            json_array_append_new(settings, json_pack("{sssO}", "name", name, "value", value));
+        }
+    }
+    print_section(settings, "SETTING VALUE", "name value");
+    json_decref(settings);
+    const json_t *pauses = json_object_get(policy, "pauses");
+    for (size_t i = 0; i < json_array_size(pauses); i++) {
+        json_t *pause = json_array_get(pauses, i);
+        const char *shard = json_string_value(json_object_get(pause, "shard"));
+        const char *topic = json_string_value(json_object_get(pause, "topic"));
+        time_t since_s = json_integer_value(json_object_get(pause, "since_ms")) / 1000;
+        struct tm utc = {0};
+        char since[64];
+        gmtime_r(&since_s, &utc);
+        strftime(since, sizeof since, "%FT%TZ", &utc);
+        json_object_set_new(pause, "since", json_string(since));
+        json_object_set_new(pause, "scope",
+                            json_string(shard != NULL   ? shard
+                                        : topic != NULL ? topic
+                                                        : "(all)"));
+    }
+    print_section(pauses, "PAUSED SINCE BY REASON", "scope since user reason");
+    print_section(json_object_get(policy, "pins"), "PINNED MEMBER", "shard member");
+}
+
+static void init_rows(struct group_rows *rows, const json_t *group)
+{
+    group_rows_init(rows, json_object_get(group, "members"), json_object_get(group, "offsets"),
+                    json_object_get(group, "owners"));
+}
+
 enum ctl_status group_describe_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *group;
+    json_t *policy = NULL;
     struct group_rows rows;
     (void)argc;
-    enum ctl_status status = fetch(ctl->client, argv[0], &group);
-    if (status != CTL_OK) {
-        return status;
+    enum ctl_status status = fetch(ctl->client, argv[0], NULL, &group);
+    if (status == CTL_OK) {
+        char *path = client_path("/v1/groups/", argv[0], "/policy");
+        status = client_request(ctl->client, "GET", path, NULL, &policy);
+        free(path);
+        json_object_del(policy, "next");
+        json_object_set_new(group, "policy", policy);
     }
-    if (ctl->is_json) {
+    if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(group);
-    } else {
-        group_rows_init(&rows, json_object_get(group, "members"), json_object_get(group, "offsets"),
-                        json_object_get(group, "owners"));
+    } else if (status == CTL_OK) {
+        init_rows(&rows, group);
         print(group, &rows);
         print_failures(json_object_get(group, "owners"));
+        print_policy(policy);
         group_rows_close(&rows);
+        fflush(stdout);
+        const json_t *findings = json_object_get(group, "findings");
+        for (size_t i = 0; i < json_array_size(findings); i++) {
+            const json_t *finding = json_array_get(findings, i);
+            if (strcmp(ctl_text(finding, "severity"), "info") != 0) {
+                ctl_error("%s: %s", ctl_text(finding, "code"), ctl_text(finding, "message"));
+            }
+        }
     }
     json_decref(group);
     return status;
+}
+
+static void print_owner(const struct ctl *ctl, const char *shard, const struct group_row *row)
+{
+    json_t *list = json_pack(
+        "[{ss ss sO? sO? sO? sO?}]", "shard", shard, "member", group_members_name(row->member),
+        "member_id", json_object_get(row->member, "member_id"), "address",
+        json_object_get(row->member, "address"), "host", json_object_get(row->member, "host"),
+        "owner_epoch", json_object_get(row->owner, "owner_epoch"));
+    if (ctl->is_json) {
+        ctl_print_json(json_array_get(list, 0));
+    } else {
+        list_print(list, "SHARD MEMBER ADDRESS HOST OWNER-EPOCH",
+                   "shard member address host owner_epoch");
+    }
+    json_decref(list);
+}
+
+enum ctl_status group_describe_owner_run(struct ctl *ctl, int argc, char **argv)
+{
+    json_t *group = NULL;
+    const char *name;
+    struct group_rows rows;
+    const struct group_row *row = NULL;
+    (void)argc;
+    char *topic = ctl_split_shard(argv[1], &name);
+    enum ctl_status status = topic == NULL ? CTL_USAGE : fetch(ctl->client, argv[0], name, &group);
+    if (status != CTL_OK) {
+        free(topic);
+        return status;
+    }
+    init_rows(&rows, group);
+    for (size_t i = 0; i < rows.count; i++) {
+        if (rows.rows[i].offset != NULL && strcmp(rows.rows[i].topic, topic) == 0) {
+            row = &rows.rows[i];
+        }
+    }
+    bool is_owned = row != NULL && row->member != NULL;
+    if (is_owned) {
+        print_owner(ctl, argv[1], row);
+    } else if (row != NULL) {
+        ctl_error("%s has no owner; see rosterctl group describe %s", argv[1], argv[0]);
+    } else {
+        ctl_error("group %s has no shard %s; rosterctl group describe lists them", argv[0],
+                  argv[1]);
+    }
+    group_rows_close(&rows);
+    json_decref(group);
+    free(topic);
+    return is_owned ? CTL_OK : CTL_REFUSED;
 }

@@ -6,6 +6,7 @@
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/group_members.h"
 #include "server/ctl/table.h"
 
 enum { CELL_BYTES = 512 };
@@ -29,8 +30,6 @@ static void add_rebalance(struct table *table, const json_t *rebalance)
 {
     const json_t *member = json_object_get(rebalance, "member");
     const json_t *phase;
-    bool has_name = json_is_string(json_object_get(member, "instance_id"));
-    bool has_process = json_is_string(json_object_get(member, "process"));
     char phases[CELL_BYTES] = "";
     size_t i;
     json_array_foreach(json_object_get(rebalance, "phases"), i, phase)
@@ -42,9 +41,7 @@ static void add_rebalance(struct table *table, const json_t *rebalance)
     table_cell(table, ctl_text(rebalance, "began_at"));
     table_cell(table, ctl_text(rebalance, "epoch"));
     table_cell(table, ctl_text(rebalance, "cause"));
-    table_cell(table, ctl_text(member, has_name      ? "instance_id"
-                                       : has_process ? "process"
-                                                     : "member_id"));
+    table_cell(table, group_members_name(member));
     table_cell(table, ctl_text(member, "client_id"));
     table_cell(table, ctl_text(member, "host"));
     cell(table, "%lld->%lld", number(rebalance, "members_before"),

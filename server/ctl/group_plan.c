@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "server/ctl/client.h"
+#include "server/ctl/group_members.h"
 #include "server/ctl/table.h"
 
 static void load_cell(struct table *table, const json_t *row, const char *key)
@@ -12,17 +13,20 @@ static void load_cell(struct table *table, const json_t *row, const char *key)
     table_cell(table, text);
 }
 
-/* Returns what each member is called, by its id. */
-static json_t *print_members(const json_t *members)
+/* Returns what each member is called, by its id. [listed] has the names. */
+static json_t *print_members(const json_t *members, const json_t *listed)
 {
     json_t *names = json_object();
+    for (size_t i = 0; i < json_array_size(listed); i++) {
+        const json_t *member = json_array_get(listed, i);
+        json_object_set_new(names, ctl_text(member, "member_id"),
+                            json_string(group_members_name(member)));
+    }
     struct table table;
     table_open(&table, "MEMBER CAPACITY SHARDS LOAD SHARDS-AFTER LOAD-AFTER");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        const char *key = json_is_string(json_object_get(member, "name")) ? "name" : "member_id";
-        json_object_set(names, ctl_text(member, "member_id"), json_object_get(member, key));
-        table_cell(&table, ctl_text(member, key));
+        table_cell(&table, ctl_text(names, ctl_text(member, "member_id")));
         table_cell(&table, ctl_text(member, "capacity"));
         table_cell(&table, ctl_text(member, "shards_before"));
         load_cell(&table, member, "load_before");
@@ -51,13 +55,14 @@ static void print_moves(const json_t *moves, const json_t *names)
     table_close(&table);
 }
 
-static void print(const struct ctl *ctl, const json_t *plan)
+static void print(const struct ctl *ctl, const json_t *plan, const json_t *group)
 {
     const json_t *moves = json_object_get(plan, "moves");
     long long count = json_integer_value(json_object_get(plan, "move_count"));
     long long cooldown_ms = json_integer_value(json_object_get(plan, "cooldown_ms"));
     printf("ASSIGNOR %s  MOVES %lld\n\n", ctl_text(plan, "assignor"), count);
-    json_t *names = print_members(json_object_get(plan, "members"));
+    json_t *names =
+        print_members(json_object_get(plan, "members"), json_object_get(group, "members"));
     if (count > 0) {
         print_moves(moves, names);
     }
@@ -74,20 +79,24 @@ static void print(const struct ctl *ctl, const json_t *plan)
 enum ctl_status group_plan_run(struct ctl *ctl, int argc, char **argv)
 {
     json_t *plan = NULL;
-    json_t *body =
-        ctl->without == NULL ? json_object() : json_pack("{ss}", "without", ctl->without);
+    json_t *body = json_object();
     (void)argc;
-    if (body == NULL) {
-        ctl_error("--without must be valid UTF-8");
-        return CTL_USAGE;
-    }
     char *path = client_path("/v1/groups/", argv[0], "/plan");
-    enum ctl_status status = client_request(ctl->client, "POST", path, body, &plan);
+    enum ctl_status status =
+        ctl->without == NULL
+            ? CTL_OK
+            : group_members_select(ctl->client, argv[0], ctl->without, body, "without");
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "POST", path, body, &plan);
+    }
+    json_t *group = NULL;
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(plan);
-    } else if (status == CTL_OK) {
-        print(ctl, plan);
+    } else if (status == CTL_OK &&
+               (status = group_members_fetch(ctl->client, argv[0], &group)) == CTL_OK) {
+        print(ctl, plan, group);
     }
+    json_decref(group);
     free(path);
     json_decref(body);
     json_decref(plan);

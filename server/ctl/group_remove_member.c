@@ -5,6 +5,7 @@
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
+#include "server/ctl/group_members.h"
 #include "server/system/clock.h"
 
 enum { POLL_MS = 500 };
@@ -50,15 +51,14 @@ static enum ctl_status wait_for_lease(struct ctl *ctl, const char *group, const 
 
 enum ctl_status group_remove_member_run(struct ctl *ctl, int argc, char **argv)
 {
-    json_t *response;
-    json_t *body = json_pack("{ss}", "member", argv[1]);
+    json_t *response = NULL;
+    json_t *body = json_object();
     (void)argc;
-    if (body == NULL) {
-        ctl_error("the member's id or name must be valid UTF-8");
-        return CTL_USAGE;
-    }
     char *path = client_path("/v1/groups/", argv[0], "/remove-member");
-    enum ctl_status status = client_request(ctl->client, "POST", path, body, &response);
+    enum ctl_status status = group_members_select(ctl->client, argv[0], argv[1], body, "member");
+    if (status == CTL_OK) {
+        status = client_request(ctl->client, "POST", path, body, &response);
+    }
     free(path);
     json_decref(body);
     if (status == CTL_OK && !json_is_true(json_object_get(response, "is_done"))) {

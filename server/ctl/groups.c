@@ -11,8 +11,8 @@ enum ctl_status groups_run(struct ctl *ctl, int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    return list_run(ctl, "/v1/groups", "groups", "GROUP TYPE STATE EPOCH MEMBERS OFFSETS",
-                    "group type state epoch member_count offset_count");
+    return list_run(ctl, "/v1/groups", "groups", "GROUP TYPE STATE EPOCH MEMBERS OFFSETS HEALTHY",
+                    "group type state epoch member_count offset_count healthy");
 }
 
 enum ctl_status group_delete_run(struct ctl *ctl, int argc, char **argv)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "rpc/base/ensure.h"
 #include "server/ctl/client.h"
 #include "server/ctl/completion.h"
 #include "server/ctl/credentials.h"
@@ -26,6 +27,19 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
     long long value = strtoll(text, &end, 10);
     *out = value;
     return errno == 0 && end != text && *end == '\0' && value >= 1 && value <= max;
+}
+
+char *ctl_split_shard(const char *text, const char **name)
+{
+    const char *slash = strchr(text, '/');
+    if (slash == NULL || slash == text || slash[1] == '\0') {
+        ctl_error("write a shard as TOPIC/NAME or TOPIC/NUMBER, not %s", text);
+        return NULL;
+    }
+    char *topic = strndup(text, (size_t)(slash - text));
+    ensure(topic != NULL);
+    *name = slash + 1;
+    return topic;
 }
 
 /* The functions that return a bool report an error before they return false. */

@@ -22,6 +22,11 @@ void ctl_error(const char *format, ...)
     int len = vasprintf(&text, format, arguments);
     va_end(arguments);
     ensure(len >= 0);
+    for (int i = 0; i < len; i++) { /* a client's name must not control the terminal */
+        if ((uint8_t)text[i] < ' ' && text[i] != '\n') {
+            text[i] = '?';
+        }
+    }
     if (errors.is_json) {
         buf_append(&errors.lines, text, (size_t)len);
         buf_append(&errors.lines, "\n", 1);
@@ -53,7 +58,7 @@ static json_t *lossy_string(uint8_t *text, size_t len)
 
 void ctl_errors_flush(enum ctl_status status)
 {
-    static const char *const codes[] = {"", "refused", "usage", "unreachable", "unknown_outcome"};
+    static const char *const codes[] = {"", "REFUSED", "USAGE", "UNREACHABLE", "UNKNOWN_OUTCOME"};
     if (errors.lines.len == 0) {
         return;
     }

@@ -107,11 +107,11 @@ class WithCluster(http_api.AdminTest):
 
     def test_errors_are_json(self):
         self.begin()
-        for line, status, code in (("group describe no", REFUSED, "group_not_found"),
-                                   ("groups", USAGE, "usage"), ("\udcff", USAGE, "usage"),
-                                   ("group list --wrong", USAGE, "usage"),
+        for line, status, code in (("group describe no", REFUSED, "GROUP_ID_NOT_FOUND"),
+                                   ("groups", USAGE, "USAGE"), ("\udcff", USAGE, "USAGE"),
+                                   ("group list --wrong", USAGE, "USAGE"),
                                    ("group list -b 127.0.0.1:1 --timeout 1", UNREACHABLE,
-                                    "unreachable")):
+                                    "UNREACHABLE")):
             done = self.ctl(*line.split(), "-o", "json")
             self.assertEqual((done.returncode, done.stdout, json.loads(done.stderr)["error"]),
                              (status, "", code))

@@ -197,9 +197,10 @@ class Ctl(http_api.AdminTest):
             client.commit("ahead", {("jobs", 0): 50, ("jobs", 1): 50, ("jobs", 4): 9})
             client.commit("b é/%", {("jobs", 4): 3})
         table = rows(self.ctl("group", "list").stdout)
-        self.assertEqual(table[0], ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS"])
+        self.assertEqual(table[0],
+                         ["GROUP", "TYPE", "STATE", "EPOCH", "MEMBERS", "OFFSETS", "HEALTHY"])
         self.assertEqual([r[0] for r in table[1:]], ["ahead", "b", "team"])
-        self.assertEqual(table[3][:3] + table[3][4:], ["team", "classic", "Stable", "3", "1"])
+        self.assertEqual(table[3][:3] + table[3][4:6], ["team", "classic", "Stable", "3", "1"])
         self.assertEqual([g["group"] for g in self.json("group", "list", "--state",
                                                         "stable")["groups"]],
                          ["team"])

@@ -50,17 +50,15 @@ class Classic(http_api.SingleNodeTest):
                          ("leave", "b", 0))
 
     def test_the_reason_of_a_join_is_kept_up_to_its_limit(self):
-        self.begin()
+        self.begin(partitions=1)
         consumer = consumers.Member(self.cluster, "mixed", "c")
         self.addCleanup(consumer.close)
-        self.cluster.create_topic("jobs", 1)
         consumers.settle([consumer], 1)
         for group, length in ("g", 255), ("h", 256), ("mixed", 256):
-            with apis.Client("127.0.0.1", self.cluster.ports[1]) as client:
-                client.call("JoinGroup", 8, group_id=group, group_instance_id="i",
-                            session_timeout_ms=600_000, rebalance_timeout_ms=600_000,
-                            protocol_type="consumer", reason="x" * length, protocols=[
-                                {"name": "range", "metadata": groups.subscription(["jobs"])}])
+            apis.call(self.client, "JoinGroup", 8, group_id=group, group_instance_id="i",
+                      session_timeout_ms=600_000, rebalance_timeout_ms=600_000,
+                      protocol_type="consumer", reason="x" * length,
+                      protocols=[{"name": "range", "metadata": groups.subscription(["jobs"])}])
             self.assertEqual(self.newest(group)["reason"], "x" * 255, group)
 
 

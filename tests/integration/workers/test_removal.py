@@ -59,7 +59,7 @@ class Removal(worker_api.Case):
                          "no member with this id or name.*not a worker's secret")
         table = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", "describe",
                           "g").stdout
-        self.assertRegex(table, rf" NAME\n.*{owner.id}.* n\n")
+        self.assertRegex(table, r" ADDRESS\n.* n +/127")
         for given in "n", owner.id:
             self.assertIn(f"{owner.id} may still own",
                           self.remove(given, "--timeout", 4, status=UNKNOWN))

@@ -1,0 +1,73 @@
+"""rosterctl's commands that show members and owners, and change settings, drains and pins."""
+
+import concurrent.futures
+import json
+
+import http_api
+import worker_api
+from programs import OK, REFUSED, UNKNOWN, USAGE, rosterctl, rows
+
+
+class Commands(worker_api.Case):
+    def setUp(self):
+        super().setUp()
+        self.begin(settings={"health.threshold.ms": 1200}, shards=2)
+        self.named = worker_api.Member(self.cluster, name="big", address="10.0.0.7:80", rack="a")
+        self.other = worker_api.Member(self.cluster, process="web:42")
+        self.members = [self.named, self.other]
+        self.settle(self.members, [1, 1])
+
+    def ctl(self, line, status=OK):
+        done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", *line.split())
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def test_members_and_owners_have_names(self):
+        self.assertEqual([row[:1] + row[3:5] for row in rows(self.ctl("group members g"))[1:]],
+                         [["big", "1", "10.0.0.7:80"], ["web:42", "1", "-"]])
+        self.assertNotIn(self.other.id, self.ctl("group describe g"))
+        self.assertEqual(rows(self.ctl(f"shard owner g {min(self.named.shards)}"))[1][1:3],
+                         ["big", "10.0.0.7:80"])
+        owner = json.loads(self.ctl(f"shard owner g {min(self.other.shards)} -o json"))
+        self.assertEqual(owner["member_id"], self.other.id)
+        self.assertIn("has no shard", self.ctl("shard owner g jobs/2", REFUSED))
+        self.assertIn("web:42", self.ctl("group plan g --without web:42"))
+        worker_api.Member(self.cluster, process="web:42").send_heartbeat()
+        self.assertIn("2 members are called", self.ctl("group drain g web:42", REFUSED))
+
+    def test_describe_shows_the_policy(self):
+        self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
+        self.ctl("group set g --max-shards default")
+        self.ctl("group pin g jobs/0 big")
+        http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause",
+                      {"shards": ["jobs/1"], "reason": "bad record"})
+        self.assertRegex(self.ctl("group describe g"),
+                         r"VALUE\ncrash_backoff +no\nrebalance_delay_ms +120000\n\n"
+                         r"PAUSED.*\njobs/1 +20\S+Z .* bad record\n\nPINNED.*\njobs/0 +big\n")
+        self.ctl("group unpin g jobs/0")
+        self.assertNotIn("PINNED", self.ctl("group describe g"))
+
+    def test_list_and_describe_show_health(self):
+        self.ctl("group set g --max-shards 1")
+        self.other.leave()
+        self.wait(lambda: rows(self.ctl("group list"))[1][-1] == "no", 10, "it stays healthy")
+        self.wait(lambda: "unowned" in self.ctl("group describe g"), 10, "no reason is shown")
+
+    def test_drain_waits_for_the_release(self):
+        self.assertIn("1 shards of member web:42",
+                      self.ctl("group drain g web:42 --timeout 4", UNKNOWN))
+        self.assertRegex(self.ctl("group members g"), r"big +active.*\nweb:42 +draining")
+        self.ctl("group undrain g web:42")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            drain = pool.submit(self.ctl, "group drain g --rack a")
+            self.wait(lambda: [m.send_heartbeat() for m in self.members] and drain.done(), 10,
+                      "the drain does not end")
+        self.assertIn("rack a drained", drain.result())
+        self.assertEqual(self.named.shards, {})
+
+    def test_mistakes(self):
+        for line in ("set g", "set g --rebalance-delay 30", "set g --max-shards -1", "drain g",
+                     "set g --crash-backoff yes", "drain g big --rack a", "pin g jobs big"):
+            self.ctl("group " + line, USAGE)
+        for line in "set g --rebalance-delay 2h", "drain g x", "drain x big", "pin g jobs/2 big":
+            self.ctl("group " + line, REFUSED)
