@@ -5,6 +5,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/group_summary.h"
 #include "server/admin/handlers.h"
+#include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
@@ -50,15 +51,6 @@ static json_t *show_message(const struct exchange *exchange, const struct findin
     return to_json_text(span_from_cstr(text));
 }
 
-static struct span name_of(const struct member *member)
-{
-    struct span process =
-        consumer_is_worker(member) ? consumer_worker_of(member)->process : SPAN_NULL;
-    return member->instance_id.len > 0 ? member->instance_id
-           : process.len > 0           ? process
-                                       : member->member_id;
-}
-
 static json_t *show_finding(struct exchange *exchange,
                             const struct group *group,
                             const struct finding *finding)
@@ -75,7 +67,7 @@ static json_t *show_finding(struct exchange *exchange,
     for (int32_t i = 0; i < finding->members_count; i++) {
         const struct member *member = group_member_by_id(group, finding->members[i]);
         if (member != NULL) {
-            to_json_add(members, to_json_text(name_of(member)));
+            to_json_add(members, to_json_text(rebalance_history_name(member)));
         }
     }
     json_t *json = to_json_object();
