@@ -61,7 +61,7 @@ func (m *member) commitLastOffsets() {
 				return
 			}
 		case 503:
-		case 401, 403, 429:
+		case 401, 403, 404, 409, 429:
 			m.backOff()
 		default:
 			return

@@ -95,7 +95,8 @@ final class Member {
     private void commitFinalOffsets() throws Exception {
         for (long deadline = now() + FINAL_COMMIT_MS; !isDone() && now() < deadline; ) {
             int status = heartbeat().status();
-            if (!Set.of(200, 410, 429, 503).contains(status)) return;
+            boolean isRefused = Set.of(401, 403, 404, 409, 429).contains(status);
+            if (!isRefused && !Set.of(200, 410, 503).contains(status)) return;
             synchronized (this) {
                 for (var shard : shards.values()) {
                     if (status != 410 || shard.sentSeq != sentSeq) continue;
@@ -103,7 +104,7 @@ final class Member {
                 }
                 if (shards.values().stream().noneMatch(Shard::hasPendingOffset)) return;
             }
-            if (status == 429) Thread.sleep(BACKOFF_MS);
+            if (isRefused) Thread.sleep(BACKOFF_MS);
         }
     }
 
