@@ -28,6 +28,12 @@ enum assignment_urgency assignment_urgency(const struct worker *worker)
 {
     enum assignment_urgency urgency = ASSIGNMENT_UNCHANGED;
     for (const struct task *task = worker->tasks; task != NULL; task = task->next) {
+        if (task->is_warmup) {
+            if (task_is_over(task) && !task->is_end_sent) {
+                return ASSIGNMENT_URGENT;
+            }
+            continue;
+        }
         bool is_new = task->reported > task->sent;
         if ((is_to_release(task) && (task->releases == 0 || task->is_left_out)) ||
             (is_new && (task_is_over(task) || worker->options.has_cron))) {
@@ -76,6 +82,19 @@ static size_t report(struct task *task, json_t *heartbeat)
     return bytes + (task->load >= 0 ? put(heartbeat, "load", task, json_real(task->load)) : 0);
 }
 
+static size_t report_warmup(struct task *task, json_t *heartbeat)
+{
+    task->is_end_sent = task_is_over(task);
+    if (!task->is_ready || task->is_revoked) {
+        return 0;
+    }
+    if (json_object_get(heartbeat, "ready") == NULL) {
+        json_object_set_new(heartbeat, "ready", json_array());
+    }
+    json_array_append_new(json_object_get(heartbeat, "ready"), json_string(task->shard));
+    return strlen(task->shard);
+}
+
 void assignment_report(struct worker *worker, json_t *heartbeat)
 {
     size_t count = 0;
@@ -87,7 +106,7 @@ void assignment_report(struct worker *worker, json_t *heartbeat)
             count++ >= ASSIGNMENT_HEARTBEAT_SHARDS || bytes >= ASSIGNMENT_HEARTBEAT_BYTES;
         task->sent = task->is_left_out ? task->saved : task->reported;
         if (!task->is_left_out) {
-            bytes += report(task, heartbeat);
+            bytes += task->is_warmup ? report_warmup(task, heartbeat) : report(task, heartbeat);
             cut = &task->next;
         }
     }
@@ -143,8 +162,6 @@ static void load_offset(struct task *task, const json_t *entry)
         buf_append(&task->metadata, time, (size_t)len);
     }
     buf_append(&task->metadata, json_string_value(text), json_string_length(text));
-    log_event(LOG_LEVEL_INFO, "assigned shard=%s owner_epoch=%lld", task->shard,
-              (long long)task->owner_epoch);
 }
 
 /* Returns NULL if the shard has a task. So a new owner epoch waits for the end of the old one. */
@@ -160,11 +177,13 @@ static struct task *add_task(struct worker *worker, json_t *busy, const char *sh
     return task;
 }
 
-static void add_tasks(struct worker *worker, json_t *busy, json_t *release)
+static void add_tasks(struct worker *worker, json_t *busy, json_t *response)
 {
     const char *shard;
     json_t *entry;
     struct task *task;
+    json_t *release = json_object_get(response, "release");
+    json_t *prepare = worker->options.prepare == NULL ? NULL : json_object_get(response, "prepare");
     json_object_foreach(release, shard, entry)
     {
         if ((task = add_task(worker, busy, shard, json_integer_value(entry))) != NULL) {
@@ -175,8 +194,52 @@ static void add_tasks(struct worker *worker, json_t *busy, json_t *release)
     {
         if ((task = add_task(worker, busy, shard, number_of(entry, "owner_epoch"))) != NULL) {
             load_offset(task, entry);
+            log_event(LOG_LEVEL_INFO, "assigned shard=%s owner_epoch=%lld", task->shard,
+                      (long long)task->owner_epoch);
         }
     }
+    json_object_foreach(worker->is_stopping ? NULL : prepare, shard, entry)
+    {
+        if ((task = add_task(worker, busy, shard, 0)) != NULL) {
+            const json_t *address = json_object_get(entry, "address");
+            task->is_warmup = true;
+            buf_append(&task->owner_address, json_string_value(address),
+                       json_string_length(address));
+            load_offset(task, entry);
+        }
+    }
+}
+
+/* These two return whether the task remains. */
+static bool update_warmup(struct task *task, const json_t *response)
+{
+    task->is_revoked |= json_object_get(json_object_get(response, "prepare"), task->shard) == NULL;
+    return !task->is_revoked || !task_is_over(task);
+}
+
+static bool update_task(struct task *task, const json_t *response)
+{
+    const json_t *error = json_object_get(json_object_get(response, "refused"), task->shard);
+    handle_commit_result(task, error);
+    if (task->releases > 0 && !task->is_left_out) {
+        log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
+                  (long long)task->owner_epoch,
+                  task->reported > 0 && error == NULL ? (long long)task->offset : -1);
+        return false;
+    }
+    const json_t *entry = json_object_get(task->worker->assignment, task->shard);
+    if (!task->is_revoked && number_of(entry, "owner_epoch") != task->owner_epoch) {
+        log_event(LOG_LEVEL_INFO, "revoked shard=%s", task->shard);
+        task->is_revoked = true;
+        task->may_finish = task->has_run;
+    }
+    /* The lease covers a revoked shard only while it is listed for release. */
+    task->may_finish &= error == NULL && number_of(json_object_get(response, "release"),
+                                                   task->shard) == task->owner_epoch;
+    if (!task->is_left_out) {
+        failures_ack(&task->failures);
+    }
+    return true;
 }
 
 void assignment_apply(struct worker *worker, json_t *response)
@@ -187,32 +250,15 @@ void assignment_apply(struct worker *worker, json_t *response)
         worker->assignment = json_incref(json_object_get(response, "shards"));
     }
     for (struct task **at = &worker->tasks, *task; (task = *at) != NULL;) {
-        const json_t *error = json_object_get(json_object_get(response, "refused"), task->shard);
-        handle_commit_result(task, error);
-        if (task->releases > 0 && !task->is_left_out) {
-            log_event(LOG_LEVEL_INFO, "released shard=%s owner_epoch=%lld saved=%lld", task->shard,
-                      (long long)task->owner_epoch,
-                      task->reported > 0 && error == NULL ? (long long)task->offset : -1);
+        if (!(task->is_warmup ? update_warmup(task, response) : update_task(task, response))) {
             *at = task->next;
             task_free(task);
             continue;
         }
-        const json_t *entry = json_object_get(worker->assignment, task->shard);
-        if (!task->is_revoked && number_of(entry, "owner_epoch") != task->owner_epoch) {
-            log_event(LOG_LEVEL_INFO, "revoked shard=%s", task->shard);
-            task->is_revoked = true;
-            task->may_finish = task->has_run;
-        }
-        /* The lease covers a revoked shard only while it is listed for release. */
-        task->may_finish &= error == NULL && number_of(json_object_get(response, "release"),
-                                                       task->shard) == task->owner_epoch;
-        if (!task->is_left_out) {
-            failures_ack(&task->failures);
-        }
         json_object_set_new(busy, task->shard, json_true());
         at = &task->next;
     }
-    add_tasks(worker, busy, json_object_get(response, "release"));
+    add_tasks(worker, busy, response);
     json_decref(busy);
 }
 

@@ -12,8 +12,9 @@
 #include "server/ctl/work/task.h"
 
 static const char *const names[ENVIRONMENT_OWN] = {
-    "ROSTER_GROUP",    "ROSTER_TOPIC",       "ROSTER_PARTITION", "ROSTER_OFFSET",
-    "ROSTER_METADATA", "ROSTER_OWNER_EPOCH", "ROSTER_SHARD",     "ROSTER_TIME",
+    "ROSTER_GROUP",  "ROSTER_TOPIC",    "ROSTER_PARTITION",
+    "ROSTER_OFFSET", "ROSTER_METADATA", "ROSTER_OWNER_EPOCH",
+    "ROSTER_SHARD",  "ROSTER_TIME",     "ROSTER_OWNER_ADDRESS",
 };
 
 static char **inherited;
@@ -90,11 +91,15 @@ void environment_init(struct environment *environment,
     own[2] = entry(names[2], slash + 1);
     own[3] = number_entry(names[3], task->offset);
     own[4] = span_entry(names[4], buf_span(&task->metadata));
-    own[5] = number_entry(names[5], task->owner_epoch);
+    own[5] = task->is_warmup ? NULL : number_entry(names[5], task->owner_epoch);
     own[6] = entry(names[6], slash + 1);
-    own[7] = options->has_cron ? number_entry(names[7], cron_job_time_s(task)) : NULL;
-    for (size_t i = 0; i < ENVIRONMENT_OWN && own[i] != NULL; i++) {
-        environment->entries[at++] = own[i];
+    own[7] = options->has_cron && !task->is_warmup ? number_entry(names[7], cron_job_time_s(task))
+                                                   : NULL;
+    own[8] = task->is_warmup ? span_entry(names[8], buf_span(&task->owner_address)) : NULL;
+    for (size_t i = 0; i < ENVIRONMENT_OWN; i++) {
+        if (own[i] != NULL) {
+            environment->entries[at++] = own[i];
+        }
     }
 }
 

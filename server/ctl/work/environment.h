@@ -5,7 +5,7 @@
 struct options;
 struct task;
 
-enum { ENVIRONMENT_OWN = 8 };
+enum { ENVIRONMENT_OWN = 9 };
 
 struct environment {
     char **entries;             /* ends with NULL */

@@ -114,14 +114,27 @@ static void on_signal(uv_signal_t *handle, int number)
     int64_t now_ms = clock_boottime_ms();
     if (worker->signalled_at_ms == 0) {
         worker->signalled_at_ms = now_ms;
-        worker_shutdown(worker, EXIT_SUCCESS,
-                        number == SIGTERM  ? "SIGTERM"
-                        : number == SIGINT ? "SIGINT"
-                                           : "SIGHUP");
+        worker_drain(worker, number == SIGTERM  ? "SIGTERM"
+                             : number == SIGINT ? "SIGINT"
+                                                : "SIGHUP");
     } else if (number != SIGHUP && now_ms - worker->signalled_at_ms >= SIGNAL_DEBOUNCE_MS) {
         log_event(LOG_LEVEL_WARN, "forced_exit reason=\"second signal\"");
         _exit(WORK_UNFINISHED); /* the shims kill the commands */
     }
+}
+
+/* Ends a drain that cannot complete, and returns its deadline. */
+static int64_t tick_drain(struct worker *worker, int64_t now_ms)
+{
+    if (worker->drain_end_ms == 0 || worker->is_stopping) {
+        return INT64_MAX;
+    }
+    if (worker->member.state != MEMBER_ACTIVE) {
+        worker_shutdown(worker, EXIT_SUCCESS, "fenced");
+    } else if (now_ms >= worker->drain_end_ms) {
+        worker_shutdown(worker, EXIT_SUCCESS, "drain_timeout");
+    }
+    return worker->drain_end_ms;
 }
 
 /* Enforces the shutdown deadline, and returns it. */
@@ -174,6 +187,7 @@ static void tick(uv_prepare_t *prepare)
     int64_t now_ms = clock_boottime_ms();
     check_lease(worker, now_ms);
     int64_t due_ms = end_orphans(worker, now_ms);
+    due_ms = earlier(due_ms, tick_drain(worker, now_ms));
     due_ms = earlier(due_ms, tick_tasks(worker, now_ms));
     due_ms = earlier(due_ms, watchdog_tick(&worker->watchdog, &worker->loop, &worker->options,
                                            worker->member.path, now_ms));

@@ -130,6 +130,9 @@ static void handle_heartbeat(struct worker *worker, json_t *response)
     member->version = json_integer_value(json_object_get(response, "version"));
     worker_renew(worker, member->sent_ms,
                  json_integer_value(json_object_get(response, "valid_ms")));
+    if (member->is_draining && json_is_true(json_object_get(response, "drained"))) {
+        worker_shutdown(worker, EXIT_SUCCESS, "drained");
+    }
 }
 
 /* A member that stays FENCED sends another heartbeat, until its lease expires. */
@@ -235,11 +238,12 @@ static json_t *join_request(const struct options *options)
                             options->session_ms;
     char host[HOST_NAME_MAX + 1] = "";
     gethostname(host, sizeof host - 1);
-    return json_pack("{so sI sI sI ss* ss* ss* ss* so*}", "topics", topics, "session_ms",
+    return json_pack("{so sI sI sI ss* ss* ss* ss* so* so*}", "topics", topics, "session_ms",
                      (json_int_t)options->session_ms, "release_ms", release_ms, "capacity",
                      (json_int_t)options->capacity, "address", options->address, "name",
                      options->name, "rack", options->rack, "start", options->start, "process",
-                     json_sprintf("%s:%d", host, (int)getpid()));
+                     json_sprintf("%s:%d", host, (int)getpid()), "prepare_ms",
+                     options->prepare == NULL ? NULL : json_integer(options->prepare_ms));
 }
 
 static void send_heartbeat(struct worker *worker, enum assignment_urgency urgency, int64_t now_ms)
@@ -268,6 +272,10 @@ static void send_heartbeat(struct worker *worker, enum assignment_urgency urgenc
     json_object_set_new(body, "wait_ms", json_integer(wait_ms));
     json_object_set_new(body, "leaving",
                         json_boolean(worker->is_stopping && options->back_ms == 0));
+    member->is_draining = worker->drain_end_ms != 0;
+    if (member->is_draining) {
+        json_object_set_new(body, "draining", json_true());
+    }
     assignment_report(worker, body);
     member->sent_ms = now_ms;
     struct transport_request request = {.method = "PUT",
@@ -294,7 +302,9 @@ int64_t member_tick(struct worker *worker, int64_t now_ms)
 {
     struct member *member = &worker->member;
     bool leaves = can_leave(worker);
-    enum assignment_urgency urgency = leaves ? ASSIGNMENT_URGENT : assignment_urgency(worker);
+    bool begins_drain = worker->drain_end_ms != 0 && !member->is_draining;
+    enum assignment_urgency urgency =
+        leaves || begins_drain ? ASSIGNMENT_URGENT : assignment_urgency(worker);
     if (member->is_in_flight && urgency <= member->urgency) {
         return INT64_MAX;
     }

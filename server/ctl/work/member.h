@@ -28,6 +28,7 @@ struct member {
     /* The last request. */
     bool is_in_flight; /* no response yet */
     bool has_failed;
+    bool is_draining;
     enum assignment_urgency urgency; /* only a more urgent report supersedes it */
     int64_t sent_ms;
 

@@ -15,6 +15,7 @@ enum {
     COMMIT_INTERVAL_MS = 200,
     SESSION_MS = 10000,
     INSTANCE_BACK_MS = 45000,
+    PREPARE_MS = 60000,
     DAY_MS = 86400000,
     RUN_TIMEOUT_MS = DAY_MS,
 };
@@ -94,7 +95,13 @@ static const char *parse_option(struct options *options, int option)
         case 'B':
             return parse_number(0, &options->back_ms);
         case 'w':
-            return parse_number(1, &options->capacity);
+            return parse_number(0, &options->capacity);
+        case 'd':
+            return parse_number(0, &options->drain_ms);
+        case 'u':
+            return parse_text(&options->prepare);
+        case 'U':
+            return parse_number(1, &options->prepare_ms);
         case 'r':
             return parse_text(&options->rack);
         case 's':
@@ -137,6 +144,12 @@ static const char *complete(struct options *options)
     }
     if (options->back_ms > 0 && options->name == NULL) {
         return "--back needs --name";
+    }
+    if (options->prepare == NULL && options->prepare_ms > 0) {
+        return "--prepare-timeout needs --prepare";
+    }
+    if (options->prepare != NULL && options->prepare_ms == 0) {
+        options->prepare_ms = PREPARE_MS;
     }
     if (!options->has_cron && (options->missed != CRON_MISSED_LATEST ||
                                options->repeats_interrupted || options->run_timeout_ms > 0)) {

@@ -28,6 +28,9 @@ struct options {
     char **argv; /* the command; ends with NULL */
     int64_t capacity;
     int64_t back_ms;
+    int64_t drain_ms;
+    const char *prepare; /* a shell command */
+    int64_t prepare_ms;  /* 0 without --prepare */
     int64_t stop_timeout_ms;
     int64_t restart_pause_max_ms;
     int64_t commit_interval_ms;

@@ -44,6 +44,7 @@ void task_free(struct task *task)
 {
     ensure(task->command == NULL);
     buf_close(&task->metadata);
+    buf_close(&task->owner_address);
     free(task->shard);
     free(task);
 }
@@ -69,7 +70,7 @@ static void on_line(void *ctx, int fd, struct span line, bool is_whole)
 {
     struct task *task = ctx;
     struct offset_report offset_report;
-    bool may_report = fd == STDOUT_FILENO && is_whole;
+    bool may_report = fd == STDOUT_FILENO && is_whole && !task->is_warmup;
     if (may_report && !task->worker->options.has_cron && lines_parse_offset(line, &offset_report)) {
         task_report(task, offset_report.offset, offset_report.metadata);
     } else if (!may_report || !lines_parse_load(line, &task->load)) {
@@ -101,13 +102,30 @@ static void describe_status(int status, char *text, size_t size)
     }
 }
 
+static bool is_stopped(const struct task *task, int64_t now_ms)
+{
+    return task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
+}
+
+static void on_warmup_end(void *ctx, int status, int leftovers)
+{
+    struct task *task = ctx;
+    char how[24];
+    (void)leftovers;
+    describe_status(status, how, sizeof how);
+    task->is_ready = !is_stopped(task, clock_boottime_ms());
+    log_event(status != 0 && task->is_ready ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, "%s shard=%s %s",
+              task->is_ready ? "prepared" : "prepare_stopped", task->shard, how);
+    task->command = NULL;
+    task->state = TASK_IDLE;
+}
+
 static void on_end(void *ctx, int status, int leftovers)
 {
     struct task *task = ctx;
     bool has_cron = task->worker->options.has_cron;
     int64_t now_ms = clock_boottime_ms();
-    bool was_stopped =
-        task->state == TASK_STOPPING || !lease_is_valid(&task->worker->lease, now_ms);
+    bool was_stopped = is_stopped(task, now_ms);
     bool is_timeout = task->job.has_timed_out;
     bool is_interrupted = !is_timeout && (WIFSIGNALED(status) || (was_stopped && status != 0));
     char how[24] = "status=timeout";
@@ -179,13 +197,15 @@ static void start(struct task *task, int64_t now_ms)
     struct worker *worker = task->worker;
     struct environment environment;
     environment_init(&environment, &worker->options, task);
+    char *prepare_argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"},
+                            (char *)(uintptr_t)worker->options.prepare, NULL};
     struct command_spec spec = {
-        .argv = worker->options.argv,
+        .argv = task->is_warmup ? prepare_argv : worker->options.argv,
         .env = environment.entries,
         .files = &worker->files,
         .ctx = task,
         .line = on_line,
-        .end = on_end,
+        .end = task->is_warmup ? on_warmup_end : on_end,
     };
     struct shim_deadlines deadlines = deadlines_of(task);
     int error;
@@ -194,7 +214,11 @@ static void start(struct task *task, int64_t now_ms)
     task->has_reported = false;
     task->started_ms = now_ms;
     task->failures.last_line[0] = '\0';
-    if (task->command != NULL) {
+    if (task->command != NULL && task->is_warmup) {
+        task->state = TASK_RUNNING;
+        log_event(LOG_LEVEL_INFO, "preparing shard=%s offset=%lld", task->shard,
+                  (long long)task->offset);
+    } else if (task->command != NULL) {
         task->state = TASK_RUNNING;
         log_event(LOG_LEVEL_INFO, "started shard=%s shim=%d offset=%lld owner_epoch=%lld",
                   task->shard, (int)command_shim_pid(task->command), (long long)task->offset,
@@ -212,7 +236,8 @@ static void start(struct task *task, int64_t now_ms)
 
 static bool is_wanted(const struct task *task)
 {
-    return (!task->is_revoked || (task->may_finish && task->has_run)) && !task->worker->is_stopping;
+    return (!task->is_revoked || (task->may_finish && task->has_run)) && !task->is_ready &&
+           !task->worker->is_stopping;
 }
 
 bool task_is_over(const struct task *task)
@@ -228,7 +253,8 @@ static int64_t tick_idle(struct task *task, int64_t now_ms)
     if (now_ms < task->restart_at_ms) {
         return task->restart_at_ms;
     }
-    int64_t wait_ms = task->worker->options.has_cron ? cron_job_wait_ms(task, clock_wall_ms()) : 0;
+    bool is_scheduled = task->worker->options.has_cron && !task->is_warmup;
+    int64_t wait_ms = is_scheduled ? cron_job_wait_ms(task, clock_wall_ms()) : 0;
     if (wait_ms == 0 && clock_boottime_ms() < now_ms + STARTS_MS) {
         start(task, now_ms);
     }
@@ -257,7 +283,7 @@ static int64_t tick_running(struct task *task, int64_t now_ms)
     const struct lease *lease = &task->worker->lease;
     if (task->state == TASK_RUNNING) {
         if (is_wanted(task) && lease_is_valid(lease, now_ms)) {
-            int64_t due_ms = check_health(task, now_ms);
+            int64_t due_ms = task->is_warmup ? INT64_MAX : check_health(task, now_ms);
             return MIN(due_ms, lease->term_at_ms);
         }
         task_stop(task, now_ms);

@@ -5,7 +5,10 @@
  *       '----------------------'
  *
  * A revoked task never restarts its command. Once it is idle, heartbeats carry its last offset and
- * its release until one is accepted (assignment.h). */
+ * its release until one is accepted (assignment.h).
+ *
+ * A warm-up task runs the --prepare command once, for a shard that another member still owns. A
+ * shard has at most one task, so its warm-up and its work never overlap. */
 #ifndef CTL_WORK_TASK_H
 #define CTL_WORK_TASK_H
 
@@ -44,6 +47,11 @@ struct task {
     uint64_t reported;
     uint64_t sent;
     uint64_t saved;
+
+    bool is_warmup;
+    bool is_ready;    /* the warm-up has ended by itself */
+    bool is_end_sent; /* a heartbeat was sent after the warm-up's end */
+    struct buf owner_address;
 
     struct command *command;
     bool has_reported; /* the running command has reported something */

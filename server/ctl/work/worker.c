@@ -1,5 +1,7 @@
 #include "server/ctl/work/worker.h"
 
+#include <stdlib.h>
+
 #include "server/system/clock.h"
 #include "server/system/log.h"
 
@@ -20,6 +22,16 @@ void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms)
         worker->is_disconnected = false;
         log_event(LOG_LEVEL_INFO, "contact_restored group=%s", worker->options.group);
     }
+}
+
+void worker_drain(struct worker *worker, const char *reason)
+{
+    if (worker->options.drain_ms == 0 || worker->tasks == NULL || worker->is_stopping) {
+        worker_shutdown(worker, EXIT_SUCCESS, reason);
+        return;
+    }
+    log_event(LOG_LEVEL_INFO, "draining group=%s reason=%s", worker->options.group, reason);
+    worker->drain_end_ms = clock_boottime_ms() + worker->options.drain_ms;
 }
 
 void worker_shutdown(struct worker *worker, int status, const char *reason)

@@ -41,6 +41,7 @@ struct worker {
     bool has_lost_offset;     /* a last report could not be saved */
     bool has_checked_offsets; /* a command has reported an offset, or no_offset was logged */
     bool is_disconnected;     /* the lease has expired without an error response */
+    int64_t drain_end_ms;     /* when a drain turns into the shutdown; 0: no drain */
     int64_t stop_deadline_ms; /* shutdown deadline */
     int64_t signalled_at_ms;  /* time of the first signal; 0: there was none */
     int status;               /* the exit status, if nothing fails from now on */
@@ -48,6 +49,9 @@ struct worker {
 
 /* Renews the lease after the leader has accepted a heartbeat sent at [sent_ms]. */
 void worker_renew(struct worker *worker, int64_t sent_ms, int64_t valid_ms);
+
+/* Keeps working while the cluster moves the shards, for at most --drain. Then it shuts down. */
+void worker_drain(struct worker *worker, const char *reason);
 
 /* Begins a graceful shutdown that ends with the exit status [status]. */
 void worker_shutdown(struct worker *worker, int status, const char *reason);

@@ -44,7 +44,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.valid_ms, self.hold_s, self.lock = valid_ms, HOLD_S, threading.RLock()
         self.version, self.assignment, self.held, self.events = 1, {}, {}, []
-        self.offsets, self.texts = {}, {}
+        self.offsets, self.texts, self.prepare = {}, {}, {}
         self.mute = self.closed = False  # requests get no answer; their connections end
         self.deny, self.message, self.leader = 0, "no", None
         self.error = None  # Kafka's name for what is denied
@@ -103,7 +103,7 @@ class Coordinator(http.server.ThreadingHTTPServer):
 
     def news(self, version):
         self.held.update(self.assignment)
-        response = {"version": self.version, "valid_ms": self.valid_ms,
+        response = {"version": self.version, "valid_ms": self.valid_ms, "prepare": self.prepare,
                     "release": {shard: self.held[shard]
                                 for shard in self.held.keys() - self.assignment}}
         if version != self.version:

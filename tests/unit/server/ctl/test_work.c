@@ -388,6 +388,7 @@ Test(options, error, .init = hush)
                                   "--back=5",
                                   "--missed=all",
                                   "--run-timeout=5",
+                                  "--prepare-timeout=5",
                                   "--cron=daily",
                                   "--name=\xff",
                                   "--unheard-of",
