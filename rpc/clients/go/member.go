@@ -33,6 +33,8 @@ type response struct {
 	Shards       map[string]shardOffset
 	Release      map[string]int64
 	Refused      map[string]string
+	Prepare      map[string]IncomingShard
+	Drained      bool
 }
 
 func (r *response) isValid() bool { return r.ValidMs != nil }
@@ -43,6 +45,9 @@ type member struct {
 	sync.Mutex
 	changed           sync.Cond
 	ctx               context.Context // It ends for leaving.
+	leave             context.CancelFunc
+	isDraining        bool
+	warmups           map[string]*warmup
 	hasJoined         bool
 	hasLeader         bool
 	hasBacklog        bool          // Some offsets did not fit into the last heartbeat.
@@ -73,21 +78,23 @@ func (m *member) runSession(ctx context.Context) error {
 	if err := m.watchdog.start(leavePath, &m.Client.credentials); err != nil {
 		return fmt.Errorf("the watchdog did not start: %w", err)
 	}
-	ctx, leave := context.WithCancel(ctx)
-	m.ctx, m.changed.L, m.urgent = ctx, m, make(chan *Error, 1)
+	if m.Drain > 0 {
+		m.ctx, m.leave = context.WithCancel(context.WithoutCancel(ctx))
+	} else {
+		m.ctx, m.leave = context.WithCancel(ctx)
+	}
+	m.changed.L, m.urgent, m.warmups = m, make(chan *Error, 1), map[string]*warmup{}
 	m.shards, m.running = map[string]*Shard{}, map[string]context.CancelFunc{}
 	host, _ := os.Hostname()
 	m.log, m.process = m.Client.log.With("group", m.Group), fmt.Sprint(host, ":", os.Getpid())
 	m.current.Store(m)
 	defer m.current.Store(nil)
-	go func() {
-		<-ctx.Done()
-		m.wakeup()
-	}()
+	defer context.AfterFunc(ctx, m.drain)()
+	context.AfterFunc(m.ctx, m.wakeup)
 	m.Lock()
 	m.updateWatchdog()
 	err := m.heartbeatLoop()
-	leave()
+	m.leave()
 	m.stopAt = 0
 	m.changed.Broadcast()
 	for len(m.running) > 0 {
@@ -99,6 +106,7 @@ func (m *member) runSession(ctx context.Context) error {
 	clear(m.shards)
 	m.Unlock()
 	m.watchdog.close(max(backoff, m.leaseEnd-now()))
+	m.closeWarmups()
 	m.log.Info("left")
 	return err
 }
@@ -128,6 +136,18 @@ func (m *member) heartbeatLoop() error {
 		m.backOff()
 	}
 	return nil
+}
+
+// drain lets the work continue until the shards have moved, or for m.Drain. Then it leaves.
+func (m *member) drain() {
+	m.Lock()
+	m.isDraining = m.Drain > 0 && len(m.shards) > 0
+	m.Unlock()
+	if m.isDraining {
+		m.wakeup()
+		sleep(m.ctx.Done(), m.Drain)
+	}
+	m.leave()
 }
 
 func (m *member) isDone() bool {
@@ -202,13 +222,21 @@ func (m *member) report(wait time.Duration) object {
 	if now() >= m.leaseEnd {
 		m.lastResponse.Version = 0
 	}
-	return object{"topics": m.Topics, "version": m.lastResponse.Version,
+	heartbeat := object{"topics": m.Topics, "version": m.lastResponse.Version,
 		"address": orNull(m.Address), "session_ms": orNull(m.Session.Milliseconds()),
 		"capacity": orNull(m.Capacity), "name": orNull(m.Name), "rack": orNull(m.Rack),
 		"release_ms": orNull(m.Release.Milliseconds()), "start": orNull(m.Start),
 		"process": m.process, "rejoin": m.hasJoined, "failures": failing,
 		"wait_ms": wait.Milliseconds(), "leaving": m.ctx.Err() != nil && m.Back == 0,
 		"offsets": saved, "released": released, "finished": finished, "load": load}
+	if m.Capacity == PinnedOnly {
+		heartbeat["capacity"] = 0
+	}
+	if m.isDraining {
+		heartbeat["draining"] = true
+	}
+	m.reportWarmups(heartbeat)
+	return heartbeat
 }
 
 func orNull[T comparable](value T) any {
@@ -256,14 +284,18 @@ func (m *member) applyResponse(result response, sent time.Duration) {
 		m.log.Info("reached a leader again")
 	}
 	m.hasLeader = true
+	if m.isDraining && result.Drained {
+		m.leave()
+	}
 	if m.ctx.Err() != nil {
-		result.Shards = nil
+		result.Shards, result.Prepare = nil, nil
 	} else if result.Shards == nil {
 		result.Shards = m.lastResponse.Shards
 	}
 	m.lastResponse, m.ackedSeq, m.hasJoined = result, m.sentSeq, true
 	m.ackOffsets(true)
 	m.stopLostShards()
+	m.updateWarmups(result.Prepare, result.Shards)
 	m.startIdleShards()
 	m.updateWatchdog()
 	m.changed.Broadcast()
@@ -301,7 +333,7 @@ func (m *member) startIdleShards() {
 		}
 		s := m.shards[id]
 		isIdle := m.running[id] == nil && !s.isFinished && now() >= s.restartAt
-		if isIdle && s.OwnerEpoch == start.OwnerEpoch && now() < m.stopAt {
+		if isIdle && s.OwnerEpoch == start.OwnerEpoch && now() < m.stopAt && m.claimWarmup(id) {
 			s.ctx, m.running[id] = context.WithCancel(m.ctx)
 			s.failures.startedAt = now()
 			go m.run(s) // It waits for the lock, so the watchdog is told first.

@@ -51,6 +51,20 @@ func (w *Worker) Shards() []string {
 	})
 }
 
+// Shard returns the shard if its work runs here under that epoch. If it is nil, refuse the call.
+func (w *Worker) Shard(id string, ownerEpoch int64) *Shard {
+	m := w.current.Load()
+	if m == nil {
+		return nil
+	}
+	m.Lock()
+	defer m.Unlock()
+	if s := m.shards[id]; m.running[id] != nil && s.OwnerEpoch == ownerEpoch && s.isMine() {
+		return s
+	}
+	return nil
+}
+
 func (m *member) state() State {
 	m.Lock()
 	defer m.Unlock()

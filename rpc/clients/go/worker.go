@@ -11,6 +11,9 @@ import (
 // ErrNameTaken is returned by Run, wrapped, when another worker has joined with the same Name.
 var ErrNameTaken = errors.New("another worker has taken this worker's name")
 
+// PinnedOnly is the Capacity of a worker that gets only pinned shards: the protocol's capacity 0.
+const PinnedOnly = -1
+
 // Worker keeps a process in a group. The fields after Work are optional.
 type Worker struct {
 	Client *Client
@@ -25,12 +28,21 @@ type Worker struct {
 
 	Address  string        // the address that owner lookups return
 	Session  time.Duration // the session timeout
-	Capacity int           // how much load this worker takes, compared with the others
+	Capacity int           // how much load this worker takes, compared with the others; or PinnedOnly
 	Name     string        // a static name that is stable across restarts
 	Back     time.Duration // how long the shards wait for the name's next worker
 	Release  time.Duration // how long the work may take to stop in an ordinary handover
 	Start    string        // "earliest" or "latest": where a shard without an offset begins
 	Rack     string        // as for a Kafka consumer
+	Drain    time.Duration // how long work may continue after Run's context, while the shards move
+
+	// Prepare loads a shard's state before it moves here. Its context ends when the move no longer
+	// waits for it. An error is logged, and counts as ready. Discard follows if the shard is not
+	// assigned after all. Neither overlaps with the shard's Work. A shard without a live owner is
+	// assigned without Prepare.
+	Prepare        func(context.Context, IncomingShard) error
+	Discard        func(IncomingShard)
+	PrepareTimeout time.Duration // how long a move waits for Prepare; a minute by default
 
 	// These callbacks run one at a time and in order, concurrently with heartbeats and Work.
 	// A panic in a callback is logged.

@@ -1,5 +1,9 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import roster.IncomingShard;
 import roster.Nodes;
 import roster.Shard;
 import roster.Worker;
@@ -12,11 +16,26 @@ public class Counter {
         Thread.sleep(10);
     }
 
+    static void prepare(IncomingShard shard) throws Exception {
+        var marker = Path.of(System.getenv("SCENARIO"), shard.name() + ".preparing");
+        Files.writeString(marker, shard.offset() + " " + shard.ownerAddress());
+        while (Files.exists(marker)) Thread.sleep(10);
+        if (shard.name().equals("erin")) throw new Exception("this warm-up fails");
+    }
+
+    static void discard(IncomingShard shard) throws Exception {
+        Files.writeString(Path.of(System.getenv("SCENARIO"), shard.name() + ".discarded"), "");
+    }
+
     public static void main(String[] args) throws Exception {
         String mode = args[4];
         var nodes = new Nodes(List.of(args[0].split(",")));
-        Map<String, Object> options = Map.of("session_ms", Integer.valueOf(args[3]));
-        new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
+        Map<String, Object> options = new HashMap<>(Map.of("session_ms", Integer.valueOf(args[3])));
+        if (mode.equals("drain")) options.put("drain_ms", 300000);
+        if (mode.equals("deadline")) options.put("drain_ms", 500);
+        if (mode.equals("pinned")) options.put("capacity", 0);
+        if (mode.equals("prepare")) options.put("prepare_ms", 300000);
+        var worker = new Worker(nodes, args[1], List.of(args[2]), options, shard -> {
             while (shard.isMine() || mode.equals("stubborn")) {
                 step(shard);
                 if (mode.equals("failing") && shard.offset() < 3) throw new Exception("it fails");
@@ -24,6 +43,8 @@ public class Counter {
                 if (mode.equals("finish") && shard.name().equals("0")) shard.finish();
             }
             for (int i = 0; mode.equals("slow") && i < 20; i++) step(shard);
-        }).run();
+        });
+        if (mode.equals("prepare")) worker.prepare(Counter::prepare).discard(Counter::discard);
+        worker.run();
     }
 }

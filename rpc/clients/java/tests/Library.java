@@ -1,4 +1,6 @@
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -8,7 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import roster.Client;
+import roster.NotOwnerException;
 import roster.RosterException;
+import roster.Router;
 import roster.Shard;
 import roster.Throwaway;
 import roster.Worker;
@@ -202,6 +206,45 @@ public class Library {
         }
     }
 
+    static void keysAreHashedAsByKafka() throws IOException {
+        var lines = Files.readAllLines(Path.of("../conformance/shard_for.csv"));
+        lines.stream().skip(1).map(line -> line.split(",", -1)).forEach(row ->
+                expect(Router.shardFor("t", row[2], Integer.parseInt(row[0])), "t/" + row[1]));
+    }
+
+    static void theRouterRetriesOnlyAMissingOrWrongOwner(Client client) throws Exception {
+        var id = "bots/alice";
+        var stop = new CompletableFuture<Void>();
+        var worker = new Worker(client, "routed", TOPICS, Map.of("session_ms", 300000),
+                shard -> shard.sleep(Integer.MAX_VALUE));
+        try (var router = client.router("routed")) {
+            try {
+                expect(router.call(id, Duration.ZERO, owner -> owner), "no owner");
+            } catch (NotOwnerException error) {
+                expect(error.getMessage().contains(id), true);
+            }
+            var ended = spawn(() -> {
+                worker.runUntil(stop);
+                return null;
+            });
+            var firstCall = new CompletableFuture<Void>();
+            long epoch = router.call(id, Duration.ofMinutes(5), owner -> {
+                if (firstCall.complete(null)) throw new NotOwnerException();
+                return worker.shard(id, owner.ownerEpoch()).orElseThrow(NotOwnerException::new);
+            }).ownerEpoch();
+            try {
+                router.call(id, Duration.ZERO, owner -> { throw new IOException("lost"); });
+                throw new AssertionError("the error was swallowed");
+            } catch (IOException error) {
+                expect(error.getMessage(), "lost");
+            }
+            expect(worker.shard(id, epoch - 1), Optional.empty());
+            stop.complete(null);
+            expect(worker.shard(id, epoch), Optional.empty());
+            ended.get();
+        }
+    }
+
     public static void main(String[] args) throws Exception {
         try (var node = new Throwaway()) {
             node.client().createShards("bots", List.of("alice", "bob"));
@@ -211,6 +254,8 @@ public class Library {
             aLateSaveIsNotFlushedAndNoWaitMeansLeaving(node.client());
             aWrongOptionIsAnErrorAtOnce(node.client());
             aMistakeEndsTheWorker(node.client());
+            keysAreHashedAsByKafka();
+            theRouterRetriesOnlyAMissingOrWrongOwner(node.client());
             thePortIs9095UnlessOneIsNamed();
             anyCallIsAnsweredOrRefused(node.client());
         }

@@ -5,6 +5,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const { debuglog } = require('node:util');
 const { Credentials, CredentialsError } = require('./credentials');
 const { Endpoint } = require('./endpoint');
+const { Router } = require('./router');
 
 const RETRY_MS = 10000; // A request is retried for this long.
 const TIMEOUT_MS = 3000; // Per attempt, in addition to any long poll.
@@ -124,6 +125,10 @@ class Client {
       version = result.version;
       yield { ...owners };
     }
+  }
+
+  router(group) {
+    return new Router(this, group);
   }
 
   async call(method, path, body) {

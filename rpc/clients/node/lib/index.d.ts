@@ -12,6 +12,23 @@ export interface Owner {
   address: string | null;
 }
 
+/** A call has not reached the shard's owner, and has had no effect. */
+export class NotOwner extends Error {}
+
+/** Returns "topic/N", where N is the partition that Kafka's Java producer chooses for the key. */
+export function shardFor(topic: string, key: string | Uint8Array, count: number): string;
+
+/** Caches the owners of a group with a watch, which keeps the process alive until close(). */
+export interface Router {
+  /**
+   * Resolves to the result of `send`. Retries while there is no owner, or `send` throws NotOwner.
+   * Rejects with NotOwner after `timeoutMs` (10,000) or close(). It does not interrupt `send`.
+   */
+  call<T>(shard: string, send: (owner: Owner) => T | Promise<T>,
+          options?: { timeoutMs?: number }): Promise<T>;
+  close(): void;
+}
+
 /** Credentials default to ROSTER_TOKEN_FILE, ROSTER_USER and so on. They imply https. */
 export interface ClientOptions {
   /**
@@ -50,6 +67,8 @@ export class Client {
   owner(group: string, shard: string): Promise<Owner | undefined>;
   /** Yields all owners, now and after each change, until the signal. It retries through outages. */
   watch(group: string, options?: { signal?: AbortSignal }): AsyncGenerator<Record<string, Owner>>;
+  /** Starts a router for the group. Keep it for many calls. */
+  router(group: string): Router;
   /** Sends a request, with failover. */
   call(method: string, path: string, body?: object): Promise<any>;
 }
@@ -85,12 +104,22 @@ export interface Shard {
   reportLoad(load: number): void;
 }
 
+/** A shard that is planned to move here. Another worker still owns it, so only read. */
+export interface IncomingShard extends Pick<Shard, 'id' | 'topic' | 'name'> {
+  /** As committed when the shard was announced. The work may begin at a later offset. */
+  readonly offset: number;
+  readonly text: string;
+  readonly ownerAddress: string | null;
+  /** It is aborted when the move no longer waits for `prepare`, which should then settle soon. */
+  readonly signal: AbortSignal;
+}
+
 export interface WorkerOptions {
   /** The address that owner lookups return. */
   address?: string;
   /** The session timeout, after which an unresponsive worker's shards are reassigned. */
   sessionMs?: number;
-  /** How much load this worker takes, compared with the others. */
+  /** How much load this worker takes, compared with the others. 0: only pinned shards. */
   capacity?: number;
   /** How long the work may take to stop in an ordinary handover. */
   releaseMs?: number;
@@ -102,7 +131,18 @@ export interface WorkerOptions {
   name?: string;
   /** How long the shards wait for the next worker of that name, once this one has ended. */
   backMs?: number;
-  /** Gets the ids of new shards. No callback is awaited. */
+  /** How long the work may continue after stop(), while the cluster moves the shards. */
+  drainMs?: number;
+  /**
+   * Loads a shard's state before it moves here. An error is logged, and counts as ready. It never
+   * overlaps with the shard's work. A shard without a live owner is assigned without it.
+   */
+  prepare?: (shard: IncomingShard) => unknown;
+  /** Follows `prepare` if the shard is not assigned after all. Both are awaited. */
+  discard?: (shard: IncomingShard) => unknown;
+  /** How long a move waits for `prepare`; 60,000 by default. */
+  prepareMs?: number;
+  /** Gets the ids of new shards. This and the following callbacks are not awaited. */
   onAssigned?: (shards: string[]) => void;
   /** Gets the ids of shards that were given up, after their work has stopped. */
   onRevoked?: (shards: string[]) => void;
@@ -137,6 +177,8 @@ export class Worker {
   stop(): void;
   /** The sorted ids of the shards on which this process may work now. */
   shards(): string[];
+  /** The shard, if its work runs here under that epoch. Otherwise refuse the call. */
+  shard(id: string, ownerEpoch: number): Shard | undefined;
   status(): Status;
 }
 

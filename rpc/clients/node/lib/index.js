@@ -2,7 +2,8 @@
 // index.d.ts is the manual.
 
 const { Client, RosterError } = require('./client');
+const { NotOwner, shardFor } = require('./router');
 const { Throwaway } = require('./throwaway');
 const { Worker } = require('./worker');
 
-module.exports = { Client, RosterError, Throwaway, Worker };
+module.exports = { Client, NotOwner, RosterError, Throwaway, Worker, shardFor };

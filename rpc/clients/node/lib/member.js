@@ -11,13 +11,16 @@ const { BACKOFF_MS } = require('./failures');
 const { OffsetQueue } = require('./offsets');
 const { Watchdog, now } = require('./watchdog');
 const { Shard } = require('./shard');
+const { Warmup } = require('./warmup');
 
 const MAX_FAILURES = 100; // per heartbeat, to bound its size
 const MAX_LOGGED_SHARDS = 10;
 const MAX_STOP_MS = 5000; // With a long session, work is overdue this long after it must stop.
 const ABANDONED = Object.freeze({}); // the result of a long poll that wakeup() has ended
 const RETRIABLE = [404, 409, 429], DENIED = [401, 403];
-const CALLBACKS = ['onAssigned', 'onRevoked', 'onLeaderLost', 'onLeaseExpired'];
+const CALLBACKS = ['onAssigned', 'onRevoked', 'onLeaderLost', 'onLeaseExpired',
+  'prepare', 'discard'];
+const DURATIONS = ['backMs', 'drainMs', 'prepareMs'];
 const OPTIONS = ['address', 'capacity', 'name', 'rack', 'releaseMs', 'sessionMs', 'start'];
 
 class Member extends EventEmitter {
@@ -34,16 +37,20 @@ class Member extends EventEmitter {
   callbacks = {};
   timers = [];
   watchdog = new Watchdog();
+  warmup = new Warmup(this);
+  drainTimer; // set once it is draining
 
-  constructor(client, group, topics, work, { backMs = 0, ...options }) {
+  constructor(client, group, topics, work, settings) {
+    const { backMs = 0, drainMs = 0, prepareMs = 60000, ...options } = settings;
     super().setMaxListeners(0);
-    Object.assign(this, { client, group, work, backMs });
+    Object.assign(this, { client, group, work, backMs, drainMs });
     this.joinFields = { topics, process: `${hostname()}:${process.pid}` };
     for (const [name, value] of Object.entries(options)) {
       if (OPTIONS.includes(name)) this.joinFields[name.replace(/Ms$/, '_ms')] = value;
       else if (CALLBACKS.includes(name)) this.callbacks[name] = value;
-      else throw new TypeError(`${name} is not among backMs,${OPTIONS},${CALLBACKS}`);
+      else throw new TypeError(`${name} is not among ${[DURATIONS, OPTIONS, CALLBACKS]}`);
     }
+    if (options.prepare) this.joinFields.prepare_ms = prepareMs;
     this.path = pathOf('groups', group, 'members', randomUUID());
   }
 
@@ -75,6 +82,7 @@ class Member extends EventEmitter {
         this.timers.forEach(clearTimeout);
         this.revoke([...this.shards.keys()]);
         await this.watchdog.close(Math.max(this.leaseEnd - now(), BACKOFF_MS));
+        await this.warmup.close();
         this.info('left');
       }
     }
@@ -111,7 +119,18 @@ class Member extends EventEmitter {
     return this.isLeaving && (this.shards.size === 0 || now() >= this.leaseEnd);
   }
 
+  // Keeps working until the shards have moved, or for drainMs. Then it leaves.
+  drain() {
+    if (this.drainMs > 0 && this.shards.size > 0 && !this.isLeaving) {
+      this.drainTimer ??= setTimeout(() => this.leave(), this.drainMs);
+      this.wakeup();
+    } else {
+      this.leave();
+    }
+  }
+
   leave() {
+    clearTimeout(this.drainTimer);
     this.isLeaving = true;
     this.running.forEach((stopper) => stopper.abort());
     this.wakeup();
@@ -148,6 +167,8 @@ class Member extends EventEmitter {
       version: sent < this.leaseEnd ? this.latest.version : 0,
       wait_ms: waitMs,
       leaving: this.isLeaving && !this.backMs,
+      draining: this.drainTimer ? true : undefined,
+      ready: this.warmup.ready(),
     });
     const [status, result] = await new Promise((resolve) => {
       Object.assign(this, { isUrgent: isPartial, endLongPoll: waitMs ? resolve : null });
@@ -205,6 +226,7 @@ class Member extends EventEmitter {
     this.renewLease(sent, validMs);
     if (!this.hasLeader) this.info(isFirst ? 'joined' : 'reached a leader again');
     this.hasLeader = true;
+    if (this.drainTimer && response.drained) this.leave();
     this.latest = { version, shards: this.isLeaving ? {} : shards, release };
     this.maxTextBytes = response.max_text_bytes ?? this.maxTextBytes;
     this.pending.acknowledge(batch, refused);
@@ -221,13 +243,19 @@ class Member extends EventEmitter {
     }
     this.revoke(revoked);
     this.assign(Object.keys(this.latest.shards).filter((id) => !this.shards.has(id)));
+    this.warmup.update(this.isLeaving ? {} : response.prepare ?? {}, this.latest.shards);
+    this.startIdleShards();
+    this.emit('change');
+  }
+
+  startIdleShards() {
     for (const [id, start] of Object.entries(this.latest.shards)) {
       if (this.isLeaving) break; // The work that has just begun may have called stop().
       const shard = this.shards.get(id);
       const isIdle = !this.running.has(id) && !shard.isFinished && now() >= shard.restartAt;
-      if (isIdle && shard.ownerEpoch === start.owner_epoch && now() < this.stopAt) this.run(shard);
+      const isOwned = shard.ownerEpoch === start.owner_epoch && now() < this.stopAt;
+      if (isIdle && isOwned && this.warmup.claim(id)) this.run(shard);
     }
-    this.emit('change');
   }
 
   assign(ids) {

@@ -26,6 +26,10 @@ exports.Shard = class Shard {
 
   isMine() {
     Error.captureStackTrace(this.lastCall);
+    return this.mayRun();
+  }
+
+  mayRun() {
     return !this.signal.aborted && !this.isFinished && now() < this.#member.stopAt;
   }
 

@@ -35,7 +35,12 @@ exports.Worker = class Worker {
 
   stop() {
     this.#isStopping = true;
-    this.#member.leave();
+    this.#member.drain();
+  }
+
+  shard(id, ownerEpoch) {
+    const shard = this.#member.running.has(id) && this.#member.shards.get(id);
+    return shard && shard.ownerEpoch === ownerEpoch && shard.mayRun() ? shard : undefined;
   }
 
   shards() {

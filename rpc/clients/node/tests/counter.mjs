@@ -1,5 +1,6 @@
 // The program that the conformance suite tests.
 
+import { existsSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Worker } from 'roster-client';
 
@@ -11,6 +12,20 @@ async function step(shard) {
   await sleep(10);
 }
 
+async function prepare(shard) {
+  const marker = `${process.env.SCENARIO}/${shard.name}.preparing`;
+  writeFileSync(marker, `${shard.offset} ${shard.ownerAddress}`);
+  while (existsSync(marker)) await sleep(10);
+  if (shard.name === 'erin') throw new Error('this warm-up fails');
+}
+
+const discard = (shard) => writeFileSync(`${process.env.SCENARIO}/${shard.name}.discarded`, '');
+const options = {
+  drain: { drainMs: 300000 },
+  deadline: { drainMs: 500 },
+  pinned: { capacity: 0 },
+  prepare: { prepare, discard, prepareMs: 300000 },
+}[mode];
 const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (shard) => {
   while (shard.isMine() || mode === 'stubborn') {
     await step(shard);
@@ -19,6 +34,6 @@ const worker = new Worker(new Client(nodes.split(',')), group, [topic], async (s
     if (mode === 'finish' && shard.name === '0') shard.finish();
   }
   for (let more = mode === 'slow' ? 20 : 0; more > 0; more--) await step(shard);
-}, { sessionMs: Number(sessionMs) });
+}, { sessionMs: Number(sessionMs), ...options });
 process.on('SIGTERM', () => worker.stop());
 await worker.run();

@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import dns from 'node:dns/promises';
 import { EventEmitter, on, once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import os from 'node:os';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, Throwaway, Worker } from 'roster-client';
+import { Client, NotOwner, Throwaway, Worker, shardFor } from 'roster-client';
 
 const GROUP = 'night crew', TEXT = 'page "4"\n\\ é';
 
@@ -390,4 +391,31 @@ test('a lack of open files passes', () => {
 test('a mistake ends the worker', async (t) => {
   const worker = new Worker((await start(t)).client, GROUP, ['bots'], assert.fail, { sessionMs: 1 });
   await assert.rejects(worker.run(), { status: 400, message: /session/ });
+});
+
+test('keys are hashed as by Kafka', () => {
+  const lines = readFileSync('../conformance/shard_for.csv', 'utf8').trim().split('\n').slice(1);
+  for (const [count, partition, key] of lines.map((line) => line.split(','))) {
+    assert.equal(shardFor('t', key, Number(count)), `t/${partition}`);
+  }
+  assert.throws(() => shardFor('t', 'key', 0), RangeError);
+});
+
+test('the router retries only a missing or wrong owner', async (t) => {
+  const { client } = await start(t), router = client.router(GROUP), id = 'bots/alice';
+  t.after(() => router.close());
+  await assert.rejects(router.call(id, assert.fail, { timeoutMs: 0 }), NotOwner);
+  const worker = new Worker(client, GROUP, ['bots'], (s) => s.sleep(3600000), { sessionMs: 300000 });
+  const running = worker.run();
+  t.after(() => worker.stop());
+  let calls = 0;
+  const epoch = await router.call(id, async (owner) => {
+    if (++calls === 1 || !worker.shard(id, owner.owner_epoch)) throw new NotOwner();
+    return owner.owner_epoch;
+  }, { timeoutMs: Infinity });
+  await assert.rejects(router.call(id, () => JSON.parse('')), SyntaxError);
+  assert.equal(worker.shard(id, epoch - 1), undefined);
+  worker.stop();
+  assert.equal(worker.shard(id, epoch), undefined);
+  await running;
 });

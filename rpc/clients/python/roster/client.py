@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TypedDict
 from urllib.parse import quote
 
 from .credentials import Credentials, File
+from .router import Router
 from .transport import MAX_WAIT_S, TIMEOUT_S, Error, Json, Transport
 
 NAMES_PER_REQUEST = 4000  # This many names of the maximum length fit into a request of 1 MiB.
@@ -103,12 +105,12 @@ class Client:
         owners: dict[str, Owner] = result["owners"]
         return owners.get(shard)
 
-    def watch(self, group: str) -> Iterator[dict[str, Owner]]:
-        """Yields all owners, now and after each change. It retries through outages."""
+    def watch(self, group: str, stop: threading.Event | None = None) -> Iterator[dict[str, Owner]]:
+        """Yields all owners, now and after each change, until `stop`. Retries through outages."""
         path = f"/v1/groups/{quote(group, '')}/owners?wait_ms={WATCH_WAIT_S * 1000}&version="
         owners: dict[str, Owner] = {}
         version = None
-        while True:
+        while not (stop and stop.is_set()):
             status, result = self._transport.attempt(
                 "GET", f"{path}{version or 0}", None, WATCH_WAIT_S + TIMEOUT_S,
                 required=("version",))
@@ -119,6 +121,10 @@ class Client:
                 owners = {shard: owner for shard, owner in merged.items() if owner}
                 version = result["version"]
                 yield dict(owners)
+
+    def router(self, group: str) -> Router:
+        """Starts a router for the group. Keep it for many calls, and close it."""
+        return Router(self, group)
 
     def call(self, method: str, path: str, body: Json | None = None) -> Json:
         """Sends any request of the worker protocol, with failover, and returns the response."""

@@ -10,8 +10,10 @@ from collections.abc import Callable, Collection
 
 from .execution import spawn
 from .transport import log
+from .warmup import IncomingShard
 
 ShardsCallback = Callable[[list[str]], object]
+WarmupCallback = Callable[[IncomingShard], object]
 MAX_LOGGED_SHARDS = 20
 
 
@@ -21,6 +23,8 @@ class Events:
     on_revoked: ShardsCallback | None
     on_leader_lost: Callable[[], object] | None
     on_lease_expired: ShardsCallback | None
+    prepare: WarmupCallback | None
+    discard: WarmupCallback | None
     loop: asyncio.AbstractEventLoop | None = None  # for `async def` callbacks
     last_error: BaseException | None = None
     pending: queue.SimpleQueue[Callable[[], None] | None] = dataclasses.field(

@@ -22,6 +22,7 @@ from .monitor import monitor
 from .priority import Priority
 from .shard import AsyncShard, BaseShard, Shard
 from .transport import MAX_WAIT_S, RETRY_S, TIMEOUT_S, Error, Json, Transport, log
+from .warmup import Warmup
 from .watchdog import Watchdog, now
 
 BACKOFF_S = 1  # after an error, and before work that has ended by itself is called again
@@ -50,6 +51,8 @@ class Member:
         self.shards: dict[str, BaseShard] = {}
         self.running: dict[str, Execution] = {}
         self.is_leaving = self.is_urgent = False
+        self.drain_end = 0.0  # 0 unless it is draining
+        self.warmup = Warmup(self)
         self.long_poll: queue.SimpleQueue[tuple[int, Json]] | None = None  # gets its response
 
     def run_session(self, has_joined: bool, loop: asyncio.AbstractEventLoop | None) -> None:
@@ -88,6 +91,8 @@ class Member:
         finally:
             self.events.revoked(list(self.shards))
             self.watchdog.close(max(self.lease_end - now(), BACKOFF_S))
+        with self.changed:
+            self.changed.wait_for(lambda: not self.warmup.incoming)
         if self.acked_seq:
             log.info("left the group %s", self.group)
 
@@ -111,11 +116,21 @@ class Member:
     def is_done(self) -> bool:
         return self.is_leaving and (not self.shards or now() >= self.lease_end)
 
+    def drain(self, timeout_ms: int) -> None:
+        """Keeps working until the shards have moved, or until the timeout. Then it leaves."""
+        with self.changed:
+            if timeout_ms > 0 and self.shards:
+                self.drain_end = now() + timeout_ms / 1000
+                self.wakeup()
+            else:
+                self.leave()
+
     def leave(self) -> None:
         with self.changed:
             self.is_leaving = True
             for shard in self.shards.values():
                 shard._revoke()
+            self.warmup.update({}, ())
             self.wakeup()
 
     def wakeup(self) -> None:
@@ -160,6 +175,8 @@ class Member:
                              if s._is_finished and s.id not in held},
                 "load": {s.id: s._load for s in shards if s._load is not None},
                 "failures": self.failures(),
+                **({"draining": True} if self.drain_end else {}),
+                **({"ready": ready} if (ready := self.warmup.ready()) else {}),
             })
         timeout_s = wait_s + (max(left_s / 4, 1) if left_s else TIMEOUT_S)
         spawn("heartbeat", lambda: responses.put(self.transport.attempt(
@@ -205,6 +222,8 @@ class Member:
         self.valid_s = result["valid_ms"] / 1000
         self.stop_at, self.lease_end = sent + self.valid_s * 2 / 3, sent + self.valid_s
         self.version, self.release = result["version"], result.get("release", {})
+        if self.drain_end and result.get("drained"):
+            self.leave()
         self.assignment = {} if self.is_leaving else result.get("shards", self.assignment)
         self.acked_seq, revoked = self.sent_seq, []
         self.max_text_bytes = result.get("max_text_bytes", self.max_text_bytes)
@@ -226,8 +245,10 @@ class Member:
         assigned = list(self.assignment.keys() - self.shards.keys())
         kind = AsyncShard if self.loop else Shard
         self.shards.update({i: kind(self, i, self.assignment[i]) for i in assigned})
+        self.warmup.update({} if self.is_leaving else result.get("prepare", {}), self.assignment)
         starts = [s.id for s in self.shards.values()
-                  if s.id not in self.running and s._may_run() and now() >= s._restart_at]
+                  if s.id not in self.running and s._may_run() and now() >= s._restart_at
+                  and self.warmup.claim(s.id)]
         self.update_watchdog(*starts)
         self.events.revoked(revoked)
         self.events.assigned(assigned)

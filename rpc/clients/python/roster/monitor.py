@@ -1,4 +1,4 @@
-"""Reports what happens between responses: a lost leader, overdue work and an expired lease."""
+"""Notices between responses: a lost leader, overdue work, the end of a lease or of a drain."""
 
 from __future__ import annotations
 
@@ -22,6 +22,8 @@ def monitor(member: Member) -> None:
             time, lease_end, running = now(), member.lease_end, dict(member.running)
             have_all_failed = member.transport.failures > len(member.transport.nodes)
             is_lost = member.stop_at > 0 and (have_all_failed or member.stop_at <= time)
+        if 0 < member.drain_end <= time and not member.is_leaving:
+            member.leave()
         if is_lost and not was_lost:
             events.leader_lost()
         elif was_lost and not is_lost:

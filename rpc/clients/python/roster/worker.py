@@ -11,10 +11,10 @@ from typing import Literal
 
 from . import scope, signals
 from .client import Client, name_list
-from .events import Events, ShardsCallback
+from .events import Events, ShardsCallback, WarmupCallback
 from .execution import is_async, spawn
 from .member import BACKOFF_S, Member
-from .shard import AsyncShard, Shard
+from .shard import AsyncShard, BaseShard, Shard
 from .transport import log
 from .watchdog import now
 
@@ -42,7 +42,13 @@ class Worker:
     called again.
 
     `name` to `start` are the fields for joining (workers.md). The shards wait `back_ms` for the
-    next worker of the same `name`.
+    next worker of the same `name`. After stop(), it keeps working for up to `drain_ms` while the
+    cluster moves its shards. With `capacity` 0 it gets only pinned shards.
+
+    `prepare(incoming)` loads a shard's state before it moves here, and the move waits up to
+    `prepare_ms` for it. An error is logged, and counts as ready. `discard(incoming)` follows if the
+    shard is not assigned after all. Both may be `async def`, and never overlap with the shard's
+    work. A shard without a live owner is assigned without `prepare`.
 
     The callbacks are notifications, and neither work nor handovers wait for them. They run on
     another thread, or on the event loop if they are `async def`.
@@ -59,18 +65,21 @@ class Worker:
                  name: str | None = None, address: str | None = None, rack: str | None = None,
                  capacity: int | None = None, session_ms: int | None = None,
                  release_ms: int | None = None, start: Literal["earliest", "latest"] | None = None,
-                 back_ms: int = 0, on_assigned: ShardsCallback | None = None,
+                 back_ms: int = 0, drain_ms: int = 0, prepare: WarmupCallback | None = None,
+                 discard: WarmupCallback | None = None, prepare_ms: int = 60000,
+                 on_assigned: ShardsCallback | None = None,
                  on_revoked: ShardsCallback | None = None,
                  on_leader_lost: Callable[[], object] | None = None,
                  on_lease_expired: ShardsCallback | None = None) -> None:
         fields = {"topics": name_list(topics), "name": name, "address": address, "rack": rack,
                   "capacity": capacity, "session_ms": session_ms, "release_ms": release_ms,
-                  "start": start}
+                  "start": start, "prepare_ms": prepare_ms if prepare else None}
         fields = {key: value for key, value in fields.items() if value is not None}
-        self._events = events = Events(on_assigned, on_revoked, on_leader_lost, on_lease_expired)
+        self._events = events = Events(on_assigned, on_revoked, on_leader_lost, on_lease_expired,
+                                       prepare, discard)
         self._new_member = partial(Member, client._transport, group, fields, work, back_ms, events)
         self._member, self._stopping = self._new_member(), threading.Event()
-        self._is_async = is_async(work)
+        self._is_async, self._drain_ms = is_async(work), drain_ms
         self._error: Exception | None = None
         self._thread = threading.Thread(target=self._run, name="roster", daemon=True)
 
@@ -84,7 +93,14 @@ class Worker:
         """Begins to hand all shards over and to leave. It does not wait."""
         if not self._stopping.is_set():  # A signal handler may interrupt this method.
             self._stopping.set()
-            self._member.leave()
+            self._member.drain(self._drain_ms)
+
+    def shard(self, shard_id: str, owner_epoch: int) -> BaseShard | None:
+        """Returns the shard if its work runs here under that epoch. Otherwise refuse the call."""
+        execution = self._member.running.get(shard_id)
+        if execution and execution.shard.owner_epoch == owner_epoch and execution.shard._may_run():
+            return execution.shard
+        return None
 
     def shards(self) -> list[str]:
         """Returns the sorted ids of the shards on which this process may work now."""

@@ -1,7 +1,9 @@
 """The program that the conformance suite tests."""
 
+import os
 import sys
 import time
+from pathlib import Path
 
 import roster
 
@@ -27,5 +29,20 @@ def work(shard):
         step(shard)
 
 
+def prepare(shard):
+    marker = Path(os.environ["SCENARIO"], f"{shard.name}.preparing")
+    marker.write_text(f"{shard.offset} {shard.owner_address}")
+    while marker.exists():
+        time.sleep(0.01)
+    if shard.name == "erin":
+        raise RuntimeError("this warm-up fails")
+
+
+def discard(shard):
+    Path(os.environ["SCENARIO"], f"{shard.name}.discarded").touch()
+
+
+options = {"drain": {"drain_ms": 300000}, "deadline": {"drain_ms": 500}, "pinned": {"capacity": 0},
+           "prepare": {"prepare": prepare, "discard": discard, "prepare_ms": 300000}}.get(mode, {})
 client = roster.Client(nodes.split(","))
-roster.Worker(client, group, [topic], work, session_ms=int(session_ms)).run()
+roster.Worker(client, group, [topic], work, session_ms=int(session_ms), **options).run()

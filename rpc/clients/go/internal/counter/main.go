@@ -48,6 +48,22 @@ func work(ctx context.Context, shard *roster.Shard) error {
 	return nil
 }
 
+func prepare(_ context.Context, shard roster.IncomingShard) error {
+	marker := os.Getenv("SCENARIO") + "/" + shard.Name + ".preparing"
+	err := os.WriteFile(marker, fmt.Append(nil, shard.Offset, " ", shard.OwnerAddress), 0o600)
+	for ; err == nil; _, err = os.Stat(marker) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if shard.Name == "erin" {
+		return fmt.Errorf("the warm-up of %s fails", shard.ID)
+	}
+	return nil
+}
+
+func discard(shard roster.IncomingShard) {
+	must(os.WriteFile(os.Getenv("SCENARIO")+"/"+shard.Name+".discarded", nil, 0o600))
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -56,5 +72,15 @@ func main() {
 	worker := roster.Worker{Client: roster.NewClient(strings.Split(os.Args[1], ",")...),
 		Group: os.Args[2], Topics: os.Args[3:4], Work: work,
 		Session: time.Duration(session) * time.Millisecond}
+	switch os.Args[5] {
+	case "drain":
+		worker.Drain = 5 * time.Minute
+	case "deadline":
+		worker.Drain = 500 * time.Millisecond
+	case "pinned":
+		worker.Capacity = roster.PinnedOnly
+	case "prepare":
+		worker.Prepare, worker.Discard, worker.PrepareTimeout = prepare, discard, 5*time.Minute
+	}
 	must(worker.Run(ctx))
 }

@@ -116,6 +116,9 @@ public final class Client extends Nodes {
         throw new InterruptedException();
     }
 
+    /** Starts a router for the group. Keep it for many calls, and close it. */
+    public Router router(String group) { return new Router(this, group); }
+
     /** Sends a request, with failover. The body may be null. An interrupt ends it. */
     public Map<String, Object> call(String method, String path, Map<String, ?> body)
             throws RosterException {

@@ -34,6 +34,8 @@ final class Member {
     private final Events events;
     private final String path;
     private final Watchdog watchdog;
+    private final Warmup warmup = new Warmup(this);
+    private long drainEnd; // 0 unless it is draining
     final Map<String, Shard> shards = new HashMap<>();
     private final Map<String, Thread> running = new HashMap<>();
     private Map<String, Object> lastResponse = Map.of(), assignment = Map.of();
@@ -53,7 +55,7 @@ final class Member {
     /** Returns when the membership and all its work have ended. */
     void runSession(CompletableFuture<?> stop, boolean wasMember) throws Exception {
         hasJoined = wasMember;
-        stop.whenComplete((result, error) -> leave());
+        stop.whenComplete((result, error) -> drain());
         var monitor = spawn(this::monitorLease);
         try {
             updateWatchdog();
@@ -86,6 +88,9 @@ final class Member {
                     shards.clear();
                 }
                 watchdog.close(Math.max(leaseEnd - now(), BACKOFF_MS));
+                synchronized (this) {
+                    warmup.close();
+                }
                 events.info("left");
             }
         }
@@ -112,18 +117,23 @@ final class Member {
         return shards.values().stream().filter(Shard::isMine).map(Shard::id).sorted().toList();
     }
 
+    synchronized Shard runningShard(String id) {
+        return running.containsKey(id) ? shards.get(id) : null;
+    }
+
     synchronized Status.State state() {
         if (isLeaving) return Status.State.LEAVING;
         if (ackedSeq == 0) return Status.State.JOINING;
         return now() < stopAt ? Status.State.ACTIVE : Status.State.PAUSED;
     }
 
-    /** Reports work that is slow to stop, and work that still runs at the end of a lease. */
+    /** Reports work that is slow to stop or outlasts the lease, and ends a drain in time. */
     private void monitorLease() {
         for (long reportedEnd = 0; !Thread.interrupted(); Watchdog.park(MONITOR_INTERVAL_MS)) {
             synchronized (this) {
                 long time = now();
                 reportOverdue(time);
+                if (0 < drainEnd && drainEnd <= time && !isLeaving) leave();
                 if (reportedEnd < leaseEnd && leaseEnd <= time) {
                     reportedEnd = leaseEnd;
                     events.leaseExpired(running.keySet());
@@ -145,6 +155,16 @@ final class Member {
 
     private synchronized boolean isDone() {
         return isLeaving && (shards.isEmpty() || now() >= leaseEnd);
+    }
+
+    /** Keeps working until the shards have moved, or for drain_ms. Then it leaves. */
+    private synchronized void drain() {
+        if (worker.drainMs() > 0 && !shards.isEmpty()) {
+            drainEnd = now() + worker.drainMs();
+            wakeup();
+        } else {
+            leave();
+        }
     }
 
     private synchronized void leave() {
@@ -210,6 +230,9 @@ final class Member {
         deferred.forEach(released::remove);
         deferred.forEach(finished::remove);
         heartbeat.remove("back_ms");
+        heartbeat.remove("drain_ms");
+        if (drainEnd > 0) heartbeat.put("draining", true);
+        warmup.report(heartbeat);
         heartbeat.put("rejoin", hasJoined);
         heartbeat.putAll(Map.of("topics", worker.topics, "wait_ms", waitMs,
                 "version", sent < leaseEnd ? lastResponse.get("version") : 0,
@@ -235,12 +258,15 @@ final class Member {
         if (!hasLeader) events.info(ackedSeq == 0 ? "joined" : "reached a leader again");
         hasLeader = true;
         ackedSeq = sentSeq;
+        if (drainEnd > 0 && Boolean.TRUE.equals(lastResponse.get("drained"))) leave();
         assignment = isLeaving ? Map.of()
                 : Json.object(lastResponse.getOrDefault("shards", assignment));
         var previous = Map.copyOf(shards);
         previous.forEach(this::stopIfLost);
         events.revoked(notHeld(previous.keySet()));
         events.assigned(notHeld(assignment.keySet()));
+        warmup.update(isLeaving ? Map.of() : Json.object(lastResponse.get("prepare")),
+                assignment.keySet());
         assignment.forEach(this::startIfIdle);
         notifyAll();
     }
@@ -266,7 +292,8 @@ final class Member {
     private void startIfIdle(String id, Object start) {
         shards.putIfAbsent(id, new Shard(this, id, start));
         var shard = shards.get(id);
-        if (!running.containsKey(id) && shard.isMine() && now() >= shard.restartAt) {
+        if (!running.containsKey(id) && shard.isMine() && now() >= shard.restartAt
+                && warmup.claim(id)) {
             shard.failures.started();
             running.put(id, spawn(() -> run(shard)));
         }

@@ -3,6 +3,7 @@ package roster;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -17,10 +18,16 @@ public final class Worker {
         void on(Shard shard) throws Exception;
     }
 
+    /** Runs in a thread of its own, and never overlaps with the shard's work. */
+    public interface WarmupStep {
+        void on(IncomingShard shard) throws Exception;
+    }
+
     private static final Map<String, Class<?>> OPTIONS = Map.of(
             "address", String.class, "name", String.class, "rack", String.class,
             "start", String.class, "session_ms", Number.class, "back_ms", Number.class,
-            "release_ms", Number.class, "capacity", Number.class);
+            "release_ms", Number.class, "capacity", Number.class, "drain_ms", Number.class,
+            "prepare_ms", Number.class);
 
     final Nodes nodes;
     final String group;
@@ -28,6 +35,7 @@ public final class Worker {
     final Map<String, Object> options;
     final Work work;
     final Events events;
+    volatile WarmupStep onPrepare, onDiscard;
     volatile long maxTextBytes = 4096; // until the cluster has stated its limit
     private volatile Member member;
     private volatile Status.State stateWithoutMember = Status.State.JOINING;
@@ -45,6 +53,21 @@ public final class Worker {
         this.options = Map.copyOf(options);
         this.work = work;
         events = new Events(group);
+    }
+
+    /**
+     * Loads a shard's state before it moves here. The move waits up to prepare_ms (60,000) for it.
+     * An error is logged, and counts as ready. A shard without a live owner is assigned without it.
+     */
+    public Worker prepare(WarmupStep step) {
+        onPrepare = step;
+        return this;
+    }
+
+    /** Follows prepare if the shard is not assigned after all. */
+    public Worker discard(WarmupStep step) {
+        onDiscard = step;
+        return this;
     }
 
     /** Gets the ids of new shards. Callbacks run in order, concurrently with the work. */
@@ -80,13 +103,20 @@ public final class Worker {
         return current == null ? List.of() : current.shardIds();
     }
 
+    /** The shard, if its work runs here under that epoch. Otherwise refuse the call. */
+    public Optional<Shard> shard(String id, long ownerEpoch) {
+        return Optional.ofNullable(member).map(current -> current.runningShard(id))
+                .filter(shard -> shard.ownerEpoch() == ownerEpoch && shard.isMine());
+    }
+
     public Status status() {
         var current = member;
         return new Status(current == null ? stateWithoutMember : current.state(), events.lastError);
     }
 
     /**
-     * Works until stop is done, and then hands all shards over.
+     * Works until stop is done, and then hands all shards over. Work continues for up to drain_ms
+     * while the cluster moves them.
      *
      * @throws RosterException if the settings are refused, or another worker takes the name
      */
@@ -124,6 +154,8 @@ public final class Worker {
             ended.complete(null);
         }
     }
+
+    long drainMs() { return ((Number) options.getOrDefault("drain_ms", 0)).longValue(); }
 
     long backMs() { return ((Number) options.getOrDefault("back_ms", 0)).longValue(); }
 

@@ -1,0 +1,84 @@
+package roster
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+const routerRetryInterval = 20 * time.Millisecond
+
+// ErrNotOwner means that a call has not reached the shard's owner, and has had no effect.
+var ErrNotOwner = errors.New("no owner has accepted the call")
+
+// Router routes calls to the owners of shards. Goroutines may share it.
+type Router struct {
+	watching context.Context
+	view     atomic.Pointer[routerView]
+}
+
+type routerView struct {
+	owners map[string]*Owner
+	err    error // of the watch
+}
+
+// Router caches the owners of a group with a watch, until ctx ends.
+func (c *Client) Router(ctx context.Context, group string) *Router {
+	r := &Router{watching: ctx}
+	r.view.Store(&routerView{})
+	go func() {
+		for {
+			err := c.Watch(ctx, group, func(owners map[string]*Owner) {
+				r.view.Store(&routerView{owners: owners})
+			})
+			if ctx.Err() != nil {
+				return
+			}
+			c.log.Warn("the watch was refused", "group", group, "error", err)
+			r.view.Store(&routerView{r.view.Load().owners, err})
+			sleep(ctx.Done(), backoff)
+		}
+	}()
+	return r
+}
+
+// Call returns the result of send. It retries while there is no owner, or send returns
+// ErrNotOwner. When ctx or the router's context ends, the error wraps ErrNotOwner and the cause.
+func (r *Router) Call(ctx context.Context, shard string, send func(Owner) error) error {
+	for ctx.Err() == nil && r.watching.Err() == nil {
+		if owner := r.view.Load().owners[shard]; owner != nil {
+			if err := send(*owner); !errors.Is(err, ErrNotOwner) {
+				return err
+			}
+		}
+		sleep(ctx.Done(), routerRetryInterval)
+	}
+	cause := errors.Join(ctx.Err(), r.watching.Err(), r.view.Load().err)
+	return fmt.Errorf("%s: %w: %w", shard, ErrNotOwner, cause)
+}
+
+// ShardFor returns "topic/N", where N is the partition that Kafka's Java producer chooses for the
+// key. It panics unless count is positive.
+func ShardFor[Key ~string | ~[]byte](topic string, key Key, count int) string {
+	if count < 1 {
+		panic("roster: count must be positive")
+	}
+	return fmt.Sprintf("%s/%d", topic, int(murmur2([]byte(key))&0x7fffffff)%count)
+}
+
+func murmur2(data []byte) uint32 {
+	const factor = 0x5bd1e995
+	state := 0x9747b28c ^ uint32(len(data))
+	for ; len(data) >= 4; data = data[4:] {
+		word := binary.LittleEndian.Uint32(data) * factor
+		state = state*factor ^ (word^word>>24)*factor
+	}
+	if tail := [4]byte{}; copy(tail[:], data) > 0 {
+		state = (state ^ binary.LittleEndian.Uint32(tail[:])) * factor
+	}
+	state = (state ^ state>>13) * factor
+	return state ^ state>>15
+}

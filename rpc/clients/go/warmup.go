@@ -1,0 +1,110 @@
+package roster
+
+// Warm-up: runs Prepare for announced shards, and Discard for those that are not assigned.
+// A shard's Prepare, Discard and Work never overlap.
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+)
+
+const defaultPrepareTimeout = time.Minute
+
+// IncomingShard is planned to move here. Another worker still owns it, so only read.
+type IncomingShard struct {
+	ID           string // "topic/name"
+	Topic, Name  string
+	Offset       int64 // as committed when it was announced; the work may begin at a later one
+	Text         string
+	OwnerAddress string `json:"address"`
+}
+
+// warmup is guarded by the member's lock.
+type warmup struct {
+	pending              context.Context // It ends when the move no longer waits for Prepare.
+	endPending           context.CancelFunc
+	isReady, isCancelled bool
+}
+
+func (m *member) updateWarmups(announced map[string]IncomingShard, assigned map[string]shardOffset) {
+	for id, w := range m.warmups {
+		if _, isAnnounced := announced[id]; !isAnnounced {
+			_, isAssigned := assigned[id]
+			w.isCancelled = w.isCancelled || !isAssigned
+			w.endPending()
+		}
+	}
+	for id, shard := range announced {
+		if m.warmups[id] == nil && m.shards[id] == nil {
+			w := new(warmup)
+			w.pending, w.endPending = context.WithCancel(m.ctx)
+			shard.ID, m.warmups[id] = id, w
+			shard.Topic, shard.Name, _ = strings.Cut(id, "/")
+			go m.runWarmup(w, shard)
+		}
+	}
+	m.changed.Broadcast()
+}
+
+func (m *member) reportWarmups(heartbeat object) {
+	if m.Prepare == nil {
+		return
+	}
+	heartbeat["prepare_ms"] = defaultPrepareTimeout.Milliseconds()
+	if m.PrepareTimeout != 0 {
+		heartbeat["prepare_ms"] = m.PrepareTimeout.Milliseconds()
+	}
+	var ready []string
+	for id, w := range m.warmups {
+		if w.isReady && w.pending.Err() == nil {
+			ready = append(ready, id)
+		}
+	}
+	if ready != nil {
+		heartbeat["ready"] = ready
+	}
+}
+
+// claimWarmup passes what was prepared to the work. It returns false if the work must wait.
+func (m *member) claimWarmup(id string) bool {
+	if w := m.warmups[id]; w != nil && (!w.isReady || w.isCancelled) {
+		return false
+	}
+	delete(m.warmups, id)
+	return true
+}
+
+func (m *member) closeWarmups() {
+	m.Lock()
+	defer m.Unlock()
+	m.updateWarmups(nil, nil)
+	for len(m.warmups) > 0 {
+		m.changed.Wait()
+	}
+}
+
+func (m *member) runWarmup(w *warmup, shard IncomingShard) {
+	err := catchPanic(func() error { return m.Prepare(w.pending, shard) })
+	if err != nil && !errors.Is(err, w.pending.Err()) {
+		m.log.Error("Prepare has failed", "shard", shard.ID, "error", err)
+	}
+	m.Lock()
+	defer m.Unlock()
+	w.isReady = true
+	m.wakeup()
+	for !w.isCancelled {
+		if m.changed.Wait(); m.warmups[shard.ID] != w {
+			return
+		}
+	}
+	if m.Discard != nil {
+		m.Unlock()
+		m.invoke(func() { m.Discard(shard) })
+		m.Lock()
+	}
+	delete(m.warmups, shard.ID)
+	m.wakeup()
+	m.changed.Broadcast()
+}

@@ -1,0 +1,60 @@
+'use strict';
+// Warm-up: runs `prepare` for announced shards, and `discard` for those that are not assigned.
+// A shard's prepare, discard and work never overlap.
+
+exports.Warmup = class Warmup {
+  #member;
+  #incoming = new Map();
+
+  constructor(member) {
+    this.#member = member;
+  }
+
+  update(announced, assigned) {
+    for (const [id, move] of this.#incoming) {
+      if (id in announced) continue;
+      move.pending.abort();
+      if (!(id in assigned)) move.discarded ??= this.#discard(move);
+    }
+    for (const [id, entry] of Object.entries(announced)) {
+      if (!this.#incoming.has(id) && !this.#member.shards.has(id)) this.#prepare(id, entry);
+    }
+  }
+
+  // The field `ready` of a heartbeat.
+  ready() {
+    const moves = [...this.#incoming].filter(([, m]) => m.isReady && !m.shard.signal.aborted);
+    return moves.length > 0 ? moves.map(([id]) => id) : undefined;
+  }
+
+  // Passes what was prepared to the work. Returns false if the work must wait.
+  claim(id) {
+    const move = this.#incoming.get(id);
+    if (move && (!move.isReady || move.discarded)) return false;
+    this.#incoming.delete(id);
+    return true;
+  }
+
+  async close() {
+    this.update({}, {});
+    await Promise.all([...this.#incoming.values()].map((move) => move.discarded));
+  }
+
+  #prepare(id, { offset = 0, text = '', address: ownerAddress = null }) {
+    const [topic, name] = id.split('/'), pending = new AbortController();
+    const shard = { id, topic, name, offset, text, ownerAddress, signal: pending.signal };
+    const move = { shard, pending };
+    this.#incoming.set(id, move);
+    move.prepared = this.#member.notify('prepare', shard).then(() => {
+      move.isReady = true;
+      this.#member.wakeup();
+    });
+  }
+
+  async #discard({ shard, prepared }) {
+    await prepared;
+    await this.#member.notify('discard', shard);
+    this.#incoming.delete(shard.id);
+    this.#member.wakeup();
+  }
+};

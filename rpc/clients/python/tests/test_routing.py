@@ -1,0 +1,134 @@
+"""The router, and a rolling deploy with drain and warm-up under routed calls."""
+
+import asyncio
+import collections
+import contextlib
+import csv
+import itertools
+import signal
+import threading
+import time
+import unittest
+from concurrent import futures
+from pathlib import Path
+from unittest import mock
+
+import roster
+
+GROUP, WORKERS, SHARDS, LOAD_S = "crew", 3, 12, 2
+LONG_S = 300  # Nothing happens because this time has passed.
+
+
+def wait_until(condition):
+    while not condition():
+        time.sleep(0.01)
+
+
+class Service:
+    """Counts the calls of each shard in its offset. A shard's state takes LOAD_S to load."""
+
+    def __init__(self, client, address):
+        self.lock, self.loaded, self.cold_starts = threading.Lock(), set(), []
+        self.worker = roster.Worker(
+            client, GROUP, ["users"], self.work, address=address, session_ms=LONG_S * 1000,
+            drain_ms=LONG_S * 1000, prepare_ms=LONG_S * 1000, prepare=self.prepare,
+            discard=lambda shard: self.loaded.remove(shard.id))
+
+    async def prepare(self, shard):
+        await asyncio.sleep(LOAD_S)
+        self.loaded.add(shard.id)
+
+    async def work(self, shard):
+        if shard.id not in self.loaded:
+            self.cold_starts.append(shard.id)
+            await self.prepare(shard)
+        await shard.sleep(3600)
+        with self.lock:  # waits for a call in progress
+            self.loaded.remove(shard.id)
+
+    def handle(self, shard_id, owner_epoch):
+        with self.lock:
+            shard = self.worker.shard(shard_id, owner_epoch)
+            if not shard or shard_id not in self.loaded:
+                raise roster.NotOwner
+            shard.save(shard.offset + 1)
+            return shard.offset
+
+
+class Routing(unittest.TestCase):
+    def setUp(self):
+        self.stack, self.services = contextlib.ExitStack(), {}
+        self.addCleanup(self.stack.close)
+        node = self.stack.enter_context(roster.Throwaway())
+        self.client, self.admin = node.client, roster.Client([node.admin])
+        self.admin.call("POST", "/v1/topics", {"topic": "users", "partitions": SHARDS})
+        self.router = self.stack.enter_context(self.client.router(GROUP))
+
+    def test_keys_are_hashed_as_by_kafka(self):
+        vectors = Path(__file__).resolve().parents[2] / "conformance/shard_for.csv"
+        for row in csv.DictReader(vectors.read_text("utf-8").splitlines()):
+            for key in row["key"], row["key"].encode():
+                self.assertEqual(roster.shard_for("t", key, int(row["count"])),
+                                 "t/" + row["partition"])
+        self.assertRaises(ValueError, roster.shard_for, "t", "key", 0)
+        self.assertRaises(TypeError, roster.shard_for, "t", 7, 1)
+
+    def test_only_a_missing_or_wrong_owner_is_retried(self):
+        self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail, timeout=0)
+        with roster.Worker(self.client, GROUP, ["users"], lambda shard: shard.sleep(3600),
+                           session_ms=LONG_S * 1000) as worker:
+            send = mock.Mock(side_effect=[roster.NotOwner, OSError])
+            self.assertRaises(OSError, self.router.call, "users/0", send, LONG_S)
+            send = mock.AsyncMock(side_effect=[roster.NotOwner, "done"])
+            self.assertEqual(asyncio.run(self.router.call_async("users/0", send, LONG_S)), "done")
+            epoch = send.call_args.args[0]["owner_epoch"]
+            wait_until(lambda: worker.shard("users/0", epoch))
+            self.assertIsNone(worker.shard("users/0", epoch - 1))
+            worker.stop()
+            self.assertIsNone(worker.shard("users/0", epoch))
+
+    def start_service(self):
+        address = f"service-{len(self.services)}"
+        service = self.services[address] = Service(self.client, address)
+        self.stack.enter_context(service.worker)
+        self.stack.callback(lambda: service.worker._member.leave())  # Nobody would take over.
+        wait_until(lambda: service.worker.status().healthy)
+        return service
+
+    def call(self, shard):
+        return self.router.call(shard, lambda owner: self.services[owner["address"]].handle(
+            shard, owner["owner_epoch"]), LONG_S)
+
+    def call_until(self, is_over):
+        """Checks that each call takes effect exactly once. Returns the calls' durations."""
+        counts, durations = collections.Counter(), []
+        for key in itertools.takewhile(lambda _: not is_over.wait(0.002), itertools.count()):
+            shard, began = roster.shard_for("users", str(key), SHARDS), time.monotonic()
+            counts[shard] += 1
+            self.assertEqual(self.call(shard), counts[shard])
+            durations.append(time.monotonic() - began)
+        return durations
+
+    def test_a_rolling_deploy_loses_no_call(self):
+        old, new, is_over = [self.start_service() for _ in range(WORKERS)], [], threading.Event()
+        wait_until(lambda: all(len(s.loaded) == len(s.worker.shards()) == SHARDS // WORKERS
+                               for s in old))
+        self.admin.call("PUT", f"/v1/groups/{GROUP}/settings", {"rebalance_delay_ms": 30000})
+        calls = self.stack.enter_context(futures.ThreadPoolExecutor()).submit(
+            self.call_until, is_over)
+        try:
+            for service in old:
+                service.worker.stop()
+                new.append(self.start_service())
+                service.worker.__exit__()
+            wait_until(lambda: sum(len(s.worker.shards()) for s in new) == SHARDS)
+        finally:
+            is_over.set()
+        durations = calls.result()
+        print(f"{len(durations)} calls, the slowest took {max(durations) * 1000:.0f} ms")
+        self.assertEqual([s.cold_starts for s in new], [[]] * WORKERS)
+
+
+if __name__ == "__main__":
+    signal.alarm(LONG_S)
+    unittest.main()
