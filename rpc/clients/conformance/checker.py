@@ -20,6 +20,7 @@ class Member:
     is_removed: bool = False
     is_deleted: bool = False
     cause: str = ""  # of its first DELETE
+    heartbeats: list = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass
@@ -104,6 +105,8 @@ class Checker:
             member = self.members.setdefault(call.member, Member(call.worker))
             if member.worker != call.worker:
                 self.fail("join", f"{member.worker} and {call.worker} use the same UUID.")
+            if call.heartbeat:
+                member.heartbeats.append(call.heartbeat)
             if call.method == "DELETE" and not member.is_deleted:
                 member.is_deleted, member.cause = True, call.query.get("cause", "")
             for ownership in self.released_by(call):

@@ -66,6 +66,16 @@ class Worker:
                           f"{self.name} works on {count} shards")
         return self
 
+    def sent(self, field):
+        """Returns the values that the field has had in this worker's heartbeats."""
+        return [heartbeat[field] for member in self.members() for heartbeat in member.heartbeats
+                if heartbeat.get(field) is not None]
+
+    def await_heartbeats(self, count, rule):
+        total = len(self.sent("version")) + count
+        self.harness.wait(lambda: len(self.sent("version")) >= total, rule,
+                          f"{self.name} sends further heartbeats")
+
     def await_end(self, rule):
         self.harness.wait(lambda: self.process.poll() is not None, rule, f"{self.name} has ended")
 
@@ -80,11 +90,12 @@ class Worker:
         self.may_end = True
         self.process.send_signal(number)
 
-    def stop(self):
+    def stop(self, rule="leave", meanwhile=lambda: None):
         ownerships = self.ownerships()
         self.signal(signal.SIGTERM)
-        self.await_end("leave")
-        self.await_delete("leave")
+        meanwhile()
+        self.await_end(rule)
+        self.await_delete(rule)
         for ownership in ownerships:
             self.harness.checker.check_saved(ownership)
 

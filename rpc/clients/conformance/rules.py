@@ -23,6 +23,9 @@ RULES = {
             "FENCED_INSTANCE_ID, end with an error instead of joining.",
     "report": "Send `process`. List failing work in `failures`, and send count 0 after a success.",
     "leave": "To end, stop all work, send the last offset, and only then DELETE the member.",
+    "drain": "To drain, say `draining` and keep working. Leave after `drained`, or at a deadline.",
+    "prepare": "Load each shard of `prepare`, then name it in `ready`, also after an error. Start "
+               "its work only after that. Discard it if it is neither in `prepare` nor assigned.",
     "watchdog": "Another process kills a worker that still works when its lease ends, and sends "
                 "DELETE with the cause when the worker is gone.",
 }

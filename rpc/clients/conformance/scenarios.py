@@ -1,7 +1,9 @@
 """The test scenarios. Each may return a measurement, which is printed but not checked."""
 
 import contextlib
+import json
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -83,6 +85,103 @@ def slow(harness):
     b = join_beside(a, harness.worker().start("slow"))
     a.stop()
     b.await_shards(4)
+
+
+@scenario
+def drain(harness):
+    """A worker gets SIGTERM, and keeps working until a successor has its shards."""
+    def start_successor():
+        harness.wait(lambda: any(a.sent("draining")), "drain", "A says `draining`")
+        goals = [(t, t.offset + STEPS_UNTIL_KILLED) for t in ownerships]
+        harness.wait(lambda: all(t.offset > goal for t, goal in goals), "drain", "A works on")
+        harness.worker().start().await_shards(4, "release")
+
+    a = harness.worker().start("drain").await_shards(4)
+    ownerships = a.ownerships()
+    a.stop("drain", start_successor)
+    return median(harness.checker.gaps)
+
+
+@scenario
+def deadline(harness):
+    """A draining worker finds no successor, and leaves at its deadline."""
+    harness.worker().start("deadline").await_shards(4).stop("drain")
+
+
+@scenario
+def pinned(harness):
+    """A worker with capacity 0 says so."""
+    a = harness.worker().start("pinned")
+    a.await_heartbeats(ROUNDS, "join")
+    if set(a.sent("capacity")) != {0}:
+        raise Violation("join", f"A has sent the capacity {a.sent('capacity')}.")
+
+
+def await_warmups(harness, count):
+    """Returns the marker files of the running warm-ups. Deleting one ends its warm-up."""
+    def markers():
+        return [path for path in harness.folder.glob("*.preparing") if path.read_text()]
+
+    harness.wait(lambda: len(markers()) == count, "prepare", f"{count} warm-ups run")
+    return markers()
+
+
+@scenario
+def prepare(harness):
+    """Each shard moves to a new worker when that has prepared it."""
+    def advertise(call):
+        if call.heartbeat:
+            call.content = json.dumps({**json.loads(call.content), "address": "a:80"})
+        return call.forward()
+
+    a = harness.worker(advertise).start().await_shards(4)
+    harness.wait(lambda: all(t.saved for t in a.ownerships()), "save", "A has saved")
+    b = harness.worker().start("prepare")
+    for moved, marker in enumerate(await_warmups(harness, 2)):
+        if not re.fullmatch(r"[1-9]\d* a:80\n?", marker.read_text()):
+            raise Violation("prepare", f"B has the offset and address {marker.read_text()!r}.")
+        b.await_heartbeats(ROUNDS, "prepare")
+        if len(a.ownerships()) < 4 - moved or f"{TOPIC}/{marker.stem}" in sum(b.sent("ready"), []):
+            raise Violation("prepare", f"{marker.stem} was ready or has moved too early.")
+        marker.unlink()
+        b.await_shards(moved + 1, "prepare")
+    b.stop()
+    if any(harness.folder.glob("*.discarded")):
+        raise Violation("prepare", "B has discarded a shard that it was assigned.")
+    return median(harness.checker.gaps)
+
+
+@scenario
+def discard(harness):
+    """Of three announced shards one is withdrawn, one comes early, and one is left at the end."""
+    announced = {f"{TOPIC}/{name}": {"offset": 0, "text": "", "address": None}
+                 for name in ("erin", "frank", "grace")}
+
+    def intercept(call):
+        response = call.forward()
+        for shard in response.body.get("shards", ()):
+            announced.pop(shard, None)
+        response.body["prepare"] = dict(announced)
+        return response
+
+    def await_discarded(*names):
+        harness.wait(lambda: {path.stem for path in harness.folder.glob("*.discarded")} == {*names},
+                     "prepare", f"A discards exactly {', '.join(names)}")
+
+    a = harness.worker(intercept).start("prepare").await_shards(4)
+    erin, frank, grace = sorted(await_warmups(harness, 3))
+    erin.unlink()
+    harness.wait(lambda: [f"{TOPIC}/erin"] in a.sent("ready"), "prepare", "erin is ready")
+    del announced[f"{TOPIC}/erin"]
+    await_discarded("erin")
+    harness.call("PUT", f"/v1/topics/{TOPIC}/shards/frank")
+    harness.wait(lambda: len(announced) == 1, "assignment", "frank is assigned")
+    a.await_heartbeats(ROUNDS, "prepare")
+    if len(a.ownerships()) > 4:
+        raise Violation("prepare", "A works on frank while it still prepares it.")
+    frank.unlink()
+    a.await_shards(5, "prepare").stop(meanwhile=grace.unlink)
+    await_discarded("erin", "grace")
 
 
 @scenario
@@ -224,6 +323,33 @@ def removed(harness):
     a.await_shards(4, "gone")
     if not logins[0].heartbeat.get("rejoin"):
         raise Violation("resync", "A has joined with a new UUID, but without rejoin.")
+
+
+def retries_final_commit(harness, status):
+    statuses, saved = [status], {}
+
+    def intercept(call):
+        if not call.heartbeat or harness.checker.members[call.member] is not member:
+            return call.forward()
+        if member.is_removed and statuses:
+            return error_response(statuses.pop(), "UNKNOWN_SERVER_ERROR", -1)
+        saved.update({shard: commit["offset"] for shard, commit in call.field("offsets").items()})
+        return error_response(410, "UNKNOWN_MEMBER_ID", 25)
+
+    a = harness.worker().start("slow").await_shards(4)
+    member, ownerships = a.members()[0], a.ownerships()
+    a.proxy.intercept = intercept
+    harness.wait(lambda: member.is_deleted, "gone", f"{a.name} deletes its member")
+    if saved != {t.shard: t.offset for t in ownerships}:
+        raise Violation("save", f"{a.name} has given up its final offsets after a {status}.")
+    a.await_shards(4, "gone").stop()
+
+
+@scenario
+def final(harness):
+    """After a 410, the final commit is refused once, with each status that must be retried."""
+    for status in 401, 403, 404, 409, 429:
+        retries_final_commit(harness, status)
 
 
 @scenario

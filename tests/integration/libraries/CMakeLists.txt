@@ -3,18 +3,20 @@ set(clients ${PROJECT_SOURCE_DIR}/rpc/clients)
 add_test(NAME libraries.python COMMAND /usr/bin/python3 ${clients}/python/tests/test_library.py)
 add_test(NAME libraries.processes
     COMMAND /usr/bin/python3 ${clients}/python/tests/test_processes.py)
+add_test(NAME libraries.routing COMMAND /usr/bin/python3 ${clients}/python/tests/test_routing.py)
 # The other scenarios have sessions of two seconds, which a stall of the machine ends. `run` plays all.
 set(scenarios alone handover slow finish lossy unseen nodes removed ousted denied proxy failing late
-    killed dns token empty)
+    killed dns token empty final drain deadline prepare discard pinned)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.conformance COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
     -- /usr/bin/python3 ${clients}/python/tests/counter.py)
 add_test(NAME libraries.page COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/page.py)
 set_tests_properties(libraries.page libraries.python libraries.processes libraries.conformance
-    PROPERTIES TIMEOUT 600 LABELS integration
+    libraries.routing PROPERTIES TIMEOUT 600 LABELS integration
     ENVIRONMENT "ROSTERD=$<TARGET_FILE:rosterd>;PYTHONPATH=${clients}/python")
 # tests/integration/work covers the other rules for `rosterctl work`.
-set(scenarios removed ousted denied proxy failing late killed dns token empty)
+set(scenarios removed ousted denied proxy failing late killed dns token empty final drain deadline
+    prepare pinned)
 list(TRANSFORM scenarios PREPEND --scenario=)
 add_test(NAME libraries.work COMMAND /usr/bin/python3 ${clients}/conformance/run ${scenarios}
     -- ${CMAKE_CURRENT_SOURCE_DIR}/work_counter)
