@@ -126,6 +126,7 @@ class Lab(Cluster):
             "data.dir": self.data(i),
             "listeners": f"PLAINTEXT://{address(self.names[i])}:{CLIENT_PORT}",
             "workers.listen": f"{address(self.names[i])}:{WORKERS_PORT}",
+            "group.shard.backoff.max.ms": 0,
             "workers.advertised": f"{self.names[i]}:{WORKERS_PORT}",
             "peer.listen": address(self.names[i]),
         }

@@ -310,6 +310,7 @@ struct coordinator_limits config_limits(const struct config *c)
         .group_partitions_max = (int32_t)c->group_partitions_max,
         .balance_interval_ms = (int32_t)c->balance_interval_ms,
         .balance_percent = (int32_t)c->balance_percent,
+        .backoff_max_ms = (int32_t)c->backoff_max_ms,
         .consumer_assignment_interval_ms = (int32_t)c->consumer_assignment_interval_ms,
         .worker_session_min_ms = (int32_t)c->worker_session_min_ms,
         .consumer_assignors = {c->assignors[0], c->assignors[1]},

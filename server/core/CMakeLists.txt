@@ -99,13 +99,16 @@ add_library(core STATIC
     group/consumer/job_compare.c
     group/consumer/job_loads.c
     group/consumer/job_subscriptions.c
+    group/consumer/crashes.c
     group/consumer/deleted_topic.c
     group/consumer/loads.c
     group/consumer/patterns.c
     group/consumer/placement.c
     group/consumer/placement_assign.c
+    group/consumer/placement_eject.c
     group/consumer/placement_limit.c
     group/consumer/placement_roles.c
+    group/consumer/placement_warmup.c
     group/consumer/plan.c
     group/consumer/reconcile.c
     group/consumer/regex_acl.c
@@ -253,6 +256,7 @@ add_library(core STATIC
     group/worker/worker_check.c
     group/worker/worker_join.c
     group/worker/worker_poll.c
+    group/worker/worker_prepare.c
     group/worker/worker_offsets.c
     group/worker/worker_reconcile.c
     group/worker/departed.c

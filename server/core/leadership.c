@@ -29,6 +29,7 @@ static void log_took_over(struct coordinator *c)
 static void serve(struct coordinator *c)
 {
     c->role = ROLE_LEADING;
+    c->serving_ms = c->now_ms;
     if (c->frozen_ms >= 0) {
         deadlines_shift(&c->deadlines, c->now_ms - c->frozen_ms);
         c->frozen_ms = -1;

@@ -187,6 +187,11 @@ enum {
     LIMIT_FAILURE_BACKOFF_MS = 10000, /* between its first two moves; then it doubles */
     LIMIT_FAILURE_BACKOFF_MAX_MS = 300000,
 
+    /* Shards whose owners crash (group/consumer/crashes.h). */
+    LIMIT_CRASH_SHARDS = 1000000,   /* none: in the topics with strikes, over all groups */
+    LIMIT_CRASH_RESET_MS = 60000,   /* strikes expire when an owner has survived this long, */
+    LIMIT_CRASH_MEMORY_MS = 900000, /* or else this long after the back-off */
+
     /* Requests that the gateway delays until Kafka responds: COORDINATOR_LOAD_IN_PROGRESS. */
     LIMIT_IMPORT_MS = 3000,        /* for one group */
     LIMIT_IMPORT_TOTAL_MS = 15000, /* for all groups of a request */
@@ -263,6 +268,7 @@ struct coordinator_limits {
     int32_t consumer_assignment_interval_ms; /* group.consumer.assignment.interval.ms */
     int32_t balance_interval_ms;             /* group.balance.interval.ms */
     int32_t balance_percent;                 /* group.balance.max.percent */
+    int32_t backoff_max_ms;                  /* group.shard.backoff.max.ms */
     int32_t consumer_migration; /* group.consumer.migration.policy: enum limits_migration */
     /* group.consumer.assignors. The first is the default. The strings outlive the coordinator. */
     const char *consumer_assignors[LIMIT_ASSIGNORS];

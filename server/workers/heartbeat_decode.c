@@ -10,7 +10,7 @@
 
 #define FIELDS                                                                                \
     "version topics session_ms address name capacity rack release_ms start offsets released " \
-    "finished load leaving draining delta wait_ms process failures rejoin"
+    "finished load leaving draining delta wait_ms process failures rejoin prepare_ms ready"
 
 enum { ITEM_STEPS = 4, LOAD_UNITS = 1000 };
 static const double load_max = 1e12;
@@ -104,19 +104,21 @@ static bool read_start(struct exchange *exchange, const json_t *json, bool *star
            reject_field(exchange, "start", "\"earliest\" or \"latest\"");
 }
 
-static bool read_topics(struct exchange *exchange,
-                        const json_t *json,
-                        struct worker_heartbeat_request *req)
+static bool read_texts(struct exchange *exchange,
+                       const json_t *json,
+                       const char *name,
+                       struct span **texts,
+                       int32_t *count)
 {
-    const json_t *list = find(json, "topics");
+    const json_t *list = find(json, name);
     bool is_valid = list == NULL || json_is_array(list);
-    req->topics = arena_alloc_raw(&exchange->arena, json_array_size(list) * sizeof *req->topics);
+    *texts = arena_alloc_raw(&exchange->arena, json_array_size(list) * sizeof **texts);
     for (size_t i = 0; is_valid && i < json_array_size(list); i++) {
         is_valid = json_is_string(json_array_get(list, i));
-        req->topics[req->topics_count++] = copy_text(exchange, json_array_get(list, i));
+        (*texts)[(*count)++] = copy_text(exchange, json_array_get(list, i));
         yield_steps(exchange->yield, ITEM_STEPS);
     }
-    return is_valid || reject_field(exchange, "topics", "a list of texts, such as [\"jobs\"]");
+    return is_valid || reject_field(exchange, name, "a list of texts");
 }
 
 /* ---- Fields with one entry per shard ---- */
@@ -286,7 +288,9 @@ bool heartbeat_decode(struct exchange *exchange,
     req->group_id = arena_copy(&exchange->arena, group);
     return heartbeat_decode_member_id(exchange, member, &req->member_id) &&
            body_number(exchange, json, "version", 0, INT64_MAX, &req->version, &req->version) &&
-           read_topics(exchange, json, req) &&
+           read_texts(exchange, json, "topics", &req->topics, &req->topics_count) &&
+           read_texts(exchange, json, "ready", &req->ready, &req->ready_count) &&
+           read_number(exchange, json, "prepare_ms", &req->prepare_ms) &&
            read_number(exchange, json, "session_ms", &req->session_ms) &&
            read_text(exchange, json, "address", &req->address) &&
            read_text(exchange, json, "name", &req->name) &&

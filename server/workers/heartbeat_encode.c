@@ -102,6 +102,26 @@ static void write_release(struct exchange *exchange,
     json_writer_end_object(&exchange->text);
 }
 
+static void write_prepare(struct exchange *exchange,
+                          const struct worker_heartbeat_response *response)
+{
+    struct buf *out = &exchange->text;
+    json_writer_name(out, SPAN_LITERAL("prepare"));
+    json_writer_begin_object(out);
+    for (int32_t i = 0; i < response->prepare_count; i++) {
+        const struct worker_prepare *at = &response->prepare[i];
+        begin_item(exchange, at->shard, at->text.len);
+        json_writer_begin_object(out);
+        json_writer_set_number(out, "offset", at->offset);
+        json_writer_set_text(out, "text", span_is_null(at->text) ? SPAN_EMPTY : at->text);
+        if (at->address.len > 0) {
+            json_writer_set_text(out, "address", at->address);
+        }
+        json_writer_end_object(out);
+    }
+    json_writer_end_object(out);
+}
+
 static void write_rejected(struct exchange *exchange,
                            const struct worker_rejected_offset *refused,
                            int32_t count)
@@ -139,6 +159,9 @@ void heartbeat_encode(struct exchange *exchange,
     }
     if (response->has_shards) {
         write_shards(exchange, response);
+    }
+    if (response->prepare_count > 0) {
+        write_prepare(exchange, response);
     }
     if (response->release_count > 0) {
         write_release(exchange, response);

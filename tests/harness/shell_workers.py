@@ -51,6 +51,7 @@ class Copies:
         super().tearDown()
 
     def make(self, n, settings=None):
+        settings = {"group.shard.backoff.max.ms": 0, **(settings or {})}  # tests kill repeatedly
         return super().make(n, settings, workers_base=self.ports.base + WORKERS_PORTS)
 
     def prepare(self, shards):

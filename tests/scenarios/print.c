@@ -242,6 +242,7 @@ static bool is_shown(const struct kafka_field *f, int version, const uint8_t *va
                                        "has_shards",
                                        "time_ms",
                                        "text",
+                                       "prepare",
                                        "release",
                                        "refused",
                                        "drained"};

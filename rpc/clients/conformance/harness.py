@@ -114,8 +114,8 @@ class Harness(contextlib.ExitStack):
         self.is_over = threading.Event()
         with open(self.folder / "errors", "ab") as errors:
             node = self.enter_context(subprocess.Popen(
-                [rosterd, "--throwaway"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                stderr=errors))
+                [rosterd, "--throwaway", "--group.shard.backoff.max.ms=0"],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors))
         self.node = json.loads(node.stdout.readline() or "null")
         if not self.node:
             raise SystemExit(f"{rosterd} did not start:\n{(self.folder / 'errors').read_text()}")

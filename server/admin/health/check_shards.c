@@ -10,6 +10,7 @@
 #include "server/admin/lag.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/state/group/group_policy.h"
 
@@ -157,6 +158,10 @@ static void check_status(struct check *check, const struct sample *s, enum shard
         report_paused(check, s);
     } else if (status == SHARD_STATUS_BACKING_OFF) {
         check->result.unowned[UNOWNED_BACKING_OFF] += s->owner == NULL;
+    }
+    /* Also between back-offs, so that the finding lasts as long as the crash loop. */
+    if (status != SHARD_STATUS_PAUSED && status != SHARD_STATUS_INACTIVE &&
+        crashes_of(check->slot, s->topic->id, s->partition).strikes > 1) {
         report(check, FINDING_BACKING_OFF, s);
     }
 }
@@ -246,6 +251,10 @@ static void track_committed_topics(struct check *check)
 void check_shards(struct check *check)
 {
     track_committed_topics(check);
+    /* A worker in a crash loop may never live long enough to be seen by a check. */
+    for (uint64_t id = 0; (id = crashes_next_topic(check->slot, id)) != 0; check_step(check, 0)) {
+        check_topic(check, state_topic_by_id(check->state, id));
+    }
     uint64_t at = 0;
     for (struct topic_track *track; (track = sorted_array_next(&check->track->topics, &at)) != NULL;
          check_step(check, 0)) {

@@ -1,6 +1,7 @@
 #include "server/admin/health/shard_status.h"
 
 #include "server/admin/health/check.h"
+#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
@@ -28,6 +29,9 @@ enum shard_status shard_status_of(const struct health *health,
     }
     if (group_policy_pause(group, topic->id, partition) != NULL) {
         return SHARD_STATUS_PAUSED;
+    }
+    if (crashes_of(slot, topic->id, partition).is_backing_off) {
+        return SHARD_STATUS_BACKING_OFF;
     }
     if (failures_of(slot, topic->id, partition) != NULL) {
         return SHARD_STATUS_FAILING;

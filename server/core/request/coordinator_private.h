@@ -84,6 +84,7 @@ struct coordinator {
     /* Leadership. */
     bool is_elected;       /* the first entry of the term is committed */
     bool has_begun;        /* this node has been LEADING in this term */
+    int64_t serving_ms;    /* when it last became LEADING */
     bool takeover_pending; /* takeover.c has not visited all groups yet */
     uint64_t takeover_at;  /* its cursor */
 
@@ -105,6 +106,7 @@ struct coordinator {
     struct long_polls *long_polls;     /* group/consumer/long_poll.c */
     struct departed *departed;         /* group/worker/departed.c; NULL: no worker has left */
     int32_t failures_count;            /* entries of group/consumer/failures.h in all groups */
+    int32_t crash_shards;              /* the same for group/consumer/crashes.h */
     struct retirement *retirement;     /* topics/retirement.c */
     struct reclaim *reclaim;           /* topics/reclaim.c */
     struct import_waits *import_waits; /* gateway/import_waits.c */

@@ -45,9 +45,6 @@ static void start_due_work(struct coordinator *c, struct group_runtime *runtime)
         target_start_trial(c, runtime);
     }
     subscription_scan_release(c, runtime);
-    if (runtime->pending_writes == 0) {
-        placement_check(c, runtime);
-    }
     if (runtime->pending_writes == 0 && cg->failures.is_check_due) {
         failure_move_check(c, runtime);
     }

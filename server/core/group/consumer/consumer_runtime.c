@@ -58,6 +58,11 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     placement_init(c, runtime);
     balance_init(c, runtime);
     failures_init(&cg->failures);
+    crashes_init(&cg->crashes);
+    int8_t pending = runtime->slot->committed->consumer->pending_cause;
+    if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP) {
+        cg->requested = (enum rebalance_cause)pending; /* R1 (state implies action) */
+    }
 }
 
 void consumer_runtime_arm_member(struct coordinator *c,
@@ -66,6 +71,7 @@ void consumer_runtime_arm_member(struct coordinator *c,
 {
     session->has_synced = true;
     consumer_session_arm(c, session, member);
+    session->consumer->is_inherited = true;
 }
 
 void consumer_runtime_begin(struct coordinator *c, struct group_runtime *runtime)
@@ -102,6 +108,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     placement_reset(c, &cg->placement);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);
+    crashes_close(c, &cg->crashes);
     batch_close(&cg->batch);
     buf_close(&cg->batch.records);
     job_subscriptions_free(cg->scan.subscriptions);

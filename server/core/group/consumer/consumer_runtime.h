@@ -11,6 +11,7 @@
 #include "server/core/group/consumer/balance.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_shards.h"
+#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/group/consumer/job.h"
 #include "server/core/group/consumer/placement.h"
@@ -64,16 +65,18 @@ struct consumer_runtime {
     struct batch batch;
     struct balance balance;
     struct failures failures;
+    struct crashes crashes;
     struct placement placement;
     struct subscription_scan scan;
 
     /* The target (target.h). */
-    struct deadline target_due; /* the assignment interval is over */
-    int64_t target_ms;          /* when that interval begins; INT64_MIN: there is none yet */
-    int64_t target_began_ms;    /* when the computation of the next one began */
-    uint64_t target_job;        /* job number, until the result is applied; 0: no job */
-    struct job *building;       /* the job while its input is being copied; owned */
-    struct job *target;         /* the finished job, until it is proposed; owned */
+    struct deadline target_due;     /* the assignment interval is over */
+    int64_t target_ms;              /* when that interval begins; INT64_MIN: there is none yet */
+    int64_t target_began_ms;        /* when the computation of the next one began */
+    uint64_t target_job;            /* job number, until the result is applied; 0: no job */
+    struct job *building;           /* the job while its input is being copied; owned */
+    struct job *target;             /* the finished job, until it is proposed; owned */
+    enum rebalance_cause requested; /* by target_request(); CAUSE_NONE: no request */
 
     /* Regular expressions (patterns.h). */
     uint64_t patterns_job;        /* number of the running job; 0: none */

@@ -68,6 +68,7 @@ void consumer_session_touch(struct coordinator *c,
                             const struct member *member)
 {
     session->consumer->is_unanswered = false;
+    session->consumer->heard_ms = c->now_ms;
     deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_ms(c, member));
 }
 
@@ -138,6 +139,9 @@ void consumer_session_arm(struct coordinator *c,
                           const struct member *member)
 {
     consumer_session_touch(c, session, member);
+    session->consumer->began_ms = c->now_ms;
+    session->consumer->heard_ms = -1;
+    session->consumer->is_inherited = false;
     if (consumer_is_fenced(member) && member->session_timeout_ms > session_ms(c, member)) {
         session_touch(c, session, member->session_timeout_ms); /* a classic client chose its own */
     }
@@ -155,6 +159,34 @@ void consumer_session_log_left(struct coordinator *c,
         effect_text(&c->effects, session->runtime->slot->committed->name),
         effect_text(&c->effects, session_id(session)),
         effect_text(&c->effects, session_member(session)->client_id), comes_back ? "yes" : "no");
+}
+
+/* Whether the lack of a leader may have cost the member its lease. A heartbeat shortly after an
+ * outage does not exclude that, since its response may have been too late. */
+static bool is_excused(const struct coordinator *c,
+                       const struct member_session *session,
+                       enum rebalance_cause cause)
+{
+    const struct consumer_session *consumer = session->consumer;
+    bool saw_outage = consumer->is_inherited || consumer->began_ms < c->serving_ms;
+    int64_t grace_ms =
+        saw_outage && cause != CAUSE_CRASH ? session_ms(c, session_member(session)) : 0;
+    return consumer->heard_ms < c->serving_ms + grace_ms;
+}
+
+void consumer_session_ended(struct coordinator *c,
+                            struct member_session *session,
+                            enum rebalance_cause cause)
+{
+    const struct member *member = session_member(session);
+    bool is_crash = cause == CAUSE_SESSION || cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
+    bool was_stopping =
+        member->consumer->is_away || consumer_is_fenced(member) ||
+        (consumer_is_worker(member) && member->consumer->subscription->topics_count == 0);
+    if (is_crash && !was_stopping && !is_excused(c, session, cause)) {
+        crashes_strike(c, session->runtime, member);
+        session->consumer->heard_ms = -1; /* a retry of the record gives no further strike */
+    }
 }
 
 /* Appends one record per cause for the flagged sessions before [end]. */
@@ -194,12 +226,13 @@ enum { MEMBER_RANGES = 8 }; /* freeing this many ranges costs as much as removin
 void consumer_session_remove(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
-    const struct member_session *session = runtime->removals;
+    struct member_session *session = runtime->removals;
     int32_t n = 0;
     for (; session != NULL && n < LIMIT_REMOVED_MEMBERS; n++) {
         const struct member *member = session_member(session);
         if (member != NULL) {
             n += consumer_count_ranges(member) / MEMBER_RANGES;
+            consumer_session_ended(c, session, session->removal);
         }
         session = session->next_removal;
     }

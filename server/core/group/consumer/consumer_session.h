@@ -45,6 +45,10 @@ void consumer_session_extend_revoke(struct coordinator *c,
                                     struct member_session *session,
                                     const struct member *member);
 
+/* Call before the member's shards are freed. Gives them a strike (crashes.h) if it has crashed. */
+void consumer_session_ended(struct coordinator *c,
+                            struct member_session *session,
+                            enum rebalance_cause cause);
 /* Adds the removal of the flagged members to the batch. */
 void consumer_session_remove(struct coordinator *c, struct group_runtime *runtime);
 /* Call after the batch was applied. Frees the sessions of removed members and answers their

@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/failure_move.h"
 
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/target.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/request/state_quota.h"
@@ -148,6 +149,27 @@ static struct range_set take_shards(struct coordinator *c,
     return range_set_of_unsorted(&c->effects.arena, ranges, count);
 }
 
+void failure_move_mark_ejected(const struct group_runtime *runtime, struct plan *plan)
+{
+    const struct group *group = runtime->slot->committed;
+    uint64_t at = 0;
+    for (const struct shard_failure *shard;
+         (shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL;) {
+        const struct failure_report *report = &shard->report;
+        const struct member *owner = consumer_owner(group, report->topic, report->partition);
+        if (failures_of(runtime->slot, report->topic, report->partition) != NULL &&
+            owner->id != shard->former_owners[0]) {
+            continue; /* it fails on its new owner too, so the shard may be at fault */
+        }
+        for (int32_t i = 0; i < FAILURES_FORMER_OWNERS; i++) {
+            const struct member *member = group_member_by_id(group, shard->former_owners[i]);
+            if (member != NULL) {
+                plan->members[group_position(group, member)].is_ejected = true;
+            }
+        }
+    }
+}
+
 /* ---- Proposals ---- */
 
 static struct record_member_target edit_target(struct coordinator *c,
@@ -211,26 +233,20 @@ static void propose_move(struct coordinator *c,
         .epoch = bump.epoch,
         .assignor = group->consumer->assignor,
         .topics_version = group->consumer->topics_version,
+        .pending_cause = group->consumer->pending_cause,
         .targets = targets,
         .targets_count = 2,
     };
     struct buf records = BUF_EMPTY;
     record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
     record_append(&records, RECORD_CONSUMER_TARGET, &target);
+    if (target.pending_cause == CAUSE_WARMUP) {
+        target_request(c, runtime, CAUSE_WARMUP); /* the plan may defer a move of these shards */
+    }
     c->counters.failure_moves += (uint64_t)range_set_partitions(&moved);
     log_move(c, group, move, range_set_partitions(&moved));
     struct proposal *proposal = pending_write_propose(c, runtime, &records, on_moved, NULL);
     state_quota_force_reserve(c, &proposal->reserved, more);
-}
-
-static void on_rebalance_begun(struct coordinator *c,
-                               struct group_runtime *runtime,
-                               const struct write_result *outcome)
-{
-    (void)outcome;
-    runtime->consumer->failures.needs_rebalance = false;
-    consumer_runtime_count_epoch(c, runtime, CAUSE_LOAD);
-    runtime_mark_dirty(c, runtime);
 }
 
 void failure_move_check(struct coordinator *c, struct group_runtime *runtime)
@@ -242,14 +258,6 @@ void failure_move_check(struct coordinator *c, struct group_runtime *runtime)
         return; /* the target is about to change */
     }
     failures->is_check_due = false;
-    if (failures->needs_rebalance) {
-        struct buf records = BUF_EMPTY;
-        struct record_consumer_imbalance bump = {group->id, batch_next_epoch(runtime), 0,
-                                                 CAUSE_NONE};
-        record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
-        pending_write_propose(c, runtime, &records, on_rebalance_begun, NULL);
-        return;
-    }
     if (span_equal(group->consumer->assignor, SPAN_LITERAL("range"))) {
         return; /* a move would break co-partitioning */
     }

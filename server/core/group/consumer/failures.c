@@ -5,6 +5,7 @@
 #include "server/core/containers/cow.h"
 #include "server/core/containers/hash.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/target.h"
 
 enum { SWEEP_MS = 500 };
 
@@ -60,7 +61,7 @@ static void sweep(void *ctx, struct deadline *deadline)
             drop(c, failures, shard);
         } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
                    age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
-            failures->needs_rebalance = failures->is_check_due = true;
+            target_request(c, cg->runtime, CAUSE_LOAD);
             drop(c, failures, shard);
         }
     }

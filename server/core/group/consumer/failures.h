@@ -33,7 +33,6 @@ struct failures {
     struct deadline sweep;
     int32_t failing_count; /* at the last sweep */
     bool is_check_due;     /* failure_move_check() has work */
-    bool needs_rebalance;  /* the entry of a moved shard has expired */
 };
 
 void failures_init(struct failures *failures);

@@ -89,6 +89,7 @@ struct job {
     struct {
         int64_t member_topics, member_partitions, group_partitions;
     } unowned;
+    int8_t pending_cause; /* of the target (consumer_group.h) */
     bool is_exhausted;
 
     /* JOB_TARGET, for placement.h. All are NULL if the group needs none. */

@@ -67,11 +67,15 @@ static struct record_member_target assignment_record(const struct job *job,
 
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
 {
+    if (job->plan != NULL && job->plan->warmup_due_ms != PLAN_NEVER) {
+        job->pending_cause = CAUSE_WARMUP;
+    }
     struct record_consumer_target record = {
         .group = job->group,
         .epoch = job->epoch,
         .assignor = job->assignor_name,
         .topics_version = job->topics_version,
+        .pending_cause = job->pending_cause,
         .targets = arena_alloc(scratch, (size_t)job->input.member_count * sizeof *record.targets),
     };
     job->is_exhausted = result.is_exhausted;

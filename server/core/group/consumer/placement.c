@@ -2,8 +2,10 @@
 
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/failure_move.h"
+#include "server/core/group/consumer/long_poll.h"
 #include "server/core/group/consumer/placement_steps.h"
-#include "server/core/group/runtime/pending_write.h"
+#include "server/core/group/consumer/target.h"
 #include "server/core/state/group/group_policy.h"
 
 static int32_t delay_of(const struct group *group)
@@ -46,6 +48,18 @@ int32_t placement_room(const struct group_slot *slot, const struct member *membe
     bool is_active = job_capacity(member) > 0 && !placement_is_spare(slot, member) &&
                      group_policy_drain(slot->committed, member) == NULL;
     return is_active && room > 0 ? room : 0;
+}
+
+struct range_set placement_incoming(const struct group_runtime *runtime,
+                                    const struct member *member)
+{
+    const struct plan *plan = runtime->consumer->placement.plan;
+    if (plan == NULL || plan->warmup_due_ms == PLAN_NEVER) {
+        return (struct range_set){0};
+    }
+    struct plan_member key = plan_identify(member);
+    const struct plan_member *found = plan_find(plan, &key);
+    return found == NULL ? (struct range_set){0} : found->incoming;
 }
 
 bool placement_is_pinned(const struct group *group,
@@ -119,7 +133,6 @@ void placement_reset(struct coordinator *c, struct placement *placement)
     plan_release(placement->plan);
     plan_release(placement->proposed);
     placement->plan = placement->proposed = NULL;
-    placement->is_due = false;
     deadline_clear(&c->deadlines, &placement->due);
 }
 
@@ -139,8 +152,9 @@ static void install(struct coordinator *c, struct group_runtime *runtime, struct
 static void wait_ended(void *ctx, struct deadline *deadline)
 {
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, placement.due);
-    cg->placement.is_due = true;
-    runtime_mark_dirty(ctx, cg->runtime);
+    struct coordinator *c = ctx;
+    target_request(c, cg->runtime,
+                   cg->placement.plan->warmup_due_ms <= c->now_ms ? CAUSE_WARMUP : CAUSE_DELAY);
 }
 
 void placement_init(struct coordinator *c, struct group_runtime *runtime)
@@ -160,7 +174,8 @@ static bool is_needed(const struct group *group)
                    group_policy_rules(group, POLICY_DRAIN).count > 0;
     for (int32_t i = 0; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
          i++) {
-        has_any = job_capacity(group->members[i]) == 0;
+        has_any = job_capacity(group->members[i]) == 0 ||
+                  consumer_worker_of(group->members[i])->prepare_ms > 0;
     }
     return has_any;
 }
@@ -186,11 +201,25 @@ static void copy_pins(const struct group *group, struct job *job)
     }
 }
 
+static void copy_readiness(const struct group_runtime *runtime, struct plan *plan)
+{
+    for (int32_t i = 0; i < plan->members_count; i++) {
+        const struct member *member = runtime->slot->committed->members[i];
+        struct plan_member *entry = &plan->members[i];
+        entry->prepare_ms = consumer_worker_of(member)->prepare_ms;
+        const struct worker_session *worker =
+            entry->prepare_ms == 0 ? NULL : session_of(runtime, member)->consumer->worker;
+        for (int32_t k = 0; worker != NULL && k < worker->ready.count; k++) {
+            range_set_push(&entry->ready, &plan->arena, worker->ready.ranges[k]);
+        }
+    }
+}
+
 void placement_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job)
 {
     const struct group *group = runtime->slot->committed;
     const struct member *without = group_member_by_id(group, job->without);
-    if (without == NULL && !is_needed(group)) {
+    if (without == NULL && !is_needed(group) && runtime->consumer->failures.shards.count == 0) {
         return;
     }
     job->previous_plan = runtime->consumer->placement.plan;
@@ -208,6 +237,8 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     job->placement->delay_ms = delay_of(group);
     job->placement->max_shards = placement_max_shards(group);
     copy_pins(group, job);
+    copy_readiness(runtime, job->plan);
+    failure_move_mark_ejected(runtime, job->plan);
 }
 
 void placement_on_target_proposed(struct placement *placement, struct job *job)
@@ -222,39 +253,11 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
     struct plan *plan = runtime->consumer->placement.proposed;
     runtime->consumer->placement.proposed = NULL;
     install(c, runtime, plan);
-}
-
-/* ---- The end of a wait ---- */
-
-static void on_epoch_bumped(struct coordinator *c,
-                            struct group_runtime *runtime,
-                            const struct write_result *outcome)
-{
-    (void)outcome;
-    runtime->consumer->placement.is_due = false;
-    consumer_runtime_count_epoch(c, runtime, CAUSE_DELAY);
-    runtime_mark_dirty(c, runtime);
-}
-
-static void on_failed(struct coordinator *c,
-                      struct group_runtime *runtime,
-                      const struct write_result *outcome)
-{
-    if (outcome->is_rejected) {
-        pending_write_retry(c, runtime);
-    }
-}
-
-void placement_check(struct coordinator *c, struct group_runtime *runtime)
-{
     const struct group *group = runtime->slot->committed;
-    if (!runtime->consumer->placement.is_due || batch_is_epoch_locked(runtime) ||
-        group->consumer->assignment_epoch != group->generation) {
-        return;
+    for (int32_t i = 0; group->consumer->pending_cause == CAUSE_WARMUP && i < group->members_count;
+         i++) {
+        if (placement_incoming(runtime, group->members[i]).count > 0) {
+            long_poll_wake(c, session_of(runtime, group->members[i]));
+        }
     }
-    struct buf records = BUF_EMPTY;
-    struct record_consumer_imbalance bump = {
-        .group = group->id, .epoch = batch_next_epoch(runtime), .cause = CAUSE_DELAY};
-    record_append(&records, RECORD_CONSUMER_IMBALANCE, &bump);
-    pending_write_propose(c, runtime, &records, on_epoch_bumped, on_failed);
 }

@@ -14,8 +14,7 @@ struct job;
 struct placement {
     struct plan *plan;     /* of the current target; may be NULL */
     struct plan *proposed; /* of the target in flight; may be NULL */
-    struct deadline due;   /* a spare or a draining member stops waiting */
-    bool is_due;
+    struct deadline due;   /* a spare, a draining member or a move stops waiting */
 };
 
 void placement_init(struct coordinator *c, struct group_runtime *runtime);
@@ -26,9 +25,6 @@ void placement_reset(struct coordinator *c, struct placement *placement);
 void placement_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job);
 void placement_on_target_proposed(struct placement *placement, struct job *job);
 void placement_on_target_applied(struct coordinator *c, struct group_runtime *runtime);
-/* Bumps the group epoch if a wait has ended. The group must have no pending write or batched
- * record. */
-void placement_check(struct coordinator *c, struct group_runtime *runtime);
 
 /* Works on any node and for any group, but only the leader knows of spares. */
 bool placement_is_spare(const struct group_slot *slot, const struct member *member);
@@ -36,6 +32,9 @@ bool placement_is_spare(const struct group_slot *slot, const struct member *memb
 bool placement_is_drained(const struct group *group, const struct member *member);
 /* How many shards may be added to the member's target without running the assignor. */
 int32_t placement_room(const struct group_slot *slot, const struct member *member);
+/* The shards whose moves wait for the member's warm-up. Valid until the next apply. */
+struct range_set placement_incoming(const struct group_runtime *runtime,
+                                    const struct member *member);
 /* Whether the shard is pinned to this member. */
 bool placement_is_pinned(const struct group *group,
                          const struct member *member,

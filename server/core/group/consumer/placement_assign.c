@@ -223,6 +223,7 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     for (int32_t i = 0; i < run.members_count; i++) {
         read_target(&run, i);
     }
+    placement_resume_moves(&run);
     placement_choose_roles(&run);
     apply_pins(&run);
     struct assignor_result result;
@@ -230,8 +231,12 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
         result = assign_active(&run);
     } while (placement_limit(&run) > 0 && activate_spares(&run));
     placement_keep_unowned(&run);
+    placement_avoid_ejected(&run);
     write_plan(&run);
     result.moves = count_moves(&run, result.moves);
+    if (!job->is_trial) {
+        placement_defer_moves(&run);
+    }
     result.assignments = collect(&run, planned_owner);
     return result;
 }

@@ -83,6 +83,19 @@ int32_t placement_limit(const struct placement_run *run)
     return unowned;
 }
 
+int32_t *placement_rooms(const struct placement_run *run)
+{
+    int32_t max = run->job->placement->max_shards;
+    int32_t cut = run->job->member_partitions_max;
+    int32_t *room = placement_ints(run, run->members_count, cut > 0 && cut < max ? cut : max);
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (run->shards[i].planned != NO_MEMBER && !run->shards[i].is_pinned) {
+            room[run->shards[i].planned]--;
+        }
+    }
+    return room;
+}
+
 void placement_keep_unowned(const struct placement_run *run)
 {
     struct allocation allocation = allocation_new(run);

@@ -4,6 +4,8 @@
  * it replaces, so the assignor finds nothing else to move.
  * 2. placement_assign.c runs the assignor for the active members and the unpinned shards.
  * 3. placement_limit.c enforces max_shards, and returns to draining members what nobody can take.
+ * 4. placement_eject.c keeps new shards from workers on which work has kept failing.
+ * 5. placement_warmup.c derives the target from the plan, without the moves that await a warm-up.
  *
  * Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STEPS_H
@@ -30,8 +32,9 @@ struct placed_shard {
     int32_t topic, partition;
     /* Its owner, or NO_MEMBER: */
     int32_t target;  /* in the group's target, if that member still subscribes */
-    int32_t current; /* for the assignor: the same, or the spare that replaces it */
+    int32_t current; /* for the assignor: the same, or the member that will take over */
     int32_t planned; /* in the result */
+    int64_t due_ms;  /* the end of the warm-up for its move to [current]; 0: none */
     bool is_withheld;
     bool is_pinned;
 };
@@ -65,5 +68,12 @@ void placement_choose_roles(const struct placement_run *run);
 int32_t placement_limit(const struct placement_run *run);
 /* Plans unowned shards for the members that are still draining. */
 void placement_keep_unowned(const struct placement_run *run);
+/* How many more shards each member could have, given [planned]. In the scratch arena. */
+int32_t *placement_rooms(const struct placement_run *run);
+void placement_avoid_ejected(const struct placement_run *run);
+/* Sets [current] for the moves that the previous plan has deferred. */
+void placement_resume_moves(const struct placement_run *run);
+/* Call when the plan is written. Resets [planned] to [target] for the moves that must wait. */
+void placement_defer_moves(const struct placement_run *run);
 
 #endif

@@ -11,6 +11,7 @@ struct plan *plan_new(int32_t members_count)
     struct plan *plan = memory_new(sizeof *plan);
     arena_init(&plan->arena, SIZE_MAX);
     plan->references = 1;
+    plan->warmup_due_ms = PLAN_NEVER;
     plan->members = arena_alloc(&plan->arena, (size_t)members_count * sizeof *plan->members);
     plan->members_count = members_count;
     return plan;
@@ -49,7 +50,7 @@ const struct plan_member *plan_find(const struct plan *plan, const struct plan_m
 
 int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms)
 {
-    int64_t first_ms = PLAN_NEVER;
+    int64_t first_ms = plan->warmup_due_ms;
     for (int32_t i = 0; i < plan->members_count; i++) {
         const struct plan_member *member = &plan->members[i];
         int64_t due_ms = member->role == PLAN_SPARE    ? member->joined_ms + delay_ms

@@ -23,15 +23,23 @@ struct plan_member {
 
     enum plan_role role;
     bool is_away;
+    bool is_ejected;   /* see failure_move.h */
     int64_t joined_ms; /* INT64_MIN: before the first plan */
     int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
     struct range_set shards;
+
+    /* Warm-up. */
+    int32_t prepare_ms;
+    struct range_set ready;    /* as last reported before the plan */
+    struct range_set incoming; /* those of [shards] that are still in another member's target */
+    int64_t *incoming_due_ms;  /* for each of these shards: when it moves at the latest */
 };
 
 struct plan {
     int32_t references;          /* counted in the event loop */
     struct plan_member *members; /* in the order of the group */
     int32_t members_count;
+    int64_t warmup_due_ms; /* the earliest incoming_due_ms, or PLAN_NEVER */
     struct arena arena;
 };
 
@@ -43,7 +51,7 @@ void plan_release(struct plan *plan); /* accepts NULL */
 struct plan_member plan_identify(const struct member *member);
 /* The entry of the same member, or NULL. [plan] may be NULL. O(log members). */
 const struct plan_member *plan_find(const struct plan *plan, const struct plan_member *key);
-/* When the first spare or draining member stops waiting, or PLAN_NEVER. */
+/* When the first spare, draining member or move stops waiting, or PLAN_NEVER. */
 int64_t plan_due_ms(const struct plan *plan, int32_t delay_ms);
 
 #endif

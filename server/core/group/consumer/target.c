@@ -70,15 +70,58 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_
     cg->building->member_topics_max = c->limits.member_topics_max;
     cg->building->member_partitions_max = c->limits.member_partitions_max;
     balance_prepare(c, runtime, cg->building);
+    crashes_withhold(&cg->crashes, cg->building);
+    cg->requested = is_trial ? cg->requested : CAUSE_NONE;
     placement_prepare(c, runtime, cg->building);
     cg->target_job = ++c->next_job;
     target_build(c, runtime);
+}
+
+void target_request(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    enum rebalance_cause cause)
+{
+    runtime->consumer->requested = cause;
+    runtime_mark_dirty(c, runtime);
+}
+
+static void on_raised(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      const struct write_result *outcome)
+{
+    (void)outcome;
+    consumer_runtime_count_epoch(c, runtime, runtime->consumer->requested);
+    runtime_mark_dirty(c, runtime);
+}
+
+static void on_not_raised(struct coordinator *c,
+                          struct group_runtime *runtime,
+                          const struct write_result *outcome)
+{
+    if (outcome->is_rejected) {
+        pending_write_retry(c, runtime);
+    }
+}
+
+static void raise_epoch(struct coordinator *c, struct group_runtime *runtime)
+{
+    struct buf records = BUF_EMPTY;
+    struct record_consumer_imbalance record = {.group = runtime->slot->committed->id,
+                                               .epoch = batch_next_epoch(runtime),
+                                               .cause = (int8_t)runtime->consumer->requested};
+    record_append(&records, RECORD_CONSUMER_IMBALANCE, &record);
+    pending_write_propose(c, runtime, &records, on_raised, on_not_raised);
 }
 
 void target_start_if_due(struct coordinator *c, struct group_runtime *runtime)
 {
     struct consumer_runtime *cg = runtime->consumer;
     const struct group *group = runtime->slot->committed;
+    if (cg->requested != CAUSE_NONE && !batch_is_epoch_locked(runtime) &&
+        group->consumer->assignment_epoch == group->generation) {
+        raise_epoch(c, runtime);
+        return;
+    }
     if (cg->target_job != 0 || group->consumer->assignment_epoch == group->generation ||
         has_unresolved(group)) {
         return;

@@ -17,4 +17,10 @@ void target_build(struct coordinator *c, struct group_runtime *runtime);
 /* Proposes the result. */
 void target_propose(struct coordinator *c, struct group_runtime *runtime);
 
+/* Asks for a new target because unreplicated input has changed. Requests are coalesced, and raise
+ * the group epoch unless a target is due anyway. */
+void target_request(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    enum rebalance_cause cause);
+
 #endif

@@ -15,6 +15,11 @@ static void process_consumer_group(struct coordinator *c, struct group_runtime *
     }
 }
 
+static bool is_consumer_group_idle(const struct group_runtime *runtime)
+{
+    return consumer_runtime_is_idle(runtime) && runtime->consumer->crashes.topics.count == 0;
+}
+
 const struct runtime_kinds group_types = {
     .classic =
         {
@@ -32,7 +37,7 @@ const struct runtime_kinds group_types = {
             .advance = process_consumer_group,
             .orphan = consumer_runtime_orphan,
             .redirect = consumer_runtime_redirect,
-            .is_idle = consumer_runtime_is_idle,
+            .is_idle = is_consumer_group_idle,
             .free = consumer_runtime_free,
         },
 };

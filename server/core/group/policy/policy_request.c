@@ -2,6 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/rebalance_cause.h"
@@ -182,6 +183,15 @@ static void answer(struct coordinator *c,
     reply_send(c, req, policy_progress(c, req, group, selected));
 }
 
+static void end_backoffs(struct coordinator *c,
+                         const struct group_slot *slot,
+                         struct policy_rules resumed)
+{
+    for (int32_t i = 0; i < resumed.count && crashes_count(slot) > 0; i++) {
+        crashes_reset(c, slot->runtime, resumed.at[i].subject, resumed.at[i].partition);
+    }
+}
+
 static struct request_error decide(struct coordinator *c,
                                    struct request *req,
                                    struct group_slot *slot,
@@ -199,6 +209,9 @@ static struct request_error decide(struct coordinator *c,
         }
     }
     if (record.rules_count == 0) {
+        if (slot != NULL && request->kind == POLICY_PAUSE && request->removes) {
+            end_backoffs(c, slot, selected);
+        }
         answer(c, req, group, selected);
         return REQUEST_ERROR_NONE;
     }

@@ -130,6 +130,7 @@ static void release(struct coordinator *c, struct member_session *session)
         if (session->consumer->worker != NULL) {
             ensure(session->consumer->worker->long_poll == NULL);
             free(session->consumer->worker->awaited.ranges);
+            free(session->consumer->worker->ready.ranges);
             free(session->consumer->worker);
         }
         principal_release(session->consumer->principal);

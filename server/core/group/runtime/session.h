@@ -28,6 +28,7 @@ struct worker_session {
     bool is_warned;              /* the truncation of its assignment has been logged */
     struct range_set awaited;    /* to be released by revoke_due; the ranges are on the heap */
     uint64_t awaited_version;    /* the worker's version when [awaited] was computed */
+    struct range_set ready;      /* incoming shards that it has prepared; on the heap */
 };
 
 /* What a member's client has sent and acknowledged so far. */
@@ -48,9 +49,12 @@ struct consumer_session {
     struct client_progress progress;
     struct worker_session *worker; /* owned; NULL before the first worker heartbeat */
     struct deadline revoke_due;    /* the revocation timeout */
+    int64_t began_ms;              /* when the member joined, or this leader took it over */
+    int64_t heard_ms;              /* the last renewal by the client; -1: none */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     struct principal *principal;   /* a reference, for group/consumer/regex_acl.h; may be NULL */
     bool is_sample;                /* [principal] is a sample principal of the group */
+    bool is_inherited;             /* it joined under an earlier leader */
     bool is_revoke_extended;       /* the rebalance limiter extends revoke_due only once */
     bool is_unanswered;            /* this member id has had no response, so it holds no lease */
     int32_t uncertain_epoch;       /* the member epoch, if the client may never have received the

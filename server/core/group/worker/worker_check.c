@@ -39,6 +39,7 @@ struct request_error worker_check_heartbeat(const struct worker_heartbeat *hb)
         {"The number of shards in finished", request->finished_count, 0, LIMIT_HEARTBEAT_SHARDS},
         {"The number of shards in failures", request->failures_count, 0, LIMIT_HEARTBEAT_SHARDS},
         {"The number of shards in load", request->load_count, 0, LIMIT_HEARTBEAT_SHARDS},
+        {"The number of shards in ready", request->ready_count, 0, LIMIT_HEARTBEAT_SHARDS},
     };
     return check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
 }
@@ -94,6 +95,7 @@ struct request_error worker_check_join(const struct worker_heartbeat *hb)
         {"The length of the rack", (int64_t)request->rack.len, 0, LIMIT_RACK_ID_BYTES},
         {"The capacity", request->capacity, 0, LIMIT_CAPACITY},
         {"release_ms", request->release_ms, 1, INT32_MAX},
+        {"prepare_ms", request->prepare_ms, 0, LIMIT_PREPARE_MS},
     };
     struct request_error failure = check_bounds(hb, bounds, sizeof bounds / sizeof bounds[0]);
     return failure.error != KAFKA_NONE ? failure : check_topics(hb);

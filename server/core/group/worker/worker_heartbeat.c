@@ -146,6 +146,7 @@ static bool propose_changes(struct worker_heartbeat *hb)
         worker_offsets_collect(hb, &record);
         report_loads(hb);
         report_failures(hb);
+        worker_prepare_report(hb);
     }
     worker_reconcile(hb, &record);
     bool is_blocked = !batch_is_open(hb->runtime) || batch_has_session(hb->runtime, hb->session);

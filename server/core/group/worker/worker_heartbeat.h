@@ -15,6 +15,7 @@
 #define SERVER_CORE_GROUP_WORKER_WORKER_HEARTBEAT_H
 
 #include "server/core/group/consumer/long_poll.h"
+#include "server/core/group/worker/shard_id.h"
 #include "server/core/group/worker/worker_requests.h"
 #include "server/core/request/reply.h"
 #include "server/core/request/state_quota.h"
@@ -81,6 +82,11 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
                             const struct record_worker_heartbeat *record);
 /* Adds the released, revoked and gained shards to the record. */
 void worker_reconcile(const struct worker_heartbeat *hb, struct record_worker_heartbeat *record);
+
+/* Stores the request's `ready`, and asks for a new target if it has more shards than before. */
+void worker_prepare_report(const struct worker_heartbeat *hb);
+/* Writes the shards for `prepare`, at most LIMIT_PREPARE_SHARDS, and returns their number. */
+int32_t worker_prepare_list(const struct worker_heartbeat *hb, struct shard_id *ids);
 
 /* The time at which the long poll ends at the latest. */
 int64_t worker_poll_deadline_ms(const struct worker_heartbeat *hb);

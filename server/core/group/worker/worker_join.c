@@ -31,6 +31,7 @@ static struct record_consumer_member record_of(const struct worker_heartbeat *hb
         .process = span_is_empty(request->process) ? SPAN_NULL : request->process,
         .user = principal_is_user(hb->req->principal) ? hb->req->principal->name : SPAN_NULL,
         .starts_latest = request->starts_latest,
+        .prepare_ms = request->prepare_ms,
     };
 }
 

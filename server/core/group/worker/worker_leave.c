@@ -57,6 +57,7 @@ static void leave_temporarily(struct coordinator *c,
     };
     if (batch_add(c, session->runtime, req, session, RECORD_WORKER_HEARTBEAT, &record)) {
         report_leave(c, session, request, true);
+        consumer_session_ended(c, session, (enum rebalance_cause)request->cause);
     }
 }
 

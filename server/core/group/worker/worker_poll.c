@@ -48,7 +48,8 @@ static int64_t due_of(const struct worker_heartbeat *hb, uint64_t version)
         return hb->received_ms;
     }
     int64_t wait_ms = hb->request->wait_ms < 0 ? LIMIT_HOLD_MS : hb->request->wait_ms;
-    if (consumer_revoking(hb->member).count > 0) {
+    if (consumer_revoking(hb->member).count > 0 ||
+        placement_incoming(hb->runtime, hb->member).count > 0) {
         wait_ms = min(wait_ms, max(worker->revoke_poll_ms, LIMIT_ASK_FIRST_MS));
     }
     int64_t due_ms = hb->received_ms + wait_ms;

@@ -86,7 +86,7 @@ static bool is_current(struct worker_heartbeat *hb)
 /* Adds a shard to one of the lists, and returns how many bytes that took. */
 typedef size_t add_fn(const struct worker_heartbeat *hb, struct shard_id id, int64_t owner_epoch);
 
-static size_t add_owned(const struct worker_heartbeat *hb, struct shard_id id, int64_t owner_epoch)
+static struct worker_offset offset_of(const struct worker_heartbeat *hb, struct shard_id id)
 {
     const struct offset_row *row = offsets_find(&hb->group->offsets, id.topic->id, id.partition);
     struct worker_offset item = offset_metadata_decode(row);
@@ -96,8 +96,14 @@ static size_t add_owned(const struct worker_heartbeat *hb, struct shard_id id, i
         item.offset = end;
     }
     item.shard = shard_id_write(hb->req->arena, id);
-    item.owner_epoch = owner_epoch;
     item.text = arena_copy(hb->req->arena, item.text);
+    return item;
+}
+
+static size_t add_owned(const struct worker_heartbeat *hb, struct shard_id id, int64_t owner_epoch)
+{
+    struct worker_offset item = offset_of(hb, id);
+    item.owner_epoch = owner_epoch;
     hb->response->shards[hb->response->shards_count++] = item;
     return item.shard.len + item.text.len;
 }
@@ -154,6 +160,23 @@ static const void *make_lists(struct coordinator *c, struct request *req)
 
 /* ---- The response ---- */
 
+static void add_prepare(const struct worker_heartbeat *hb)
+{
+    struct worker_heartbeat_response *response = hb->response;
+    struct shard_id ids[LIMIT_PREPARE_SHARDS];
+    response->prepare_count = worker_prepare_list(hb, ids);
+    response->prepare = arena_alloc_raw(
+        hb->req->arena, (size_t)response->prepare_count * sizeof *response->prepare);
+    for (int32_t i = 0; i < response->prepare_count; i++) {
+        const struct member *owner = consumer_owner(hb->group, ids[i].topic->id, ids[i].partition);
+        struct span address = owner == NULL ? SPAN_NULL : consumer_worker_of(owner)->address;
+        struct worker_offset item = offset_of(hb, ids[i]);
+        response->prepare[i] = (struct worker_prepare){
+            item.shard, item.offset, item.text,
+            address.len == 0 ? SPAN_EMPTY : arena_copy(hb->req->arena, address)};
+    }
+}
+
 static void log_rejected(const struct worker_heartbeat *hb)
 {
     struct effects *effects = &hb->c->effects;
@@ -188,6 +211,7 @@ void worker_reply(struct worker_heartbeat *hb, struct assignment_update update)
     hb->release_count =
         revoking < LIMIT_HEARTBEAT_SHARDS ? (int32_t)revoking : LIMIT_HEARTBEAT_SHARDS;
     hb->assignment_hash = assignment_hash_of(hb->member);
+    add_prepare(hb);
     if (response->refused_count > 0) {
         log_rejected(hb);
     }

@@ -75,6 +75,7 @@ static void put(struct apply *apply,
     struct cow *cow = &state->cow;
     struct consumer_subscription subscription = subscription_of(&state->arena, record);
     struct consumer_worker worker = {.address = record->address,
+                                     .prepare_ms = record->prepare_ms,
                                      .user = record->user,
                                      .process = record->process,
                                      .capacity = record->capacity < 0 ? 0 : record->capacity,

@@ -66,6 +66,7 @@ void apply_consumer_target(struct apply *apply, const void *body)
         struct consumer_group *consumer = group->consumer;
         set_targets(apply, group, record->epoch, &targets);
         consumer_set_assignment_epoch(group, record->epoch);
+        consumer->pending_cause = record->pending_cause;
         rebalance_tracker_progress(state, group);
         group_set_text(&state->cow, &consumer->assignor, record->assignor);
         if (record->topics_version > consumer->topics_version) {
@@ -89,7 +90,7 @@ void apply_consumer_imbalance(struct apply *apply, const void *body)
             struct member_state trigger = member_state_of(failing);
             rebalance_tracker_cause(apply->state, group, CAUSE_FAILURE, &trigger);
         }
-        apply_consumer_raise(apply, group, record->epoch);
+        apply_consumer_set_epoch(apply, group, record->epoch);
         state_account_group(apply->state, group, group->members_count);
     }
 }

@@ -28,7 +28,9 @@ void rebalance_tracker_cause(struct state *state,
                              const struct member_state *member)
 {
     struct rebalance_edit edit;
-    if (rebalance_history_progress(group) != PROGRESS_BEGUN || rebalance_edit_is_policy(cause)) {
+    enum rebalance_progress progress = rebalance_history_progress(group);
+    bool is_next_step = cause == CAUSE_WARMUP && progress == PROGRESS_PLANNED;
+    if ((progress != PROGRESS_BEGUN && !is_next_step) || rebalance_edit_is_policy(cause)) {
         begin(&edit, state, group, cause, member);
         rebalance_edit_save(&edit);
     }
@@ -194,6 +196,9 @@ static enum rebalance_progress progress_of(const struct group *group)
 {
     if (group->consumer != NULL) {
         enum consumer_phase phase = consumer_phase(group);
+        if (phase == CONSUMER_RECONCILED && group->consumer->pending_cause == CAUSE_WARMUP) {
+            return PROGRESS_PLANNED;
+        }
         return phase == CONSUMER_ASSIGNING     ? PROGRESS_BEGUN
                : phase == CONSUMER_RECONCILING ? PROGRESS_PLANNED
                                                : PROGRESS_DONE;

@@ -72,6 +72,7 @@ struct consumer_worker {
     bool starts_latest;  /* a shard without an offset begins at its reported end */
     bool is_replaced;    /* fenced because another worker took its name */
     int32_t back_ms;     /* how long it may be away */
+    int32_t prepare_ms;  /* how long a move to it may wait for its warm-up */
     /* Assignment versions, from the owner epoch sequence. Each change takes a new one. */
     uint64_t first_version;
     uint64_t version; /* 0: no assignment yet */
@@ -119,6 +120,9 @@ struct consumer_sizes {
 
 struct consumer_group {
     int32_t assignment_epoch;
+    /* CAUSE_BACKOFF or CAUSE_WARMUP if the target awaits the end of one, else CAUSE_NONE. Only the
+     * leader that wrote it knows the details, so the next one computes a new target. */
+    int8_t pending_cause;
     struct span assignor;      /* computed the target assignment; empty before the first one */
     uint64_t topics_version;   /* the topics version that the group epoch reflects */
     uint64_t last_owner_epoch; /* the highest owner epoch issued so far */

@@ -77,7 +77,8 @@ uint64_t consumer_group_hash(const struct group *group)
     const struct consumer_group *consumer = group->consumer;
     uint64_t hash = hash_begin(HASH_GROUP);
     hash = hash_word(hash, group->id);
-    hash = hash_word(hash, (uint32_t)consumer->assignment_epoch);
+    hash = hash_word(hash, (uint64_t)(uint8_t)consumer->pending_cause << 32 |
+                               (uint32_t)consumer->assignment_epoch);
     hash = hash_span(hash, consumer->assignor);
     hash = hash_word(hash, consumer->topics_version);
     hash = hash_word(hash, consumer->last_owner_epoch);

@@ -36,6 +36,7 @@ static uint64_t hash_consumer(uint64_t hash, const struct consumer_member *consu
         hash = hash_span(hash, worker->address);
         hash = span_is_null(worker->user) ? hash : hash_span(hash, worker->user);
         hash = span_is_null(worker->process) ? hash : hash_span(hash, worker->process);
+        hash = worker->prepare_ms == 0 ? hash : hash_word(hash, (uint64_t)worker->prepare_ms);
         hash = worker->is_replaced ? hash_word(hash, 1) : hash;
     }
     return hash;

@@ -19,6 +19,7 @@ bool consumer_restore_group(struct cow *cow,
     struct consumer_group *consumer = group->consumer;
     group_set_text(cow, &consumer->assignor, row->assignor);
     consumer->topics_version = row->topics_version;
+    consumer->pending_cause = row->pending_cause;
     consumer->last_owner_epoch = row->last_owner_epoch;
     consumer->owners_version = row->owners_version;
     return true;
@@ -163,6 +164,7 @@ bool consumer_restore_member(struct state *state,
     };
     struct consumer_worker worker = {.address = row->address,
                                      .user = row->user,
+                                     .prepare_ms = row->prepare_ms,
                                      .process = row->process,
                                      .is_replaced = row->is_replaced,
                                      .capacity = row->capacity < 0 ? 0 : row->capacity,

@@ -8,6 +8,7 @@ struct snapshot_consumer_group consumer_group_row(const struct consumer_group *c
         .assignment_epoch = consumer->assignment_epoch,
         .assignor = consumer->assignor,
         .topics_version = consumer->topics_version,
+        .pending_cause = consumer->pending_cause,
         .last_owner_epoch = consumer->last_owner_epoch,
         .owners_version = consumer->owners_version,
     };
@@ -75,5 +76,6 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
         .first_version = worker->first_version,
         .version = worker->version,
         .back_ms = worker->back_ms,
+        .prepare_ms = worker->prepare_ms,
     };
 }

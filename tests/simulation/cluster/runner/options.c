@@ -54,6 +54,7 @@ static void draw_limits(struct options *options, struct rng *rng)
     static const int32_t elections[] = {150, 300, 300, 300, 1000};
     struct coordinator_limits *limits = &options->limits;
     *limits = defaults;
+    limits->backoff_max_ms = 1000; /* shorter than the time allowed for convergence */
     limits->initial_rebalance_delay_ms = coin(rng) ? 3000 : (int32_t)rng_below(rng, 500);
     if (coin(rng)) {
         limits->initial_rebalance_delay_ms = 0;

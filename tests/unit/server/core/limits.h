@@ -39,6 +39,7 @@ static const struct coordinator_limits test_limits = {
     .consumer_migration = MIGRATION_UPGRADE | MIGRATION_DOWNGRADE,
     .election_timeout_ms = 300,
     .worker_session_min_ms = 2000,
+    .backoff_max_ms = 300000,
 };
 
 #endif

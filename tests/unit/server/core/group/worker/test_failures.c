@@ -80,6 +80,20 @@ Test(failures, a_failing_worker_loses_its_shards_and_is_tried_again_later)
     cr_assert(shards_of(0) == 4 && shards_of(1) == 4);
 }
 
+Test(failures, a_rebalance_gives_a_failing_worker_nothing)
+{
+    start(12, 3);
+    fixture.workers[1].failures = LIMIT_FAILURE_ATTEMPTS;
+    run(5000);
+    fixture.workers[1].failures = 0; /* so that it would keep what it gets */
+    fixture_add_workers(1, 1);
+    fixture_create(12, 12, 0);
+    run(5000);
+    cr_assert_eq(shards_of(1), 0);
+    cr_assert_eq(shards_of(0) + shards_of(2) + shards_of(3), 24);
+    cr_assert_geq(shards_of(3), 6);
+}
+
 Test(failures, work_that_runs_rarely_stays_away_for_many_runs)
 {
     enum { INTERVAL_MS = LIMIT_FAILURE_MEMORY_MS + MINUTE_MS };

@@ -119,9 +119,13 @@ static void put_target(struct random_log *h,
     }
     int32_t epoch = group->generation + (below(h, 8) == 0);
     if (below(h, 3) != 0) {
-        struct record_consumer_target record = {
-            group->id, epoch, SPAN_LITERAL("uniform"), state_totals(state)->topics_version,
-            targets,   count};
+        struct record_consumer_target record = {group->id,
+                                                epoch,
+                                                SPAN_LITERAL("uniform"),
+                                                state_totals(state)->topics_version,
+                                                targets,
+                                                count,
+                                                count % 2 == 0 ? CAUSE_NONE : CAUSE_WARMUP};
         record_append(out, RECORD_CONSUMER_TARGET, &record);
     }
 }

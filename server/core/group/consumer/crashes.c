@@ -1,0 +1,310 @@
+#include "server/core/group/consumer/crashes.h"
+
+#include <stdlib.h>
+
+#include "server/core/containers/cow.h"
+#include "server/core/containers/ids.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/job_subscriptions.h"
+#include "server/core/group/consumer/target.h"
+#include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+
+/* Back-offs that end within SWEEP_MIN_MS share a rebalance. */
+enum { SWEEP_MIN_MS = 250, SWEEP_MAX_MS = 5000 };
+/* Adjacent shards of a large assignment share a delay, so that it splits into few ranges. */
+enum { DELAYS_MAX = 128 };
+
+struct topic_crashes {
+    uint64_t id;
+    int32_t count;
+    struct shard_crashes *shards; /* by partition */
+};
+
+static int64_t min(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void drop(struct coordinator *c, struct crashes *crashes, struct topic_crashes *topic)
+{
+    sorted_array_remove(&crashes->topics, topic->id);
+    c->crash_shards -= topic->count;
+    free(topic->shards);
+    free(topic);
+}
+
+/* ---- Expiry ---- */
+
+static void end_backoff(struct coordinator *c,
+                        struct group_runtime *runtime,
+                        struct shard_crashes *shard)
+{
+    if (shard->is_backing_off) {
+        shard->is_backing_off = false;
+        target_request(c, runtime, CAUSE_BACKOFF);
+    }
+}
+
+static void clear(struct coordinator *c, struct group_runtime *runtime, struct shard_crashes *shard)
+{
+    end_backoff(c, runtime, shard);
+    runtime->consumer->crashes.looping_count -= shard->strikes > 1;
+    shard->strikes = 0;
+}
+
+/* Strikes whose until_ms is at most the result have expired. [owner] may be NULL. */
+static int64_t expired_ms(const struct coordinator *c,
+                          const struct group_runtime *runtime,
+                          const struct member *owner)
+{
+    const struct member_session *session = owner == NULL ? NULL : session_of(runtime, owner);
+    if (session != NULL &&
+        session->consumer->heard_ms - session->consumer->began_ms >= LIMIT_CRASH_RESET_MS) {
+        return session->consumer->heard_ms - LIMIT_CRASH_RESET_MS;
+    }
+    return c->now_ms - LIMIT_CRASH_MEMORY_MS;
+}
+
+/* Returns when the topic needs its next sweep; INT64_MAX: no strike is left. */
+static int64_t sweep_topic(struct coordinator *c,
+                           struct group_runtime *runtime,
+                           struct topic_crashes *topic)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct topic *live = state_topic_by_id(c->state, topic->id);
+    bool is_off = live == NULL || !group_policy_setting(group, GROUP_SETTING_CRASH_BACKOFF, true);
+    struct consumer_owners_cursor cursor = {0};
+    struct consumer_owners_interval owner = {0};
+    int64_t next_ms = INT64_MAX;
+    int64_t limit_ms = 0;
+    for (int32_t p = 0; p < topic->count; p++) {
+        struct shard_crashes *shard = &topic->shards[p];
+        if (shard->strikes == 0) {
+            continue;
+        }
+        if (p >= owner.end) {
+            owner = consumer_owners_from(group->consumer->owners, topic->id, p, &cursor);
+            limit_ms = expired_ms(c, runtime, group_member_by_id(group, owner.member));
+        }
+        if (is_off || shard->until_ms <= limit_ms || shard_names_live_end(live, p, p + 1) == p) {
+            clear(c, runtime, shard);
+        } else if (shard->until_ms <= c->now_ms) {
+            end_backoff(c, runtime, shard);
+            next_ms = min(next_ms, c->now_ms + SWEEP_MAX_MS);
+        } else {
+            next_ms = min(next_ms, shard->until_ms);
+        }
+    }
+    return next_ms;
+}
+
+static void sweep(void *ctx, struct deadline *deadline)
+{
+    struct coordinator *c = ctx;
+    struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, crashes.sweep);
+    struct crashes *crashes = &cg->crashes;
+    int64_t wait_ms = SWEEP_MAX_MS;
+    uint64_t at = 0;
+    for (struct topic_crashes *topic; (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
+        int64_t next_ms = sweep_topic(c, cg->runtime, topic);
+        wait_ms = min(wait_ms, next_ms - c->now_ms);
+        if (next_ms == INT64_MAX) {
+            drop(c, crashes, topic);
+        }
+    }
+    if (crashes->topics.count == 0) {
+        runtime_mark_dirty(c, cg->runtime); /* it may be idle now */
+    } else {
+        deadline_set(&c->deadlines, deadline,
+                     c->now_ms + (wait_ms > SWEEP_MIN_MS ? wait_ms : SWEEP_MIN_MS));
+    }
+}
+
+void crashes_init(struct crashes *crashes)
+{
+    deadline_init(&crashes->sweep, sweep);
+}
+
+void crashes_close(struct coordinator *c, struct crashes *crashes)
+{
+    uint64_t at = 0;
+    for (struct topic_crashes *topic; (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
+        drop(c, crashes, topic);
+    }
+    sorted_array_close(&crashes->topics);
+    deadline_clear(&c->deadlines, &crashes->sweep);
+}
+
+void crashes_reset(struct coordinator *c,
+                   struct group_runtime *runtime,
+                   uint64_t topic,
+                   int32_t partition)
+{
+    const struct sorted_array *topics = &runtime->consumer->crashes.topics;
+    uint64_t at = topic;
+    for (struct topic_crashes *found;
+         (found = sorted_array_next(topics, &at)) != NULL && (topic == 0 || found->id == topic);) {
+        int64_t end = partition < 0 ? found->count : min(partition + 1, found->count);
+        for (int32_t p = partition < 0 ? 0 : partition; p < end; p++) {
+            clear(c, runtime, &found->shards[p]);
+        }
+    }
+}
+
+/* ---- Strikes ---- */
+
+/* Returns the entries of all shards of the topic, or NULL if a limit is reached. */
+static struct shard_crashes *track(struct coordinator *c,
+                                   struct crashes *crashes,
+                                   const struct topic *live)
+{
+    struct topic_crashes *topic = sorted_array_find(&crashes->topics, live->id);
+    int32_t more = live->partitions_count - (topic == NULL ? 0 : topic->count);
+    if (c->crash_shards + more > LIMIT_CRASH_SHARDS) {
+        c->counters.limit_failures++;
+        return NULL;
+    }
+    if (topic == NULL) {
+        topic = memory_new(sizeof *topic);
+        topic->id = live->id;
+        sorted_array_put(&crashes->topics, live->id, topic);
+    }
+    if (more > 0) {
+        size_t size = sizeof *topic->shards;
+        topic->shards = memory_resize(topic->shards, (size_t)live->partitions_count * size);
+        memset(topic->shards + topic->count, 0, (size_t)more * size);
+        topic->count += more;
+        c->crash_shards += more;
+    }
+    return topic->shards;
+}
+
+/* Strike n > 1 costs between half and all of 4^(n - 1) seconds. */
+static void strike(const struct coordinator *c, struct shard_crashes *shard, uint64_t seed)
+{
+    int64_t full_ms = min(INT64_C(1000) << 2 * min(shard->strikes, 16), c->limits.backoff_max_ms);
+    int64_t jitter_ms = (int64_t)(hash_of_id(seed) % (uint64_t)(full_ms / 2 + 1));
+    shard->is_backing_off = ++shard->strikes > 1;
+    shard->until_ms = c->now_ms + (shard->is_backing_off ? full_ms - jitter_ms : 0);
+}
+
+/* The outcome of one crash, with the shard that has the most strikes. */
+struct summary {
+    int32_t struck, withheld, strikes;
+    const struct topic *topic;
+    int32_t partition;
+};
+
+static void log_backoff(struct coordinator *c,
+                        const struct group *group,
+                        const struct member *member,
+                        const struct summary *sum)
+{
+    struct effects *effects = &c->effects;
+    struct shard_digits digits;
+    effects_log(effects, EFFECT_WARN,
+                "shard_backing_off group=%s member=%s count=%d topic=%s shard=%s strikes=%d",
+                effect_text(effects, group->name), effect_text(effects, member->member_id),
+                sum->withheld, effect_text(effects, sum->topic->name),
+                effect_text(effects, shard_names_of(sum->topic, sum->partition, &digits)),
+                sum->strikes);
+}
+
+void crashes_strike(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    const struct member *member)
+{
+    const struct group *group = runtime->slot->committed;
+    struct crashes *crashes = &runtime->consumer->crashes;
+    if (c->limits.backoff_max_ms == 0 ||
+        !group_policy_setting(group, GROUP_SETTING_CRASH_BACKOFF, consumer_is_worker(member))) {
+        return;
+    }
+    struct range_set held = consumer_held(member, &c->effects.arena);
+    int64_t block = range_set_partitions(&held) / DELAYS_MAX + 1;
+    uint64_t seed = hash_of_id(member->id + (uint64_t)c->now_ms);
+    struct summary sum = {0};
+    for (int32_t i = 0; i < held.count; i++) {
+        struct range range = held.ranges[i];
+        const struct topic *topic = state_topic_by_id(c->state, range.topic);
+        struct shard_crashes *shards = topic == NULL ? NULL : track(c, crashes, topic);
+        for (int32_t p = range.first; shards != NULL && p < range.first + range.count; p++) {
+            strike(c, &shards[p], seed + (uint64_t)(sum.struck++ / block));
+            crashes->looping_count += shards[p].strikes == 2;
+            sum.withheld += shards[p].is_backing_off;
+            if (shards[p].strikes > sum.strikes) {
+                sum = (struct summary){sum.struck, sum.withheld, shards[p].strikes, topic, p};
+            }
+        }
+    }
+    int64_t due_ms = c->now_ms + SWEEP_MIN_MS;
+    if (sum.struck > 0 && (!deadline_is_set(&crashes->sweep) ||
+                           deadline_at_ms(&c->deadlines, &crashes->sweep) > due_ms)) {
+        deadline_set(&c->deadlines, &crashes->sweep, due_ms);
+    }
+    if (sum.withheld > 0) {
+        log_backoff(c, group, member, &sum);
+        target_request(c, runtime, CAUSE_BACKOFF);
+    }
+}
+
+/* ---- Queries ---- */
+
+static void withhold(const struct topic_crashes *topic, struct assignor_topic *out, struct job *job)
+{
+    size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
+    uint64_t *bits = NULL;
+    for (int32_t p = 0; p < min(topic->count, out->partition_count); p++) {
+        if (!topic->shards[p].is_backing_off) {
+            continue;
+        }
+        if (bits == NULL) {
+            bits = arena_alloc(&job->arena, size);
+            out->withheld = out->withheld == NULL ? bits : memcpy(bits, out->withheld, size);
+            job->pending_cause = CAUSE_BACKOFF;
+        }
+        lineage_mark(bits, p);
+    }
+}
+
+void crashes_withhold(const struct crashes *crashes, struct job *job)
+{
+    uint64_t at = 0;
+    for (const struct topic_crashes *topic;
+         crashes->looping_count > 0 &&
+         (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
+        int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
+        if (index >= 0) {
+            withhold(topic, &job->subscriptions->assignable.topics[index], job);
+        }
+    }
+}
+
+static const struct crashes *table_of(const struct group_slot *slot)
+{
+    static const struct crashes none;
+    const struct group_runtime *runtime = slot->runtime;
+    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->crashes;
+}
+
+struct shard_crashes crashes_of(const struct group_slot *slot, uint64_t topic, int32_t partition)
+{
+    const struct topic_crashes *found = sorted_array_find(&table_of(slot)->topics, topic);
+    return found != NULL && partition < found->count ? found->shards[partition]
+                                                     : (struct shard_crashes){0};
+}
+
+uint64_t crashes_next_topic(const struct group_slot *slot, uint64_t after)
+{
+    uint64_t at = after + 1;
+    const struct topic_crashes *topic = sorted_array_next(&table_of(slot)->topics, &at);
+    return topic == NULL ? 0 : topic->id;
+}
+
+int32_t crashes_count(const struct group_slot *slot)
+{
+    return table_of(slot)->looping_count;
+}

@@ -1,0 +1,36 @@
+"""The back-off of shards whose owners crash, as operators see and control it."""
+
+import http_api
+import worker_api
+
+
+class CrashBackoff(worker_api.Case):
+    def admin(self, method, route, body=None):
+        answer = http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g/{route}", body)
+        self.assertLess(answer.status, 300, answer)
+        return answer
+
+    def crash(self, times):
+        for _ in range(times):
+            one = worker_api.Member(self.cluster)
+            self.settle([one], [1])
+            worker_api.call(self.cluster, "DELETE", f"{one.path}?cause=crash")
+
+    def wait_reported(self, shards):
+        def reported():
+            return [shard for finding in self.admin("GET", "health").json["findings"]
+                    if finding["code"] == "backing_off" for shard in finding["shards"]]
+        self.wait(lambda: reported() == shards, 20, f"the crashing shards are not {shards}")
+
+    def test_the_crash_loop_of_a_single_worker_is_reported_until_a_resume(self):
+        self.begin(shards=1, settings={"health.threshold.ms": 1200})
+        self.crash(2)
+        self.wait_reported(["jobs/0"])
+        self.admin("POST", "resume", {"shards": ["jobs/0"]})
+        self.settle([worker_api.Member(self.cluster)], [1])
+        self.wait_reported([])
+
+    def test_a_group_can_switch_it_off(self):
+        self.begin(shards=1)
+        self.admin("PUT", "settings", {"crash_backoff": False})
+        self.crash(6)

@@ -1,0 +1,117 @@
+/* Strikes and back-offs of shards whose owners crash. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "rpc/kafka/codec.h"
+#include "server/core/group/consumer/crashes.h"
+#include "tests/unit/server/core/group/worker/fixture.h"
+
+TestSuite(crashes, .init = fixture_init, .fini = fixture_close);
+
+static char member[16];
+
+/* Joins if no worker runs. Returns the number of its shards. */
+static int32_t heartbeat(void)
+{
+    static int joins;
+    if (member[0] == '\0') {
+        snprintf(member, sizeof member, "w%d", joins++);
+    }
+    struct span topic = SPAN_LITERAL("t");
+    struct worker_heartbeat_request request;
+    codec_set_defaults(worker_heartbeat_request_schema(), &request);
+    request.group_id = SPAN_LITERAL("g");
+    request.member_id = span_from_cstr(member);
+    request.topics = &topic;
+    request.topics_count = 1;
+    request.session_ms = 10 * MINUTE_MS;
+    const struct worker_heartbeat_response *told =
+        fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
+    cr_assert_eq(told->error_code, 0);
+    cr_assert_gt(told->shards_count, 0);
+    request.version = told->version;
+    request.wait_ms = 0;
+    request.offsets = told->shards; /* an empty group without offsets would expire */
+    request.offsets_count = 1;
+    told->shards[0].offset++;
+    fixture_request(WORKER_REQUEST_WorkerHeartbeat, 0, &request);
+    return told->shards_count;
+}
+
+static void crash_with(int32_t shards)
+{
+    cr_assert_eq(heartbeat(), shards);
+    struct worker_leave_request request = {
+        .group_id = SPAN_LITERAL("g"), .member_id = span_from_cstr(member), .cause = CAUSE_CRASH};
+    fixture_request(WORKER_REQUEST_WorkerLeave, 0, &request);
+    member[0] = '\0';
+}
+
+static const struct group_slot *slot(void)
+{
+    return state_group(fixture.harness.core->state, SPAN_LITERAL("g"));
+}
+
+static int32_t strikes(void)
+{
+    return crashes_of(slot(), state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id, 0)
+        .strikes;
+}
+
+Test(crashes, the_backoff_grows_and_separates_shards)
+{
+    static const int64_t full_ms[] = {4000, 16000, 64000, 256000, 300000, 300000};
+    fixture_create(0, 1000, 0);
+    crash_with(1000);
+    for (int i = 0; i < 6; i++) {
+        crash_with(1000);
+        cr_assert_eq(crashes_count(slot()), 1000);
+        fixture_wait(full_ms[i] / 2 - 100);
+        cr_assert_eq(strikes(), i + 2);
+        uint64_t topic = state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id;
+        int32_t early = 0;
+        for (int32_t p = 0; p < 1000; p++) {
+            struct shard_crashes shard = crashes_of(slot(), topic, p);
+            cr_assert(shard.is_backing_off);
+            early += shard.until_ms < fixture.harness.now_ms + full_ms[i] / 4;
+        }
+        cr_assert(early > 250 && early < 750);
+        fixture_wait(full_ms[i] / 2 + 400);
+    }
+}
+
+Test(crashes, strikes_expire_when_an_owner_survives)
+{
+    fixture_create(0, 1, 0);
+    crash_with(1);
+    fixture_wait(5 * MINUTE_MS);
+    heartbeat();
+    fixture_wait(LIMIT_CRASH_RESET_MS - 1000);
+    heartbeat();
+    fixture_wait(MINUTE_MS);
+    cr_assert_eq(strikes(), 1);
+    heartbeat();
+    fixture_wait(5000);
+    cr_assert(strikes() == 0 && fixture.harness.core->crash_shards == 0);
+}
+
+Test(crashes, an_empty_group_keeps_its_strikes_for_a_while)
+{
+    fixture_create(0, 1, 0);
+    crash_with(1);
+    fixture_wait(LIMIT_CRASH_MEMORY_MS - 100);
+    cr_assert_eq(strikes(), 1);
+    fixture_wait(5100);
+    cr_assert_null(slot()->runtime);
+}
+
+Test(crashes, the_tracked_shards_are_limited)
+{
+    fixture_create(0, 2, 0);
+    fixture.harness.core->crash_shards = LIMIT_CRASH_SHARDS - 1; /* as if in other groups */
+    crash_with(2);
+    cr_assert_eq(strikes(), 0);
+    fixture.harness.core->crash_shards--;
+    crash_with(2);
+    cr_assert_eq(strikes(), 1);
+}
