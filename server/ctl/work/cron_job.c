@@ -101,6 +101,10 @@ static void load_state(struct task *task, int64_t now_s)
     int64_t stored_s = has_next ? timegm(&at) : 0;
     task->job.next_s =
         cron_after(&task->worker->options.cron, MAX(last_s, MIN(stored_s - 1, now_s)));
+    if (has_next && strncmp(result, "status=", strlen("status=")) == 0 &&
+        strcmp(result, "status=0") != 0) {
+        failures_add(&task->failures, result); /* the job is failing until a run succeeds */
+    }
     if (has_next && stored_s != task->job.next_s && task->offset % SECOND_MS == OVER) {
         record_run(task, last_s, OVER, result);
     }

@@ -57,6 +57,13 @@ class Cron(fixtures.WorkTest):
         self.assertEqual(self.runs(worker), PAST[1:])
         self.assertRegex(self.coordinator.texts["jobs/0"], "-01T00:00:00Z status=3 next=")
 
+    def test_a_new_owner_reports_that_the_last_run_has_failed(self):
+        self.coordinator.texts["jobs/0"] = f"{date(PAST[-1])} status=3 next={date(NEXT)}"
+        self.job(PAST[-1] * 1000 + OVER)
+        self.wait(lambda: {"jobs/0": {"owner_epoch": 1, "count": 1, "error": "status=3"}} in
+                  [event.body.get("failures") for event in self.coordinator.of("heartbeat")],
+                  "no report")
+
     def test_no_missed_time_runs(self):
         self.assertEqual(self.runs(self.job(PAST[0] * 1000 + OVER, "--missed", "none")), [])
 
