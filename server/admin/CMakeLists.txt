@@ -21,6 +21,7 @@ add_library(admin STATIC
     gateway_status.c
     gateway_lists.c
     health/check_group.c
+    health/check_history.c
     health/check_members.c
     health/check_shards.c
     health/finding.c

@@ -9,7 +9,8 @@ from programs import ROOT, ROSTERCTL
 
 # (group, code): shards
 FINDINGS = {("pollers", "stalled"): ["tenants/t42"], ("pollers", "failing"): ["tenants/t17"],
-            ("export", "failing"): ["export/0"], ("nightly", "failing"): ["nightly/0"],
+            ("export", "failing"): ["single.export/leader"],
+            ("nightly", "failing"): ["single.nightly/leader"],
             ("mailers", "no_members"): []}
 
 POLLER = """

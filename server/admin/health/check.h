@@ -82,5 +82,6 @@ const struct group_track *check_track_of(const struct health *health, uint64_t g
 void check_members(struct check *check);
 void check_shards(struct check *check);
 void check_group(struct check *check);
+void check_history(struct check *check);
 
 #endif

@@ -1,17 +1,10 @@
-/* Checks a group as a whole: its size, the trend of its lag, and its recent rebalances. */
+/* Checks a group as a whole: its size, and the trend of its lag. */
 #include <sys/param.h>
 
 #include "server/admin/health/check.h"
-#include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/state/group/group_policy.h"
-#include "server/core/state/group/rebalance_history.h"
 
-enum {
-    LAG_RISES = 5,
-    DROPOUTS = 5,
-    DROPOUT_WINDOW_THRESHOLDS = 30,
-    BURSTS_PER_THRESHOLD = 12, /* dropouts that are closer together count once */
-};
+enum { LAG_RISES = 5 };
 
 static void check_empty(struct check *check)
 {
@@ -67,50 +60,9 @@ static void check_lag(struct check *check)
     }
 }
 
-/* Whether a member was lost. A deploy only makes members join and leave. */
-static bool is_dropout(const struct rebalance *rebalance)
-{
-    int8_t cause = rebalance->cause;
-    return cause == CAUSE_SESSION || cause == CAUSE_REJOIN || cause == CAUSE_SYNC ||
-           cause == CAUSE_CRASH || cause == CAUSE_WATCHDOG;
-}
-
-static void check_rebalances(struct check *check)
-{
-    const struct group *group = check->slot->committed;
-    struct arena *arena = &check->health->arena;
-    struct finding *finding = &check->findings[FINDING_FREQUENT_REBALANCES];
-    int64_t counted_ms = INT64_MAX;
-    int32_t count = 0;
-    for (int32_t at = rebalance_history_count(group); count + at >= DROPOUTS && at-- > 0;) {
-        struct rebalance entry;
-        struct span bytes = rebalance_history_encoded(group, at, arena);
-        check->yield->steps += (int64_t)bytes.len / 8;
-        if (!rebalance_history_decode(bytes, arena, &entry) ||
-            check->wall_ms - entry.began_ms > DROPOUT_WINDOW_THRESHOLDS * check->threshold_ms) {
-            break;
-        }
-        if (!is_dropout(&entry) ||
-            entry.began_ms > counted_ms - check->threshold_ms / BURSTS_PER_THRESHOLD) {
-            continue;
-        }
-        counted_ms = entry.began_ms;
-        struct span name = entry.instance_id.len > 0 ? entry.instance_id
-                           : entry.process.len > 0   ? entry.process
-                                                     : entry.member_id;
-        if (count++ == 0 && name.len > 0) {
-            finding_set_detail(finding, "most recently %.*s, with the cause `%s`", (int)name.len,
-                               (const char *)name.data,
-                               rebalance_cause_name((enum rebalance_cause)entry.cause));
-        }
-    }
-    finding->count = count >= DROPOUTS ? count : 0;
-}
-
 void check_group(struct check *check)
 {
     check_empty(check);
     check_size(check);
     check_lag(check);
-    check_rebalances(check);
 }

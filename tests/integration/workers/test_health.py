@@ -129,6 +129,17 @@ class Consumers(Case):
                            step=heartbeats)
         self.assertIn(members[2].id, found["members"])
 
+    def test_a_consumer_keeps_leaving(self):
+        def leave_and_return():
+            member = self.classic(name="slow")
+            time.sleep(0.1)
+            member.leave()
+            member.close()
+
+        self.watch(1200)
+        self.assertIn("slow, with the cause `leave`",
+                      self.until("frequent_rebalances", step=leave_and_return)["message"])
+
     def test_the_limit_of_monitored_shards(self):
         self.watch(settings={"health.max.shards": 4})
         first = self.classic(partitions=[])
@@ -192,6 +203,23 @@ class Workers(Case):
         self.assertEqual((found["members"], found["shards"]), (["slow"], list(slow.release)))
         self.settle([slow, other], [1, 1])
         self.until()
+
+    def test_the_gauges_of_load_limit_and_pause(self):
+        def heartbeat():
+            member.send_heartbeat(load=dict.fromkeys(member.shards, 2.5))
+
+        member = worker_api.Member(self.watch())
+        port = self.cluster.admin_ports[1]
+        http_api.send(port, "PUT", "/v1/groups/g/settings", {"max_shards": 3})
+        self.settle([member], [3])
+        self.wait(lambda: heartbeat() or Metrics(self.cluster, 1).by("roster_group_load", "group")
+                  == {"g": 7.5}, 10, "the load is not summed")
+        shards = self.until("unowned", step=heartbeat)["shards"]
+        self.assertEqual(self.unowned(), {"limit": 1})
+        http_api.send(port, "POST", "/v1/groups/g/pause", {"shards": shards, "reason": "repair"})
+        self.assertEqual(self.until("paused", step=heartbeat)["message"],
+                         "Work is paused (1 shard): repair")
+        self.assertEqual(self.unowned(), {"paused": 1})
 
     def test_members_keep_crashing(self):
         def crash():
