@@ -15,6 +15,7 @@ add_library(admin STATIC
     group_owners.c
     group_remove_member.c
     group_seek.c
+    group_shard_list.c
     group_start.c
     group_topics.c
     groups.c

@@ -5,6 +5,7 @@
 #include "server/admin/member.h"
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/group/group_shards.h"
+#include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/http/exchange.h"
 #include "server/http/page.h"
@@ -13,7 +14,7 @@
 /* The members are copied at one moment, so that no page shows a partition with two owners. */
 struct page {
     const struct member_copy *members[HTTP_PAGE_ITEMS];
-    int64_t next[HTTP_PAGE_ITEMS]; /* the page cursor after each member; -1: the last one */
+    int64_t places[HTTP_PAGE_ITEMS + 1]; /* the cursor of each, and of the rest; -1: no rest */
     int32_t count;
 };
 
@@ -33,19 +34,34 @@ static int32_t find_place(const struct group *group, uint64_t place)
     return low;
 }
 
+static bool matches_filter(const struct exchange *exchange, const struct member *member)
+{
+    const struct query *query = &exchange->query;
+    struct yield *yield = exchange->yield;
+    yield->steps += 1 + (int64_t)(query->member.len / YIELD_STEP_BYTES);
+    return member_is_named(member, query->member) &&
+           (query_finds(query, rebalance_history_name(member), yield) ||
+            query_finds(query, member->client_id, yield) ||
+            query_finds(query, member->client_host, yield));
+}
+
 static void copy_page(struct exchange *exchange, const struct group_slot *slot, struct page *page)
 {
     const struct group *group = slot->committed;
     struct arena *arena = &exchange->arena;
     size_t before = arena->used;
     int32_t at = find_place(group, exchange->query.after[0]);
+    int64_t last_step = exchange->yield->steps + ADMIN_SCAN_ITEMS;
     page->count = 0;
     while (at < group->members_count && page->count < exchange->query.limit &&
-           arena->used - before <= ADMIN_PAGE_BYTES) {
-        page->members[page->count] = member_copy(arena, slot, group->members[at++]);
-        page->next[page->count++] =
-            at < group->members_count ? (int64_t)group->members[at]->place : -1;
+           arena->used - before <= ADMIN_PAGE_BYTES && exchange->yield->steps < last_step) {
+        const struct member *member = group->members[at++];
+        if (matches_filter(exchange, member)) {
+            page->members[page->count] = member_copy(arena, slot, member);
+            page->places[page->count++] = (int64_t)member->place;
+        }
     }
+    page->places[page->count] = at < group->members_count ? (int64_t)group->members[at]->place : -1;
     yield_step(exchange->yield, arena->used - before);
 }
 
@@ -66,11 +82,10 @@ void group_show(struct exchange *exchange, const void *response)
     page_begin_object(exchange, json);
     page_begin_list(exchange, "members");
     struct page page;
-    int64_t next = -1;
+    int32_t i = 0;
     copy_page(exchange, slot, &page);
-    for (int32_t i = 0, numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
+    for (int32_t numbers = 0; i < page.count && numbers < ADMIN_PAGE_NUMBERS; i++) {
         numbers += member_show(exchange, page.members[i]);
-        next = page.next[i];
     }
-    page_answer(exchange, next >= 0, (uint64_t)next, 0);
+    page_answer(exchange, page.places[i] >= 0, (uint64_t)page.places[i], 0);
 }

@@ -36,20 +36,31 @@ static const struct group *group_of(const struct group_topics *topics)
     return slot == NULL ? &deleted : slot->committed;
 }
 
+/* The index of the first id that is at least [id]. */
+static int32_t find(const struct group_topics *topics, uint64_t id)
+{
+    int32_t low = 0;
+    for (int32_t high = topics->count; low < high;) {
+        int32_t middle = low + (high - low) / 2;
+        bool is_later = id > topics->ids[middle];
+        low = is_later ? middle + 1 : low;
+        high = is_later ? high : middle;
+    }
+    return low;
+}
+
 static void add(struct group_topics *topics, uint64_t id)
 {
     if (id < topics->from || (topics->count == topics->cap && id > topics->ids[topics->cap - 1])) {
         return;
     }
-    int32_t low = 0;
-    for (int32_t high = topics->count; low < high;) {
-        int32_t middle = low + (high - low) / 2;
-        if (topics->ids[middle] == id) {
-            return;
-        }
-        bool is_later = id > topics->ids[middle];
-        low = is_later ? middle + 1 : low;
-        high = is_later ? high : middle;
+    int32_t low = find(topics, id);
+    bool is_listed = low < topics->count && topics->ids[low] == id;
+    if (is_listed && topics->uses != NULL) {
+        topics->uses[low].is_used = true;
+    }
+    if (is_listed || topics->uses != NULL) {
+        return;
     }
     topics->count += topics->count < topics->cap;
     memmove(topics->ids + low + 1, topics->ids + low,
@@ -84,8 +95,36 @@ static void add_ranges(struct group_topics *topics, struct assigned_ranges held)
     }
 }
 
+/* [partitions]: big-endian numbers from a classic assignment. May yield. */
+static void set_owner(struct group_topics *topics,
+                      const struct topic *topic,
+                      struct span partitions,
+                      uint64_t member)
+{
+    struct exchange *exchange = topics->exchange;
+    int32_t at = find(topics, topic->id);
+    if (topics->uses == NULL || at == topics->count || topics->ids[at] != topic->id) {
+        return;
+    }
+    struct topic_use *use = &topics->uses[at];
+    if (use->owners == NULL) {
+        use->owners_count = topic->partitions_count;
+        use->owners = arena_alloc_yielding(
+            &exchange->arena, (size_t)use->owners_count * sizeof member, exchange->yield);
+    }
+    for (struct reader r = reader_of(partitions); reader_left(&r) > 0;) {
+        uint32_t partition = reader_be32(&r);
+        if (partition < (uint32_t)use->owners_count) {
+            use->owners[partition] = member;
+        }
+        yield_steps(exchange->yield, 1);
+    }
+}
+
 /* Scans the client-supplied bytes directly: decoding could take thirty times their size. */
-static void add_classic_assignment(struct group_topics *topics, struct span assignment)
+static void add_classic_assignment(struct group_topics *topics,
+                                   struct span assignment,
+                                   uint64_t member)
 {
     struct exchange *exchange = topics->exchange;
     exchange->scratch.len = 0;
@@ -95,11 +134,13 @@ static void add_classic_assignment(struct group_topics *topics, struct span assi
     for (uint32_t left = reader_be32(&r); left > 0 && !reader_is_failed(&r); left--) {
         uint16_t len = reader_be16(&r);
         const uint8_t *name = reader_take(&r, len);
-        reader_take(&r, (size_t)reader_be32(&r) * sizeof(int32_t)); /* the partitions */
+        size_t bytes = (size_t)reader_be32(&r) * sizeof(int32_t);
+        const uint8_t *partitions = reader_take(&r, bytes);
         const struct topic *topic =
             reader_is_failed(&r) ? NULL : state_topic(exchange_state(exchange), span_of(name, len));
         if (topic != NULL) {
             add(topics, topic->id);
+            set_owner(topics, topic, span_of(partitions, bytes), member);
         }
         yield_step(exchange->yield, len);
     }
@@ -129,9 +170,45 @@ void group_topics_add_assigned(struct group_topics *topics)
             add_ranges(topics, consumer_owned(member));
             add_ranges(topics, consumer_revoking(member));
         } else if (member_assignment(member).len > 0) {
-            add_classic_assignment(topics, member_assignment(member));
+            add_classic_assignment(topics, member_assignment(member), member->id);
         }
     }
+}
+
+struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t group)
+{
+    const struct state *state = exchange_state(exchange);
+    size_t cap = state_totals(state)->topics + 1;
+    struct group_topics topics = {
+        .exchange = exchange,
+        .group = group,
+        .ids = arena_alloc_raw(&exchange->arena, cap * sizeof *topics.ids),
+        .uses = arena_alloc_raw(&exchange->arena, cap * sizeof *topics.uses),
+        .cap = (int32_t)cap,
+    };
+    const struct topic *topic;
+    uint64_t at = 0;
+    while (topics.count < topics.cap && (topic = state_next_topic(state, &at)) != NULL) {
+        topics.uses[topics.count] = (struct topic_use){0};
+        topics.ids[topics.count++] = topic->id;
+        yield_steps(exchange->yield, 1);
+    }
+    group_topics_add_committed(&topics);
+    group_topics_add_assigned(&topics);
+    return topics;
+}
+
+const struct member *group_topics_owner(const struct group_topics *topics,
+                                        int32_t index,
+                                        int32_t partition)
+{
+    const struct group *group = group_of(topics);
+    const struct topic_use *use = &topics->uses[index];
+    if (group->consumer != NULL) {
+        return consumer_owner(group, topics->ids[index], partition);
+    }
+    uint64_t id = partition < use->owners_count ? use->owners[partition] : 0;
+    return id == 0 ? NULL : group_member_by_id(group, id);
 }
 
 bool group_topics_next(const struct group_topics *topics, struct group_topics_cursor *cursor)

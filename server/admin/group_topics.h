@@ -8,6 +8,13 @@
 #include <stdint.h>
 
 struct exchange;
+struct member;
+
+struct topic_use {
+    uint64_t *owners; /* in a classic group: member.id by partition; 0: none */
+    int32_t owners_count;
+    bool is_used;
+};
 
 /* The first topics in the order of their creation. Some may have been deleted meanwhile. */
 struct group_topics {
@@ -17,12 +24,20 @@ struct group_topics {
     uint64_t *ids;
     int32_t cap;
     int32_t count;
+    struct topic_use *uses; /* parallel to [ids]; only from group_topics_with_uses() */
 };
 
 /* Makes room for the topics of the page that the exchange asks for. */
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group);
 void group_topics_add_committed(struct group_topics *topics);
 void group_topics_add_assigned(struct group_topics *topics);
+
+/* Lists all topics of the cluster, and how the group uses each. */
+struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t group);
+/* For such a list: the owner of a partition of ids[index], or NULL. Does not yield. */
+const struct member *group_topics_owner(const struct group_topics *topics,
+                                        int32_t index,
+                                        int32_t partition);
 
 /* Iterates over the partitions of these topics from the start of the page, filtered by the `shard`
  * parameter. Start with a zeroed cursor. */

@@ -118,6 +118,7 @@ void groups_show(struct exchange *exchange, const void *response)
         uint64_t id = any ? slot->committed->id : 0;
         if (!any || !matches_filter(exchange, slot) ||
             !(sees_all || authz_may_describe(exchange, ACL_GROUP, slot->committed->name)) ||
+            !query_finds(query, slot->committed->name, exchange->yield) ||
             !works_on_topic(exchange, slot->committed, &scanned) ||
             (slot = state_group_by_id(state, id)) == NULL) {
             continue;

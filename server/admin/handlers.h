@@ -31,6 +31,7 @@ show_handler groups_show;
 show_handler group_show;
 show_handler group_offsets_show;
 show_handler group_seek_show;
+show_handler group_shard_list_show;
 show_handler group_owners_show;
 show_handler group_history_show;
 show_handler group_health_show;

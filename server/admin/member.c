@@ -4,6 +4,7 @@
 #include "server/core/group/consumer/placement.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/state.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
@@ -31,6 +32,13 @@ struct member_copy {
     bool is_long;      /* too many ranges to copy without yielding */
     struct range_set lists[LISTS];
 };
+
+bool member_is_named(const struct member *member, struct span name)
+{
+    return span_is_null(name) ||
+           (member != NULL && (span_equal(name, member->member_id) ||
+                               span_equal(name, rebalance_history_name(member))));
+}
 
 /* ---- The copy ---- */
 

@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "rpc/base/span.h"
+
 struct arena;
 struct exchange;
 struct group_slot;
@@ -16,5 +18,8 @@ const struct member_copy *member_copy(struct arena *arena,
                                       const struct member *member);
 /* Adds the member to the open list (page.h). Returns how many partitions and topics it has. */
 int32_t member_show(struct exchange *exchange, const struct member_copy *member);
+
+/* Whether [name] is null, or is the name or id of [member], which may be NULL. */
+bool member_is_named(const struct member *member, struct span name);
 
 #endif

@@ -55,10 +55,16 @@ void topic_page_show(struct exchange *exchange, const char *key, topic_page_item
     uint64_t count = (uint64_t)topic->partitions_count;
     page_begin_object(exchange, topic_page_head(exchange, topic));
     page_begin_list(exchange, key);
-    for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; n++, at++) {
-        json_t *item = show(exchange, topic, (int32_t)at);
+    for (int32_t n = 0; n < exchange->query.limit && at < count && topic != NULL; at++) {
+        struct shard_digits digits;
+        bool is_found = query_finds(&exchange->query, shard_names_of(topic, (int32_t)at, &digits),
+                                    exchange->yield);
+        json_t *item = is_found ? show(exchange, topic, (int32_t)at) : NULL;
+        n += is_found;
         if (item != NULL) {
             page_add(exchange, item);
+        } else {
+            yield_steps(exchange->yield, 1);
         }
         topic = state_topic_by_id(exchange_state(exchange), id);
     }

@@ -36,7 +36,8 @@ void topics_show(struct exchange *exchange, const void *response)
         if (topic == NULL) {
             break;
         }
-        if (matches_filter(query, topic) && authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
+        if (matches_filter(query, topic) && query_finds(query, topic->name, exchange->yield) &&
+            authz_may_describe(exchange, ACL_TOPIC, topic->name)) {
             if (count++ == query->limit) {
                 at = before;
                 break;

@@ -87,9 +87,10 @@ bool authz_deny_route(struct exchange *exchange)
     }
 }
 
-bool authz_may_describe(const struct exchange *exchange,
-                        enum acl_resource resource,
-                        struct span name)
+bool authz_allows(const struct exchange *exchange,
+                  enum acl_operation operation,
+                  enum acl_resource resource,
+                  struct span name)
 {
     const struct access *access = access_of(exchange);
     if (access_is_super(access, exchange->principal) || authz_is_public(exchange)) {
@@ -100,5 +101,12 @@ bool authz_may_describe(const struct exchange *exchange,
     }
     /* Only the cluster is asked about in routes that a node serves before it has caught up. */
     return (resource != ACL_CLUSTER || driver_has_caught_up(exchange->env->driver)) &&
-           access_allows(access, exchange->principal, ACL_DESCRIBE, resource, name);
+           access_allows(access, exchange->principal, operation, resource, name);
+}
+
+bool authz_may_describe(const struct exchange *exchange,
+                        enum acl_resource resource,
+                        struct span name)
+{
+    return authz_allows(exchange, ACL_DESCRIBE, resource, name);
 }

@@ -20,7 +20,11 @@ bool authz_deny(struct exchange *exchange,
                 enum acl_resource resource,
                 struct span name);
 
-/* Whether the user may describe the resource. In a task, this counts steps but does not yield. */
+/* Whether the user has the permission. In a task, these count steps but do not yield. */
+bool authz_allows(const struct exchange *exchange,
+                  enum acl_operation operation,
+                  enum acl_resource resource,
+                  struct span name);
 bool authz_may_describe(const struct exchange *exchange,
                         enum acl_resource resource,
                         struct span name);

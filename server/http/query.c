@@ -1,5 +1,6 @@
 #include "server/http/query.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -10,6 +11,9 @@
 /* States and types of groups. */
 #define STATES "Empty, PreparingRebalance, CompletingRebalance, Assigning, Reconciling, Stable"
 #define TYPES "classic, consumer"
+
+/* A search can take quadratic time, so it ignores the rest of a longer name. */
+enum { SEARCHED_BYTES = 1024 };
 
 static bool parse_number(struct span text, uint64_t *out)
 {
@@ -61,8 +65,28 @@ static const char *set_duration(int32_t *ms, struct span value)
     return NULL;
 }
 
+/* The field of a parameter that takes any text, or NULL. */
+static struct span *text_field(struct query *query, struct span name)
+{
+    const struct {
+        const char *name;
+        struct span *field;
+    } texts[] = {
+        {"prefix", &query->prefix}, {"topic", &query->topic},   {"shard", &query->shard},
+        {"cause", &query->cause},   {"search", &query->search}, {"member", &query->member},
+        {"status", &query->status}, {"sort", &query->sort},
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (span_equal(name, span_from_cstr(texts[i].name))) {
+            return texts[i].field;
+        }
+    }
+    return NULL;
+}
+
 static const char *set(struct query *query, struct span name, struct span value)
 {
+    struct span *text = text_field(query, name);
     uint64_t number;
     if (span_equal(name, SPAN_LITERAL("limit"))) {
         if (!parse_number(value, &number) || number < 1 || number > HTTP_PAGE_ITEMS) {
@@ -73,14 +97,8 @@ static const char *set(struct query *query, struct span name, struct span value)
         if (!parse_after(value, query->after)) {
             return "must be the \"next\" of the page before";
         }
-    } else if (span_equal(name, SPAN_LITERAL("prefix"))) {
-        query->prefix = value;
-    } else if (span_equal(name, SPAN_LITERAL("topic"))) {
-        query->topic = value;
-    } else if (span_equal(name, SPAN_LITERAL("shard"))) {
-        query->shard = value;
-    } else if (span_equal(name, SPAN_LITERAL("cause"))) {
-        query->cause = value;
+    } else if (text != NULL) {
+        *text = value;
     } else if (span_equal(name, SPAN_LITERAL("stale"))) {
         query->is_stale = is_among(value, "true");
         return is_among(value, "true, false") ? NULL : "must be true or false";
@@ -112,6 +130,21 @@ static const char *set(struct query *query, struct span name, struct span value)
         return is_among(value, TYPES) ? NULL : "must be one of " TYPES;
     }
     return NULL;
+}
+
+bool query_finds(const struct query *query, struct span text, struct yield *yield)
+{
+    struct span part = query->search;
+    size_t len = text.len < SEARCHED_BYTES ? text.len : SEARCHED_BYTES;
+    size_t matched = 0;
+    size_t compared = 0;
+    for (size_t at = 0; matched < part.len && at + part.len <= len; compared++) {
+        bool is_equal = tolower(text.data[at + matched]) == tolower(part.data[matched]);
+        matched = is_equal ? matched + 1 : 0;
+        at += !is_equal;
+    }
+    yield->steps += (int64_t)(compared / YIELD_STEP_BYTES);
+    return matched == part.len;
 }
 
 static struct span cut(struct span *text, char at)

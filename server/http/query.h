@@ -20,6 +20,10 @@ struct query {
     struct span topic;
     struct span shard;
     struct span cause;
+    struct span search;
+    struct span member;
+    struct span status;
+    struct span sort;
     bool is_stale; /* the node that is asked answers from its own state */
     bool is_forced;
     int64_t at_ms; /* since 1970; -1: not given, like those below */
@@ -36,5 +40,9 @@ bool query_parse(struct query *query,
                  struct span text,
                  const char **error,
                  struct span *name);
+
+/* Whether there is no `search`, or [text] contains it, ignoring ASCII case. Counts steps, but does
+ * not yield. */
+bool query_finds(const struct query *query, struct span text, struct yield *yield);
 
 #endif

@@ -1312,6 +1312,7 @@ ROUTES = (
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
     ("POST", "/v1/groups/{group}/offsets", "rich", "", lambda e, i: {
         "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)]}),
+    ("GET", "/v1/groups/{group}/shards", "rich", "?limit=500&sort=-name&search=/", None),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),
     ("GET", "/v1/groups/{group}/health", "crowd", "", None),

@@ -219,3 +219,9 @@ void health_close(struct health *health)
     arena_close(&health->arena);
     alarm_close(&health->alarm);
 }
+
+bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic)
+{
+    const struct group_track *track = check_track_of(health, group);
+    return track != NULL && sorted_array_find(&track->topics, topic) != NULL;
+}

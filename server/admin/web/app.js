@@ -1,14 +1,19 @@
 // Shows the view that the link names, and refreshes it every second while the page is visible.
-import { RequestError, get, link, route, request } from './api.js'
+import { RequestError, call, chooseSource, link, route, request } from './api.js'
+import { badge } from './components.js'
 import { h, update } from './dom.js'
 import { group } from './group.js'
 import { groups } from './groups.js'
 import { kafka } from './kafka.js'
+import { member } from './members.js'
 import { nodes, pageOf } from './nodes.js'
-import { badge } from './components.js'
+import { shard } from './shard.js'
+import { topic, topics } from './topics.js'
 
 const PAUSE_MS = 1000
-const views = new Map(Object.entries({ groups, group, nodes, kafka }))
+const TYPING_MS = 100 // fast typing causes one search, not one for each key
+const views = new Map(Object.entries({ groups, group, member, shard, topics, topic, nodes, kafka }))
+const TABS = { group: 'groups', member: 'groups', shard: 'groups', topic: 'topics' }
 const [header, banner, main] = ['header', '#banner', 'main'].map(s => document.querySelector(s))
 
 let cluster // the last answer to /node
@@ -17,11 +22,12 @@ let timer
 
 function showFrame(view, problem) {
   const tab = (name, text) =>
-    h('a', { href: `#view=${name}`, 'aria-current': name.startsWith(view) && 'page' }, text)
+    h('a', { href: `#view=${name}`, 'aria-current': name === (TABS[view] ?? view) && 'page' }, text)
   const others = cluster?.nodes.filter(node => node.id !== cluster.node && node.admin) ?? []
   update(header,
     h('a.brand', { href: '#' }, h('img', { src: 'web/icon.svg', alt: '' }), 'Roster'),
-    h('nav', tab('groups', 'Groups'), tab('nodes', 'Nodes'), cluster?.own.is_gateway && tab('kafka', 'Kafka')),
+    h('nav', tab('groups', 'Groups'), tab('topics', 'Topics'), tab('nodes', 'Nodes'),
+      cluster?.own.is_gateway && tab('kafka', 'Kafka')),
     h('span.faint.wide', cluster && `${cluster.cluster_id} · node ${cluster.node}`),
     problem ? badge('bad', 'Not live') : badge('good', 'Live'))
   update(banner, problem && h('p',
@@ -31,15 +37,16 @@ function showFrame(view, problem) {
 
 async function load(view) {
   try {
-    const [node, ready] = await Promise.all([get('node'), request('readyz')])
+    const [node, ready] = await Promise.all([call('node'), request('readyz')])
     cluster = node
+    chooseSource(cluster)
     const problem = cluster.leader === null ? 'This node knows of no leader.'
       : !ready.ok && 'This node has not caught up with the cluster.'
     return { content: await views.get(view)(cluster, route()), problem }
   } catch (error) {
     if (!(error instanceof RequestError)) {
       console.warn(error)
-      return { problem: 'This node does not answer.' }
+      return { problem: error.cause ? error.message : 'This node does not answer.' }
     }
     const text = error.cause === 'GROUP_ID_NOT_FOUND'
       ? 'There is no such group. It appears here when its first member joins.' : error.message
@@ -65,8 +72,13 @@ async function refresh() {
   if (!document.hidden) timer = setTimeout(refresh, pauseMs)
 }
 
-addEventListener('hashchange', refresh)
+addEventListener('hashchange', () => {
+  round++
+  clearTimeout(timer)
+  timer = setTimeout(refresh, document.activeElement.matches('input') ? TYPING_MS : 0)
+})
+addEventListener('close', refresh, { capture: true }) // of a dialog
 document.addEventListener('visibilitychange', refresh)
 main.addEventListener('input', ({ target }) =>
-  location.replace(link({ [target.name]: target.value, pages: null })))
+  location.replace(link({ [target.name]: target.value, [target.dataset.pager ?? 'pages']: null })))
 refresh()

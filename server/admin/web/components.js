@@ -1,5 +1,5 @@
 // Components shared by the views.
-import { link, route } from './api.js'
+import { groupLink, link, route } from './api.js'
 import { h } from './dom.js'
 
 export const number = value => value?.toLocaleString('en') ?? '–'
@@ -26,27 +26,53 @@ export const STATES = {
 export const TYPES = { consumer: 'Assigned by Roster', classic: 'Classic Kafka' }
 
 export const badge = (kind, text) => h(`span.badge.${kind}`, text)
-export const state = name => badge({ Stable: 'good', Empty: 'idle' }[name] ?? 'busy', STATES[name])
+export const button = (text, onclick) => h('button.button', { type: 'button', name: text, onclick }, text)
+
+// A point in time, in the browser's time zone and relative to the node's clock.
+export function moment(at, nowMs) {
+  const date = new Date(at)
+  return h('time', { datetime: date.toISOString(), title: date.toLocaleString() },
+    date > nowMs ? `in ${duration(date - nowMs)}` : ago(nowMs - date))
+}
+
+export const crumbs = (...links) => h('nav.crumbs', links.map(([text, href]) => h('a', { href }, text)))
+export const groupCrumbs = name => crumbs(['Groups', '#'], [name || '(no name)', groupLink('group')])
+export const heading = (name, status, ...buttons) =>
+  h('div.title.page', h('h1', name), status, h('div.actions', buttons))
+
+// Labeled values. Those that are absent are left out.
+export const properties = rows => h('dl.properties',
+  Object.entries(rows).map(([name, value]) => (value ? [h('dt', name), h('dd', value)] : null)))
 
 export const stats = rows => h('dl.stats',
   Object.entries(rows).map(([name, value]) => h('div', h('dt', name), h('dd', value))))
 
+// Links to the order [first], or to its reverse if the table has that order already.
+function sortLink(text, first, order) {
+  const reverse = first.startsWith('-') ? first.slice(1) : `-${first}`
+  const arrow = [first, reverse].includes(order) && (order.startsWith('-') ? ' ↓' : ' ↑')
+  return h('a', { href: link({ sort: order === first ? reverse : first, pages: null }), title: `Sort by ${text}` },
+    text, arrow)
+}
+
 // [columns] is {'Heading.classes': row => cell}. A phone leaves out those of the class "wide".
-export function table(rows, columns, none, classOf = () => '') {
+// [sorts] is {Heading: order} for the sortable ones, and [order] is the current order.
+export function table(rows, columns, none, { classOf = () => '', sorts = {}, order } = {}) {
   if (rows.length === 0) return h('p.none', none)
   const each = make => Object.entries(columns).map(([key, cell]) => {
     const [heading, ...classes] = key.split('.')
     return make(classes.join('.'), heading, cell)
   })
   return h('table',
-    h('thead', h('tr', each((classes, heading) => h(`th.${classes}`, heading)))),
+    h('thead', h('tr', each((classes, heading) =>
+      h(`th.${classes}`, heading in sorts ? sortLink(heading, sorts[heading], order) : heading)))),
     h('tbody', rows.map(row =>
       h(`tr.${classOf(row)}`, each((classes, _, cell) => h(`td.${classes}`, cell(row)))))))
 }
 
-export const search = (name, label) => h('input', {
+export const search = (name, label, attributes) => h('input', {
   type: 'search', name, value: route()[name] ?? '', placeholder: label, 'aria-label': label,
-  autocapitalize: 'off', autocomplete: 'off', spellcheck: 'false',
+  autocapitalize: 'off', autocomplete: 'off', spellcheck: 'false', ...attributes,
 })
 
 export const choice = (name, all, options) => h('select', { name, 'aria-label': name },
@@ -59,11 +85,11 @@ export const after = name => trail(name).at(-1)
 
 export function pager(name, next) {
   const pages = trail(name)
-  const button = (rel, text, to) => h('a.button', { rel, href: to && link({ [name]: to.join('_') }) }, text)
+  const step = (rel, text, to) => h('a.button', { rel, href: to && link({ [name]: to.join('_') }) }, text)
   return (pages.length > 0 || next !== null) && h('nav.pager',
-    button('prev', 'Previous', pages.length > 0 && pages.slice(0, -1)),
+    step('prev', 'Previous', pages.length > 0 && pages.slice(0, -1)),
     `Page ${pages.length + 1}`,
-    button('next', 'Next', next !== null && [...pages, next]))
+    step('next', 'Next', next !== null && [...pages, next]))
 }
 
 // ---- Members. Each keeps its colour while it is in the group, and is grey afterwards. ----
@@ -88,6 +114,9 @@ export function giveColours(names) {
 export const who = name => name == null
   ? h('span.faint', 'nobody')
   : h(`bdi.who.${colourOf(name)}`, { title: name }, name.replace(/(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, ''))
+
+export const memberLink = (name, member = name) =>
+  h('a.member', { href: groupLink('member', { member }) }, who(name))
 
 export const clientOf = member =>
   [member.client_id, member.host?.replace(/^\//, '')].filter(Boolean).join(' at ')

@@ -1,17 +1,21 @@
 // Makes elements, and brings those on the screen up to date. A text only ever becomes a text node
 // or the value of an attribute, so no name that a client has chosen is read as HTML.
 
+const SVG = 'http://www.w3.org/2000/svg'
+const SVG_TAGS = new Set(['svg', 'polygon', 'polyline'])
+
 const flat = children => children.flat(Infinity).filter(child => child != null && child !== false)
 
 // h('a.button', {href}, 'text', [more]). Null and false are left out. The attribute data-grow is
 // the element's part of a bar, since the page's policy forbids the attribute style.
 export function h(selector, ...children) {
   const [tag, ...classes] = selector.split('.')
-  const element = document.createElement(tag)
+  const element = SVG_TAGS.has(tag) ? document.createElementNS(SVG, tag) : document.createElement(tag)
   const attributes = children[0]?.constructor === Object ? children.shift() : {}
   element.classList.add(...classes.filter(Boolean))
   for (const [name, value] of Object.entries(attributes)) {
-    if (value != null && value !== false) element.setAttribute(name, value)
+    if (name === 'onclick') element.onclick = value
+    else if (value != null && value !== false) element.setAttribute(name, value)
   }
   if (element.dataset.grow) element.style.flexGrow = element.dataset.grow
   element.append(...flat(children))
@@ -19,6 +23,7 @@ export function h(selector, ...children) {
 }
 
 function copyAttributes(old, fresh) {
+  old.onclick = fresh.onclick
   for (const name of new Set([...old.getAttributeNames(), ...fresh.getAttributeNames()])) {
     const value = fresh.getAttribute(name)
     if (name === 'open' || value === old.getAttribute(name)) continue

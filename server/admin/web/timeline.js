@@ -15,12 +15,22 @@ const MEMBER_CAUSES = {
   rejoin: 'was too slow, and was removed',
   sync: 'did not fetch its assignment in time',
   operator: 'was removed by an operator',
+  drain: 'began to drain',
+  undrain: 'was undrained',
 }
 const EVENTS = {
   topics: 'The shards changed',
   takeover: 'A new leader went on with a rebalance',
   load: 'The load was uneven',
   size: 'The group was too large',
+  settings: 'The settings changed',
+  pause: 'Shards were paused',
+  resume: 'Shards were resumed',
+  pin: 'A shard was pinned',
+  unpin: 'A shard was unpinned',
+  delay: 'The rebalance delay ended',
+  backoff: 'A back-off began or ended',
+  warmup: 'A warm-up finished',
 }
 const PHASES = {
   plan: 'planning',
@@ -58,7 +68,7 @@ function showMoves({ moves, moved, has_more_moves, outcome }, open) {
 }
 
 function showRebalance(rebalance, nowMs, isOpen) {
-  const { began_at, epoch, member, members_before, members_after, outcome, took_ms } = rebalance
+  const { began_at, epoch, member, members_before, members_after, outcome, reason, took_ms, waited_for } = rebalance
   const phases = rebalance.phases.filter(phase => phase.took_ms > 0)
   return h(`li.${outcome}`, { 'data-key': epoch },
     h('div.title', h('h3', headline(rebalance)),
@@ -71,6 +81,9 @@ function showRebalance(rebalance, nowMs, isOpen) {
       outcome === 'running' && badge('busy', 'Under way'),
       outcome === 'overtaken' && badge('idle', 'Overtaken')),
     h('div.legend', phases.map(({ phase, took_ms }) => h(`span.${phase}`, `${PHASES[phase]} ${duration(took_ms)}`))),
+    reason && h('small', `Reason: ${reason}`),
+    waited_for && h('small', outcome === 'running' ? 'Waiting for ' : 'Waited for ', who(waited_for.member),
+      waited_for.shard && ` to release ${waited_for.shard}`),
     showMoves(rebalance, isOpen))
 }
 

@@ -108,7 +108,7 @@ class Visibility(https_api.Case):
         self.assertEqual([pause["user"] for pause in answer.json["pauses"]], ["ann"])
 
     def test_what_is_hidden(self):
-        self.begin(tokens=["ann", "monitor"])
+        self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many
         for topic in "open", "hidden-topic", *many:
             self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
@@ -122,11 +122,14 @@ class Visibility(https_api.Case):
         own = self.join("own", ["open"], "ann")
         self.join("large", [*many, "hidden-topic"])
         self.as_root("POST", "/v1/topics/open/shards/seal", {"shards": [{"name": "a", "end": 9}]})
+        self.as_root("POST", "/v1/groups/mixed/pause", {"shards": ["hidden-topic/a"]})
+        self.wait(lambda: b"hidden-" in self.as_root("GET", "/v1/groups/mixed/health").body, 20,
+                  "no finding")
         for user, *paths in (
                 ("monitor", "/metrics"),
                 ("ann", "/v1/groups", "/v1/topics", "/v1/topics/open/shards/a/holders",
                  *(f"/v1/groups/mixed{part}{query}" for query in ("", "?stale=true")
-                   for part in ("", "/offsets", "/owners", "/history", "/health")))):
+                   for part in ("", "/offsets", "/owners", "/history", "/health", "/shards")))):
             for path in paths:
                 self.assertIn(b"hidden-", self.as_root("GET", path).body, path)
                 seen = self.send("GET", path, who=bearer(user))

@@ -67,13 +67,23 @@ class Browser:
             time.sleep(0.02)
 
     def click(self, selector):
-        x, y = self.value(f"""{{
+        self.until(lambda: self.texts(selector))
+        # In one script, because a refresh can move the element at any time.
+        assert self.value(f"""{{
             const element = document.querySelector({selector!r})
-            element.scrollIntoView({{block: 'nearest'}})
-            const box = element.getBoundingClientRect();
-            [box.x + box.width / 2, box.y + box.height / 2]}}""")
-        for kind in "mousePressed", "mouseReleased":
-            self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            element.scrollIntoView({{block: 'center'}})
+            const box = element.getBoundingClientRect()
+            const top = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2)
+            element.focus()
+            element.click()
+            element.contains(top)}}"""), f"{selector} is hidden"
+
+    def confirm(self, button, **fields):
+        """Presses a button of the view, fills in its dialog, and confirms."""
+        self.click(f"main button[name={button}]")
+        for name, text in fields.items():
+            self.enter(name, text)
+        self.click("dialog[open] .primary")
 
     def enter(self, name, text):
         """Replaces the text of a field."""

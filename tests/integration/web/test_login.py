@@ -8,7 +8,7 @@ from browser import Browser
 
 
 class Login(https_api.Case):
-    def test_a_user_sees_its_groups_and_other_sites_change_nothing(self):
+    def test_a_user_sees_and_changes_its_groups_and_other_sites_change_nothing(self):
         self.begin()
         self.as_root("PUT", "/v1/topics/t/shards/a", {})
         for group in "mine", "theirs":
@@ -28,6 +28,17 @@ class Login(https_api.Case):
         visit(f"https://bob:{http_api.quote(https_api.PASSWORDS['bob'])}@{site}/node", "cluster_id")
         self.assertNotIn("theirs", visit(f"https://{site}/", "mine"))
         visit(f"https://{site}/#view=group&group=mine", "4,711")
+        self.assertEqual(tab.texts("button"), [])
+        visit(f"https://{site}/#view=shard&group=mine&shard=t/a", "Saved text")
+        self.assertEqual(tab.texts("button"), [])
+        self.grant(("bob", "read", "group", "mine"))
+        tab.confirm("Seek", committed="42")
+        tab.until(lambda: "previous offset was 4,711" in "".join(tab.texts("dialog")))
+        tab.click("dialog [name=Close]")
+        tab.confirm("Pause", reason="bad record")
+        tab.until(lambda: "by bob" in "".join(tab.texts(".pauses")))
+        visit(f"https://{site}/#view=topic&topic=t", "End offset")
+        self.assertEqual(tab.texts(".groups a.name"), ["mine"])
         visit(f"https://{site}/#view=group&group=theirs", "lacks the permission")
         visit(f"https://{site}/#view=nodes", "serves this page")
         self.assertEqual(tab.heard("Runtime.exceptionThrown"), [])

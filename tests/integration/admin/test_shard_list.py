@@ -1,0 +1,69 @@
+"""Search, sort and filters of the admin API's lists, across pages."""
+
+import unittest
+
+import groups
+import http_api
+from lifecycle import LifecycleTest
+
+
+class ShardList(LifecycleTest):
+    def get(self, target):
+        return http_api.get(self.cluster, 1, "/v1/" + target)
+
+    def all(self, target, items, field, limit=7):
+        rows, _ = http_api.pages(self.cluster, 1, "/v1/" + target, items, limit)
+        return [row[field] for row in rows]
+
+    def shards(self, query, limit=7):
+        return self.all("groups/g/shards?" + query, "shards", "shard", limit)
+
+    def post(self, target, body):
+        answer = http_api.post(self.cluster, 1, "/v1/" + target, body)
+        self.assertLess(answer.status, 300, answer.body)
+
+    def test_each_order_lists_each_shard_once(self):
+        self.start(1)
+        numbers = [n * 17 % 40 for n in range(40)]
+        for topic in "b", "a":
+            self.post(f"topics/{topic}/shards", {"create": [f"Bot-{n}" for n in numbers]})
+            self.post("groups/g/offsets", {"offsets": [
+                {"topic": topic, "name": f"Bot-{n}", "offset": n % 5 << 60} for n in numbers]})
+        offsets = {f"{topic}/Bot-{n}": n % 5 for topic in "ab" for n in range(40)}
+        self.assertEqual(self.shards("sort=name"), list(offsets))
+        self.assertEqual(self.shards("sort=-name"), list(offsets)[::-1])
+        self.assertEqual(self.shards("sort=offset"), sorted(offsets, key=offsets.get))
+        self.assertEqual(self.shards("sort=-offset"), sorted(offsets, key=lambda s: -offsets[s]))
+        self.assertEqual(self.shards("sort=-age")[0], "b/Bot-0")
+        self.assertEqual(self.shards("search=A/bot-3"), [s for s in offsets if "a/Bot-3" in s])
+        self.assertEqual(self.shards("topic=b&shard=Bot-3"), ["b/Bot-3"])
+        self.assertEqual(self.all("topics/a/shards?search=t-39", "shards", "name"), ["Bot-39"])
+        self.assertEqual(self.all("topics?search=A", "topics", "topic"), ["a"])
+        for text, found in ("G", ["g"]), ("x", []), ("g%00", []):
+            self.assertEqual(self.all(f"groups?search={text}", "groups", "group"), found)
+        for query in "sort=size", "sort=", "sort=-", "status=stable":
+            self.assertEqual(self.get("groups/g/shards?" + query).status, 400, query)
+
+    def test_the_one_bad_shard_among_100000_comes_first(self):
+        self.start(1).create_topic("jobs", 100_000)
+        members = [groups.Member(self.cluster, "g", name, ["jobs"], session_ms=1_800_000).open()
+                   for name in ("xx", "yy")]
+        self.addCleanup(lambda: [member.close() for member in members])
+        groups.rebalance(members, [("jobs", p) for p in range(100_000) if p != 98_765])
+        members[0].commit({("jobs", 70_000): 3, ("jobs", 80_000): 4})
+        self.post("topics/jobs/shards/end", {"shards": [{"partition": 70_000, "end": 9},
+                                                        {"partition": 80_000, "end": 20}]})
+        page = self.get("groups/g/shards?limit=2&sort=-lag").json
+        self.assertEqual([row["lag"] for row in page["shards"]], [16, 6])
+        self.assertEqual(page["totals"], {"lag": 22, "committed": 7, "offsets": 2})
+        self.assertEqual((page["counts"]["unowned"], sum(page["counts"].values())), (1, 100_000))
+        self.assertEqual(self.shards("status=unowned"), ["jobs/98765"])
+        self.assertEqual(self.get("groups/g/shards?search=5").json["shards"][0]["partition"], 98765)
+        [owner] = self.all("groups/g?search=YY", "members", "member_id", 1)
+        [member] = self.get(f"groups/g?member={owner}").json["members"]
+        self.assertEqual(self.shards(f"member={owner}&search=9999"), [
+            f"jobs/{p}" for p in member["assignment"][0]["partitions"] if "9999" in str(p)])
+
+
+if __name__ == "__main__":
+    unittest.main()
