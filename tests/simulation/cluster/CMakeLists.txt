@@ -7,6 +7,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     clients/classic_leader.c
     clients/commit.c
     clients/partition_set.c
+    clients/policy_admin.c
     clients/standalone.c
     clients/message.c
     clients/invalid_request.c
@@ -25,6 +26,7 @@ add_library(sim_clients_oracle OBJECT EXCLUDE_FROM_ALL
     oracle/oracle_log.c
     oracle/oracle_offsets.c
     oracle/oracle_owners.c
+    oracle/oracle_policy.c
     oracle/oracle_shards.c
     oracle/oracle_start.c)
 target_link_libraries(sim_clients_oracle PRIVATE core)

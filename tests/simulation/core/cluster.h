@@ -114,6 +114,7 @@ enum kind {
     KIND_CLASSIC,     /* only groups of the classic protocol */
     KIND_SUBSCRIBERS, /* also consumer groups */
     KIND_MIXED,       /* also groups with members of both protocols, and shards with lineage */
+    KIND_POLICY,      /* like KIND_MIXED, with settings, pauses, seeks, pins and drains */
     KIND_LATEST       /* also groups with start=latest */
 };
 void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced);
@@ -124,6 +125,7 @@ void options_draw_subscribers(struct sim *sim);
 /* After that, one of these. */
 void options_draw_mixed(struct sim *sim);
 void options_draw_latest(struct sim *sim);
+void options_draw_policy(struct sim *sim);
 /* nemesis.c */
 void nemesis_start(struct sim *sim);
 /* Ends all faults. */

@@ -5,7 +5,8 @@
  *   sim_random [KIND] --seed N [--trace]  runs one seed; --trace prints the coordinators' logs
  *
  * KIND adds to the classic groups: --subscribers (consumer groups), --mixed (groups with both
- * protocols, and shards that are split, merged and sealed) or --latest (start=latest). */
+ * protocols, and shards that are split, merged and sealed), --latest (start=latest) or --policy
+ * (settings, pauses, seeks, pins and drains). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +70,8 @@ int main(int argc, char **argv)
         kind = KIND_MIXED;
     } else if (argc > 1 && strcmp(argv[1], "--latest") == 0) {
         kind = KIND_LATEST;
+    } else if (argc > 1 && strcmp(argv[1], "--policy") == 0) {
+        kind = KIND_POLICY;
     }
     if (kind != KIND_CLASSIC) {
         argc--;
@@ -81,7 +84,7 @@ int main(int argc, char **argv)
     bool is_apart = argc > 1 && strcmp(argv[1], "--fork") == 0;
     if (argc < 3 + is_apart) {
         fprintf(stderr,
-                "usage: %s [--subscribers | --mixed | --latest] [--fork] FIRST COUNT | "
+                "usage: %s [--subscribers | --mixed | --latest | --policy] [--fork] FIRST COUNT | "
                 "--seed N [--trace]\n",
                 argv[0]);
         return 2;

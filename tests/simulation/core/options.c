@@ -125,3 +125,10 @@ void options_draw_latest(struct sim *sim)
     options->has_shards = options->has_starts = !options->has_small_limits;
     options->admins = 2;
 }
+
+void options_draw_policy(struct sim *sim)
+{
+    options_draw_mixed(sim);
+    sim->options.has_policies = true;
+    sim->options.admins = 2;
+}

@@ -130,6 +130,8 @@ static void begin(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced
         options_draw_mixed(sim);
     } else if (kind == KIND_LATEST) {
         options_draw_latest(sim);
+    } else if (kind == KIND_POLICY) {
+        options_draw_policy(sim);
     }
     sim->now_ms = 1000;
     sim->wire = calloc(1, sizeof *sim->wire);

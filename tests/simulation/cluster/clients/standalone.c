@@ -10,6 +10,7 @@
 #include "rpc/kafka/errors.h"
 #include "tests/simulation/cluster/clients/classic_client.h"
 #include "tests/simulation/cluster/clients/invalid_request.h"
+#include "tests/simulation/cluster/clients/policy_admin.h"
 #include "tests/simulation/cluster/clients/shard_admin.h"
 #include "tests/simulation/cluster/oracle/machine.h"
 
@@ -176,6 +177,10 @@ static void administer(struct standalone *standalone)
     char topic[TEXT];
     random_group(standalone, group);
     random_topic(standalone, topic);
+    if (sim->options.has_policies && rng_per_mille(&sim->rng, 700)) {
+        policy_admin_act(sim, &standalone->channel, answered, standalone);
+        return;
+    }
     if (sim->options.has_shards && rng_per_mille(&sim->rng, 400)) {
         shard_admin_act(sim, &standalone->channel, answered, standalone);
         return;

@@ -7,6 +7,7 @@
 #include "server/core/state/records/record.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/oracle/oracle_start.h"
 
@@ -369,6 +370,9 @@ void oracle_applied(struct sim *sim, struct span records)
     each_record(sim, &parts, records, after_apply, &applying);
     if (applying.is_about_owners) {
         owners_applied(sim);
+    }
+    if (sim->options.has_policies) {
+        oracle_policy_applied(sim);
     }
     if (sim->options.has_starts) {
         oracle_start_applied(sim);

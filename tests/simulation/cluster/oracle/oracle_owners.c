@@ -8,6 +8,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/consumer/consumer_protocol.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/world/node.h"
 
@@ -507,7 +508,9 @@ void owners_check_commit(struct sim *sim,
                          int32_t partition)
 {
     const struct member *member = group_find_member(group, span_from_cstr(op->member_id));
-    if (op->generation < 0 && group->members_count == 0) {
+    if ((sim->options.has_policies &&
+         oracle_policy_check_commit(sim, op, group, topic, partition)) ||
+        (op->generation < 0 && group->members_count == 0)) {
         return;
     }
     if (member == NULL || op->generation > member->consumer->epoch) {
@@ -541,6 +544,8 @@ bool owners_may_ignore(const struct op *op,
         return false;
     }
     return consumer_owner(group, topic->id, partition) != NULL ||
+           group_policy_pause(group, topic->id, partition) != NULL ||
+           group_policy_of_topic(group, POLICY_SEEK, topic->id).count > 0 ||
            (consumer_phase(group) != CONSUMER_RECONCILED && group_subscribes(group, topic));
 }
 

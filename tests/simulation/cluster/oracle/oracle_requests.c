@@ -7,6 +7,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/topics/shard_requests.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
@@ -153,6 +154,8 @@ static int64_t bound_ms(const struct sim *sim, const struct message *message)
         case API_LeaveGroup: /* while a target is computed, nobody leaves a consumer group */
         case API_ConsumerGroupHeartbeat:
             return 2 * proposal_ms + FIRST_TARGET_MS;
+        case SHARD_REQUEST_GroupPolicy: /* a read barrier, creation, upgrade, and its own write */
+            return 4 * proposal_ms;
         default:
             return proposal_ms;
     }

@@ -17,6 +17,7 @@
 #include "tests/simulation/cluster/oracle/machine.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/runner/time.h"
 #include "tests/simulation/cluster/workers/worker_set.h"
 #include "tests/simulation/cluster/world/inputs.h"
@@ -130,6 +131,9 @@ static void append(struct sim *sim, const struct applied *applied)
     }
     sim->position++;
     (sim->worker_set == NULL ? oracle_applied : worker_oracle_applied)(sim, applied->records);
+    if (sim->worker_set != NULL) {
+        oracle_policy_applied(sim);
+    }
     tap.is_inside = false;
     if (tap.count == tap.cap) {
         tap.cap = tap.cap * 2 + 4096;

@@ -6,6 +6,7 @@
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/runner/sim.h"
 
@@ -213,6 +214,9 @@ static const char *missing_in(const struct sim *sim, int group)
                                          : group_phase(committed) == GROUP_STABLE);
     if (!is_settled) {
         return "a group of subscribers is not settled";
+    }
+    if (alive > 0 && group_policy_exists(coordinator_state(sim->reference), committed)) {
+        return oracle_policy_unmet(sim, committed);
     }
     why = missing_partition(sim, group);
     return why != NULL || alive == 0 ? why : missing_balance(sim, group, committed);

@@ -39,9 +39,10 @@ struct options {
     int subscribers; /* 0: classic groups alone */
     struct server_group server_groups[GROUPS_MAX];
     int server_groups_count;
-    int classics;    /* this many of 1000 subscribers speak the classic protocol */
-    bool has_shards; /* partitions are split, merged and sealed */
-    bool has_starts; /* operators give groups the setting start=latest, and take it back */
+    int classics;      /* this many of 1000 subscribers speak the classic protocol */
+    bool has_shards;   /* partitions are split, merged and sealed */
+    bool has_starts;   /* operators give groups the setting start=latest, and take it back */
+    bool has_policies; /* operators change settings, pauses, pins and drains, and seek */
     int32_t session_ms, rebalance_ms;
     int32_t heartbeat_ms;
     bool has_small_limits;

@@ -5,7 +5,7 @@
 #include "tests/simulation/cluster/workers/lossy_rpc.h"
 #include "tests/simulation/cluster/workers/worker_set.h"
 
-enum { RELEASE_MS = 5000, RETRY_MS = 50 };
+enum { RELEASE_MS = 5000, RETRY_MS = 50, PREPARE_MS = 500 };
 
 static event_fn heartbeat;
 
@@ -167,6 +167,13 @@ static void on_response(struct sim *sim, void *who, uint64_t tag, const void *re
     check_saved(sim, worker, told);
     apply_assignment(sim, worker, told);
     worker->version = told->version;
+    worker->preparing = 0;
+    for (int32_t i = 0; i < told->prepare_count; i++) {
+        worker->preparing |= 1U << shard_of(told->prepare[i].shard);
+    }
+    if (worker->is_draining && (told->drained || sim->stage != STAGE_CHAOS)) {
+        worker->is_leaving = true;
+    }
     worker->end_ms = worker->sent_ms + told->valid_ms;
     worker_oracle_check_owners(sim);
     schedule(sim, worker, 0, worker->is_leaving && has_nothing(worker) ? give_up : heartbeat);
@@ -198,6 +205,9 @@ static void report(struct sim *sim, struct worker *worker, struct worker_heartbe
         if (owned_shard->epoch != 0 && owned_shard->offset >= 0) {
             request->offsets[request->offsets_count++] = (struct worker_offset){
                 worker_set_shard(s), owned_shard->epoch, owned_shard->offset, -1, SPAN_EMPTY};
+        }
+        if ((worker->preparing >> s & 1) != 0 && is_busy) {
+            request->ready[request->ready_count++] = worker_set_shard(s);
         }
         owned_shard->is_released = owned_shard->epoch != 0 && owned_shard->stop_ms <= sim->now_ms;
         if (owned_shard->is_released) {
@@ -231,6 +241,10 @@ static void heartbeat(struct sim *sim, void *who, uint64_t tag)
         .released = (struct worker_shard[WORKER_SET_SHARDS]){{.owner_epoch = 0}},
         .load = (struct worker_load[WORKER_SET_SHARDS]){{.load = 0}},
         .leaving = worker->is_leaving,
+        .draining = worker->is_draining,
+        .prepare_ms = sim->options.has_policies && worker->number % 3 == 0 ? PREPARE_MS : 0,
+        .ready = (struct span[WORKER_SET_SHARDS]){{.len = 0}},
+        .wall_ms = sim->wall_ms_max,
         .delta = worker->says_delta,
         .wait_ms = rng_per_mille(&sim->rng, 200) ? 0 : -1,
     };

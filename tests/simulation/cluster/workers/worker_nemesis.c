@@ -1,5 +1,8 @@
 /* Injects worker faults and admin requests, in addition to the node faults (worker_set.h). */
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/state.h"
 #include "server/core/topics/shard_requests.h"
+#include "tests/simulation/cluster/clients/policy_admin.h"
 #include "tests/simulation/cluster/oracle/tap.h"
 #include "tests/simulation/cluster/runner/cluster.h"
 #include "tests/simulation/cluster/workers/lossy_rpc.h"
@@ -104,6 +107,8 @@ static void inject(struct sim *sim, void *who, uint64_t what)
     worker_nemesis_make_shards(sim);
     if (percent < 20) {
         worker_crash(sim, worker, percent < 14);
+    } else if (percent < 26 && sim->options.has_policies) {
+        worker->is_draining = true;
     } else if (percent < 30) {
         worker->is_leaving = true;
     } else if (percent < 38) {
@@ -120,7 +125,39 @@ static void inject(struct sim *sim, void *who, uint64_t what)
     events_add(sim, sim->now_ms + rng_below(&sim->rng, sim->options.session_ms), inject, who, what);
 }
 
+static void change_policy(struct sim *sim, void *who, uint64_t what)
+{
+    if (sim->stage != STAGE_CHAOS) {
+        return;
+    }
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct group_policy_request request = policy_admin_draw(sim, WORKER_SET_GROUP, &arena);
+    send_request(sim, SHARD_REQUEST_GroupPolicy, 0, &request);
+    arena_close(&arena);
+    seek(sim, (int)rng_below(&sim->rng, WORKER_SET_SHARDS));
+    events_add(sim, sim->now_ms + rng_below(&sim->rng, 2000), change_policy, who, what);
+}
+
+void worker_nemesis_lift_policy(struct sim *sim)
+{
+    struct group_policy_request_setting unlimited = {GROUP_SETTING_MAX_SHARDS, -1};
+    struct group_policy_request requests[] = {
+        {.kind = POLICY_SETTING, .settings = &unlimited, .settings_count = 1},
+        {.kind = POLICY_PAUSE, .all = true},
+        {.kind = POLICY_DRAIN, .host = SPAN_LITERAL("host")},
+    };
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        requests[i].group_id = WORKER_SET_GROUP;
+        requests[i].removes = true;
+        send_request(sim, SHARD_REQUEST_GroupPolicy, 0, &requests[i]);
+    }
+}
+
 void worker_nemesis_start(struct sim *sim)
 {
     events_add(sim, sim->now_ms + 3000, inject, NULL, 0);
+    if (sim->options.has_policies) {
+        events_add(sim, sim->now_ms + 3000, change_policy, NULL, 0);
+    }
 }

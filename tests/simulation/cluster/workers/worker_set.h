@@ -27,8 +27,9 @@ struct worker {
     uint64_t number; /* stands for its member id; 0: it is dead */
     int64_t version;
     int64_t end_ms; /* lease expiry; the worker uses all of the lease */
-    bool has_name, says_delta, is_leaving;
+    bool has_name, says_delta, is_leaving, is_draining;
     bool is_slow; /* it takes too long to stop */
+    unsigned preparing; /* a bit for each shard that it was last asked to prepare */
     int machine;
     int64_t pinned_ms;  /* until then it reaches no other machine */
     uint64_t heartbeat; /* sequence number, to ignore stale responses and timers */
@@ -95,6 +96,8 @@ void worker_oracle_check_idle(struct sim *sim, int64_t since_ms);
 /* During the chaos stage, crashes workers and sends admin requests for the group and its shards. */
 void worker_nemesis_start(struct sim *sim);
 void worker_nemesis_make_shards(struct sim *sim);
+/* Removes all pauses, drains and max_shards, so that each shard must get an owner. */
+void worker_nemesis_lift_policy(struct sim *sim);
 
 extern const struct workload workload_workers;
 

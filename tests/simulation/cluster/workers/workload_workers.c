@@ -1,6 +1,8 @@
 /* The stages of the "workers" workload. See README.md. */
 #include <inttypes.h>
 
+#include "tests/simulation/cluster/clients/policy_admin.h"
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/tap.h"
 #include "tests/simulation/cluster/runner/cluster.h"
 #include "tests/simulation/cluster/runner/time.h"
@@ -31,14 +33,28 @@ static void configure(struct sim *sim)
     int32_t election_ms = sim->options.limits.election_timeout_ms;
     sim->options.session_ms = election_ms > 300 ? 10000 : sessions[rng_below(&sim->rng, 3)];
     worker_set.reports_load = rng_per_mille(&sim->rng, 300);
+    sim->options.has_policies = sim->seed % 2 == 0;
     snprintf(
         sim->cluster->config, sizeof sim->cluster->config,
         "raft.election.timeout.ms=%d\nraft.heartbeat.interval.ms=%d\n"
         "raft.snapshot.threshold.bytes=65536\nraft.snapshot.trailing.bytes=4096\n"
         "disk.free.min.bytes=8388608\ncluster.nodes.strict=false\ngroup.balance.interval.ms=200\n"
+        "group.shard.backoff.max.ms=500\n"
         "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000\ngroup.max."
         "rebalances.per.minute=%d\n",
         election_ms, election_ms / 6, rng_per_mille(&sim->rng, 200) ? 30 : 0);
+}
+
+static void check_policy(struct sim *sim)
+{
+    run_for(sim, 2 * sim->options.session_ms + POLICY_ADMIN_DELAY_MS_MAX, INT64_MAX);
+    const struct group_slot *slot =
+        state_group(coordinator_state(sim->reference), WORKER_SET_GROUP);
+    const char *why = oracle_policy_unmet(sim, slot->committed);
+    if (why != NULL) {
+        sim_fail(sim, "after recovery, %s", why);
+    }
+    worker_nemesis_lift_policy(sim);
 }
 
 /* Crashes the workers one by one, and then the leader. The failover must move no shard. */
@@ -50,12 +66,16 @@ static void run_recovery_stage(struct sim *sim)
     run_for(sim, LOSSY_RPC_LATE_MS + 2 * session_ms, INT64_MAX);
     sim_trace(sim, "---- recovery, and the last late request has come");
     worker_nemesis_make_shards(sim);
+    if (sim->options.has_policies) {
+        check_policy(sim);
+    }
     int64_t since_ms = sim->now_ms;
     run_for(sim, 2 * session_ms + STEP_MS, since_ms);
     for (int i = 0; i < DEATHS; i++) {
         worker_crash(sim, &worker_set.workers[i], false);
         run_for(sim, 2 * session_ms + 2000, since_ms);
     }
+    run_for(sim, sim->options.has_policies ? POLICY_ADMIN_DELAY_MS_MAX : 0, since_ms);
     uint64_t handovers = worker_set.handovers;
     if (sim->faults->dead == 0) {
         node_kill(tap_leader(sim) + 1);

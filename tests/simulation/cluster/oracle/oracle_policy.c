@@ -1,0 +1,187 @@
+#include "tests/simulation/cluster/oracle/oracle_policy.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "server/core/state/topic/lineage.h"
+#include "server/core/state/topic/shard_names.h"
+#include "tests/simulation/cluster/oracle/oracle_shards.h"
+
+static const char *key_of(char key[TEXT],
+                          const char *what,
+                          const struct group *group,
+                          uint64_t id,
+                          int32_t partition)
+{
+    snprintf(key, TEXT, "%s/%" PRIu64 "/%" PRIu64 "/%d", what, group->id, id, partition);
+    return key;
+}
+
+static const struct member *pinned_to(const struct group *group, uint64_t topic, int32_t partition)
+{
+    const struct policy_rule *pin = group_policy_find(group, POLICY_PIN, topic, partition);
+    return pin == NULL ? NULL : group_policy_member(group, pin->text);
+}
+
+/* How many more shards the member's target may have. */
+static int32_t room_of(const struct group *group, const struct member *member)
+{
+    int32_t room = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
+    struct ranges target = consumer_target_of(member);
+    if (room == 0) {
+        return INT32_MAX;
+    }
+    for (int32_t i = 0; i < target.count; i++) {
+        for (int32_t k = 0; k < target.at[i].count; k++) {
+            room -= pinned_to(group, target.at[i].topic, target.at[i].first + k) != member;
+        }
+    }
+    return room;
+}
+
+/* ---- Safety ---- */
+
+static bool has_current_target(const struct group *group)
+{
+    return group->consumer->assignment_epoch == group->generation;
+}
+
+static void check_shard(struct sim *sim, const struct group *group, uint64_t topic, int32_t p)
+{
+    char key[TEXT];
+    struct dict *dict = sim->oracle->dict;
+    bool is_owned = consumer_owner(group, topic, p) != NULL;
+    bool is_paused = group_policy_pause(group, topic, p) != NULL;
+    bool was_released = dict_number(dict, key_of(key, "released", group, topic, p), 0) != 0;
+    if (is_paused && was_released && is_owned) {
+        sim_fail(sim, "%s: the paused shard is assigned again", key);
+    }
+    if (was_released ? !is_paused : is_paused && !is_owned && has_current_target(group)) {
+        dict_set_number(dict, key, !was_released);
+    }
+    for (int32_t i = 0; is_paused && has_current_target(group) && i < group->members_count; i++) {
+        struct ranges target = consumer_target_of(group->members[i]);
+        if (ranges_find(target.at, target.count, topic, p) != NULL) {
+            sim_fail(sim, "%s: the paused shard is in the target", key);
+        }
+    }
+    if (is_owned && dict_number(dict, key_of(key, "sought", group, topic, p), 0) == INT64_MAX) {
+        dict_set_number(dict, key, (int64_t)sim->oracle->ops_count);
+    }
+}
+
+static void check_members(struct sim *sim, const struct group *group)
+{
+    char key[TEXT];
+    int32_t drains = 0;
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        bool is_draining = group_policy_drain(group, member) != NULL;
+        bool is_drained = is_draining && consumer_partitions_of(member) == 0;
+        if (dict_number(sim->oracle->dict, key_of(key, "drained", group, member->id, 0), 0) !=
+            is_drained) {
+            if (is_draining && !is_drained) {
+                sim_fail(sim, "%s: the drained member gets a shard", key);
+            }
+            dict_set_number(sim->oracle->dict, key, is_drained);
+        }
+        if (has_current_target(group) && room_of(group, member) < 0) {
+            sim_fail(sim, "the target of member %" PRIu64 " exceeds max_shards", member->id);
+        }
+        drains += is_draining;
+    }
+    if (drains != group_policy_rules(group, POLICY_DRAIN).count) {
+        sim_fail(sim, "a drain has outlasted its member");
+    }
+}
+
+void oracle_policy_applied(struct sim *sim)
+{
+    const struct state *state = coordinator_state(sim->reference);
+    uint64_t at = 0;
+    for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+        const struct group *group = slot->committed;
+        if (group->consumer == NULL) {
+            if (group_policy_exists(state, group)) {
+                sim_fail(sim, "classic group %" PRIu64 " has a policy", group->id);
+            }
+            continue;
+        }
+        check_members(sim, group);
+        uint64_t topic_at = 0;
+        for (const struct topic *topic; (topic = state_next_topic(state, &topic_at)) != NULL;) {
+            for (int32_t p = 0; p < topic->partitions_count; p++) {
+                check_shard(sim, group, topic->id, p);
+            }
+        }
+    }
+}
+
+bool oracle_policy_check_commit(struct sim *sim,
+                                const struct op *op,
+                                const struct group *group,
+                                const struct topic *topic,
+                                int32_t partition)
+{
+    char key[TEXT];
+    key_of(key, "sought", group, topic->id, partition);
+    if (op->generation >= 0 && (int64_t)op->id <= dict_number(sim->oracle->dict, key, 0)) {
+        sim_fail(sim, "%s: commit %" PRIu64 " of %s undoes the seek", key, op->id, op->member_id);
+    }
+    if (op->generation >= 0 || group_policy_pause(group, topic->id, partition) == NULL ||
+        consumer_owner(group, topic->id, partition) != NULL) {
+        return false;
+    }
+    dict_set_number(sim->oracle->dict, key, INT64_MAX);
+    dict_set_number(sim->oracle->dict, key_of(key, "released", group, topic->id, partition), 1);
+    return true;
+}
+
+/* ---- Convergence ---- */
+
+static bool is_eligible(const struct group *group,
+                        const struct member *member,
+                        const struct topic *topic)
+{
+    return member != NULL && consumer_subscribes(group, member, topic) &&
+           group_policy_drain(group, member) == NULL;
+}
+
+static const char *unmet_shard(const struct group *group, const struct topic *topic, int32_t p)
+{
+    const struct member *owner = consumer_owner(group, topic->id, p);
+    const struct member *pinned = pinned_to(group, topic->id, p);
+    if (group_policy_pause(group, topic->id, p) != NULL) {
+        return owner == NULL ? NULL : "a paused shard has an owner";
+    }
+    if (shard_names_phase(topic, p) != SHARD_LIVE || oracle_shards_is_finished(group, topic, p) ||
+        !oracle_shards_may_hold(group, topic, p)) {
+        return owner == NULL ? NULL : "a withheld shard has an owner";
+    }
+    if (owner != NULL && lineage_shard(topic, p)->state != SHARD_ACTIVE) {
+        return "a shard that has ended is not read to its end";
+    }
+    if (is_eligible(group, pinned, topic)) {
+        return owner == pinned ? NULL : "a pinned shard is not at its member";
+    }
+    for (int32_t i = 0; i < group->members_count && !is_eligible(group, owner, topic); i++) {
+        if (is_eligible(group, group->members[i], topic) && room_of(group, group->members[i]) > 0) {
+            return owner == NULL ? "a shard is unowned although a member has room"
+                                 : "a draining member keeps a shard that another could take";
+        }
+    }
+    return NULL;
+}
+
+const char *oracle_policy_unmet(const struct sim *sim, const struct group *group)
+{
+    const struct state *state = coordinator_state(sim->reference);
+    const char *why = NULL;
+    uint64_t at = 0;
+    for (const struct topic *topic; (topic = state_next_topic(state, &at)) != NULL;) {
+        for (int32_t p = 0; why == NULL && p < topic->partitions_count; p++) {
+            why = unmet_shard(group, topic, p);
+        }
+    }
+    return why;
+}
