@@ -69,6 +69,9 @@ static void write_target(struct job *job, struct assignor_result result, struct 
 {
     if (job->plan != NULL && job->plan->warmup_due_ms != PLAN_NEVER) {
         job->pending_cause = CAUSE_WARMUP;
+    } else if (job->plan != NULL && job->pending_cause == CAUSE_NONE &&
+               plan_due_ms(job->plan, 0) != PLAN_NEVER) {
+        job->pending_cause = CAUSE_DELAY;
     }
     struct record_consumer_target record = {
         .group = job->group,

@@ -102,12 +102,15 @@ static struct plan *list_members(const struct coordinator *c, const struct group
     return plan;
 }
 
-/* Members with an empty target count as spares, unless there are too few shards for all. */
+/* Members with an empty target count as spares, unless there are too few shards for all, or the
+ * target is final. Nothing waits then, so that a failover starts no rebalance. */
 static struct plan *plan_of_target(const struct coordinator *c, const struct group *group)
 {
     struct plan *plan = list_members(c, group);
+    bool is_final = group->consumer->pending_cause == CAUSE_NONE &&
+                    group->consumer->assignment_epoch == group->generation;
     bool has_spares = false;
-    for (int32_t i = 0; i < group->members_count && delay_of(group) > 0; i++) {
+    for (int32_t i = 0; i < group->members_count && delay_of(group) > 0 && !is_final; i++) {
         has_spares = has_spares || target_size(group->members[i]) > 1;
     }
     for (int32_t i = 0; i < group->members_count; i++) {
@@ -119,6 +122,7 @@ static struct plan *plan_of_target(const struct coordinator *c, const struct gro
         }
         if (target.count > 0) {
             entry->joined_ms = INT64_MIN;
+            entry->role = is_final && entry->drain_ms != PLAN_NEVER ? PLAN_EXCLUDED : PLAN_ACTIVE;
         } else if (entry->drain_ms != PLAN_NEVER || job_capacity(group->members[i]) == 0) {
             entry->role = PLAN_EXCLUDED;
         } else if (has_spares) {

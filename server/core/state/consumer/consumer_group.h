@@ -120,8 +120,8 @@ struct consumer_sizes {
 
 struct consumer_group {
     int32_t assignment_epoch;
-    /* CAUSE_BACKOFF or CAUSE_WARMUP if the target awaits the end of one, else CAUSE_NONE. Only the
-     * leader that wrote it knows the details, so the next one computes a new target. */
+    /* CAUSE_BACKOFF, CAUSE_WARMUP or CAUSE_DELAY if the target awaits the end of one, else
+     * CAUSE_NONE. Only the leader that wrote it knows the details, so the next one replaces it. */
     int8_t pending_cause;
     struct span assignor;      /* computed the target assignment; empty before the first one */
     uint64_t topics_version;   /* the topics version that the group epoch reflects */
