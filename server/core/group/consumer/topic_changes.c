@@ -2,10 +2,12 @@
 
 #include "server/core/containers/ids.h"
 #include "server/core/group/consumer/batch.h"
+#include "server/core/group/consumer/job.h"
 #include "server/core/group/consumer/job_subscriptions.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/state/group/group_policy.h"
 
 /* ---- Proposing ---- */
 
@@ -62,11 +64,70 @@ static int64_t *count_partitions(struct coordinator *c,
     return missing;
 }
 
+/* Counts each member's pinned shards in [counts]. Returns false if its target lacks one. */
+static bool count_pins(const struct state *state,
+                       const struct group *group,
+                       const struct job_subscriptions *subscriptions,
+                       int32_t *counts)
+{
+    struct policy_rules pins = group_policy_rules(group, POLICY_PIN);
+    for (int32_t i = 0; i < pins.count; i++) {
+        const struct policy_rule *pin = &pins.at[i];
+        const struct member *member = group_policy_member(group, pin->text);
+        const struct topic *topic = state_topic_by_id(state, pin->subject);
+        int32_t at = ids_find(subscriptions->topics, subscriptions->topics_count, pin->subject);
+        if (member == NULL || topic == NULL || at < 0 ||
+            group_policy_drain(group, member) != NULL ||
+            !consumer_subscribes(group, member, topic) ||
+            assignable_shards_withheld(&subscriptions->assignable.topics[at], pin->partition, 1) >
+                0) {
+            continue;
+        }
+        struct ranges target = consumer_target_of(member);
+        if (ranges_find(target.at, target.count, pin->subject, pin->partition) == NULL) {
+            return false;
+        }
+        counts[group_position(group, member)]++;
+    }
+    return true;
+}
+
+/* Whether a new target may have an owner for a missing partition. It has none if all subscribers
+ * are at max_shards, drained or without capacity. A search that takes too long returns true. */
+static bool may_assign_missing(const struct state *state,
+                               const struct group *group,
+                               const struct subscription_scan *scan)
+{
+    struct job_subscriptions *subscriptions = scan->subscriptions;
+    int32_t *pinned =
+        arena_alloc(&subscriptions->arena, (size_t)group->members_count * sizeof *pinned);
+    if (!count_pins(state, group, subscriptions, pinned)) {
+        return true;
+    }
+    for (int32_t i = 0, cost = 0; i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        int64_t size = member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
+        bool has_room = size - pinned[i] < placement_max_shards(group) &&
+                        job_capacity(member) > 0 &&
+                        (size > 0 || group_policy_drain(group, member) == NULL);
+        for (int32_t t = 0; has_room && t < subscriptions->topics_count; t++) {
+            const struct topic *topic = state_topic_by_id(state, subscriptions->topics[t]);
+            if (cost++ >= LIMIT_SCAN_BATCH || topic == NULL ||
+                (scan->missing[t] != 0 && consumer_subscribes(group, member, topic))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 enum comparison { TARGET_CURRENT, TARGET_STALE, TARGET_UNDECIDED };
 
 /* Checks that the target has exactly the subscribed and assignable partitions. A large group takes
  * several calls; the cursor is in [scan]. */
-static enum comparison compare_target(const struct group *group, struct subscription_scan *scan)
+static enum comparison compare_target(const struct state *state,
+                                      const struct group *group,
+                                      struct subscription_scan *scan)
 {
     const struct job_subscriptions *subscriptions = scan->subscriptions;
     for (int64_t cost = 0; scan->compared < group->members_count; scan->compared++, cost++) {
@@ -88,10 +149,12 @@ static enum comparison compare_target(const struct group *group, struct subscrip
         }
         scan->compared_ranges = 0;
     }
+    bool has_missing = false;
     for (int32_t i = 0; i < subscriptions->topics_count; i++) {
-        if (scan->missing[i] != 0) {
-            return TARGET_STALE;
-        }
+        has_missing = has_missing || scan->missing[i] != 0;
+    }
+    if (has_missing && may_assign_missing(state, group, scan)) {
+        return TARGET_STALE;
     }
     /* As with the limits of a member, the next target reports what is cut off. */
     return subscriptions->assignable.partitions_cut > 0 ? TARGET_STALE : TARGET_CURRENT;
@@ -127,7 +190,7 @@ void topic_changes_check(struct coordinator *c, struct group_runtime *runtime)
         scan->missing = count_partitions(c, runtime, scan->subscriptions);
     }
     c->runtime.looked += group->members_count;
-    enum comparison comparison = compare_target(group, scan);
+    enum comparison comparison = compare_target(c->state, group, scan);
     if (comparison == TARGET_UNDECIDED) {
         subscription_scan_keep(c, runtime);
         return;

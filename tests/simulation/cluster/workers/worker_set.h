@@ -28,7 +28,7 @@ struct worker {
     int64_t version;
     int64_t end_ms; /* lease expiry; the worker uses all of the lease */
     bool has_name, says_delta, is_leaving, is_draining;
-    bool is_slow; /* it takes too long to stop */
+    bool is_slow;       /* it takes too long to stop */
     unsigned preparing; /* a bit for each shard that it was last asked to prepare */
     int machine;
     int64_t pinned_ms;  /* until then it reaches no other machine */
