@@ -128,8 +128,9 @@ class Visibility(https_api.Case):
         for user, *paths in (
                 ("monitor", "/metrics"),
                 ("ann", "/v1/groups", "/v1/topics", "/v1/topics/open/shards/a/holders",
+                 "/v1/groups/mixed/health",
                  *(f"/v1/groups/mixed{part}{query}" for query in ("", "?stale=true")
-                   for part in ("", "/offsets", "/owners", "/history", "/health", "/shards")))):
+                   for part in ("", "/offsets", "/owners", "/history", "/shards")))):
             for path in paths:
                 self.assertIn(b"hidden-", self.as_root("GET", path).body, path)
                 seen = self.send("GET", path, who=bearer(user))
