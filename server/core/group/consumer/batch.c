@@ -288,6 +288,9 @@ bool batch_add_join(struct coordinator *c,
     struct batch *batch = &runtime->consumer->batch;
     bool has_new_id = old == NULL || !span_equal(session_id(old), record->member_id);
     const struct member *member = old == NULL ? NULL : session_member(old);
+    if (record->is_rejoin && group_policy_drain(runtime->slot->committed, member) != NULL) {
+        bumps_epoch = true; /* the drain ends, so the inherited target is stale */
+    }
     if (bumps_epoch && rebalance_limiter_delays(c, runtime, member, req)) {
         return false;
     }

@@ -15,7 +15,23 @@
 
 enum { AUDITED_RULES_MAX = 5 };
 
-/* A repeated pause keeps its first reason and time. A repeated drain may only shorten its wait. */
+static bool is_for_seek(const struct policy_rule *pause)
+{
+    return span_equal(pause->text, SPAN_LITERAL("seek"));
+}
+
+/* A repeated pause keeps its first reason and time. A seek lifts its own pause when it ends, so
+ * that one cannot stand for another. [old] has the same key, or is NULL. */
+static bool is_new_pause(const struct group *group,
+                         const struct policy_rule *pause,
+                         const struct policy_rule *old)
+{
+    const struct policy_rule *widest = group_policy_pause(group, pause->subject, pause->partition);
+    return widest == NULL ||
+           (is_for_seek(widest) && !is_for_seek(pause) && (old == NULL || is_for_seek(old)));
+}
+
+/* A repeated drain may only shorten its wait. */
 static bool is_change(const struct group *group, const struct policy_rule *rule)
 {
     const struct policy_rule *old =
@@ -25,7 +41,7 @@ static bool is_change(const struct group *group, const struct policy_rule *rule)
     }
     switch (rule->kind) {
         case POLICY_PAUSE:
-            return group_policy_pause(group, rule->subject, rule->partition) == NULL;
+            return is_new_pause(group, rule, old);
         case POLICY_DRAIN:
             return old == NULL || rule->value < old->value;
         default:

@@ -126,6 +126,7 @@ bool group_policy_prune(struct state *state, struct group *group)
     bool is_changed = live.count < group_policy_all(group).count;
     if (is_changed) {
         group_policy_set(&state->cow, group, live);
+        group_policy_prune(state, group); /* a seek rule may end with a removed pause */
     }
     return is_changed;
 }
