@@ -138,6 +138,7 @@ void group_offsets_show(struct exchange *exchange, const void *response)
     struct group_topics topics = group_topics_of_page(exchange, slot->committed->id);
     group_topics_add_committed(&topics);
     group_topics_add_assigned(&topics);
+    group_topics_add_subscribed(&topics);
     slot = state_group_by_id(exchange_state(exchange), topics.group);
     if (slot == NULL) {
         group_summary_not_found(exchange);

@@ -175,6 +175,26 @@ void group_topics_add_assigned(struct group_topics *topics)
     }
 }
 
+void group_topics_add_subscribed(struct group_topics *topics)
+{
+    const struct consumer_subscription *last = NULL; /* most members share theirs */
+    int32_t at = INT32_MAX;
+    for (const struct member *member; (member = previous_member(topics, &at)) != NULL;) {
+        if (member->consumer == NULL || member->consumer->subscription == last) {
+            continue;
+        }
+        last = member->consumer->subscription;
+        for (int32_t i = 0; i < last->topics_count; i++) {
+            const struct topic *topic =
+                state_topic(exchange_state(topics->exchange), last->topics[i]);
+            if (topic != NULL) {
+                add(topics, topic->id);
+            }
+            topics->exchange->yield->steps++;
+        }
+    }
+}
+
 struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t group)
 {
     const struct state *state = exchange_state(exchange);

@@ -31,6 +31,9 @@ struct group_topics {
 struct group_topics group_topics_of_page(struct exchange *exchange, uint64_t group);
 void group_topics_add_committed(struct group_topics *topics);
 void group_topics_add_assigned(struct group_topics *topics);
+/* Adds the topics that members of a server-assigned group subscribe to by name. All their shards
+ * may be paused or backing off before the first commit. */
+void group_topics_add_subscribed(struct group_topics *topics);
 
 /* Lists all topics of the cluster, and how the group uses each. */
 struct group_topics group_topics_with_uses(struct exchange *exchange, uint64_t group);
