@@ -7,11 +7,11 @@
 
 /* Words of other tools, and the noun or verb that rosterctl has for each. */
 static const char *const synonyms[][2] = {
-    {"nodes", "cluster"}, {"info", "status"},   {"ls", "list"},
-    {"groups", "list"},   {"topics", "list"},   {"shards", "list"},
-    {"groups", "group"},  {"show", "describe"}, {"get", "describe"},
-    {"lag", "describe"},  {"add", "create"},    {"rm", "delete"},
-    {"remove", "delete"}, {"reset", "seek"},    {"reset-offsets", "seek"},
+    {"nodes", "cluster"},  {"info", "status"},        {"ls", "list"},       {"groups", "list"},
+    {"topics", "list"},    {"shards", "list"},        {"groups", "group"},  {"show", "describe"},
+    {"get", "describe"},   {"lag", "describe"},       {"add", "create"},    {"rm", "delete"},
+    {"unpause", "resume"}, {"move", "pin"},           {"health", "doctor"}, {"remove", "delete"},
+    {"reset", "seek"},     {"reset-offsets", "seek"},
 };
 
 enum { SAME_LETTERS = 3, LIST_BYTES = 2048 };
@@ -31,6 +31,12 @@ static int fits(const char *word, const char *words)
 static int score(const struct command *command, const char *first, const char *second)
 {
     const char *blank = strchr(command->words, ' ');
+    /* The commands that control shards and members have the noun "group". */
+    bool is_part = strcmp(first, "shard") == 0 || strcmp(first, "member") == 0;
+    if (is_part && blank != NULL && fits("group", command->words) == 2 &&
+        fits(second, blank + 1) == 2) {
+        return 5; /* more than the noun alone, less than noun and verb */
+    }
     return 2 * fits(first, command->words) + fits(second, command->words) +
            (blank == NULL ? 0 : 2 * fits(first, blank + 1) + fits(second, blank + 1));
 }

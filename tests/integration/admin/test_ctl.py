@@ -67,6 +67,10 @@ class Alone(unittest.TestCase):
                              ("restore f", "backup restore FILE"),
                              ("recover f", "cluster recover FILE"),
                              ("group descibe g", "group describe GROUP"),
+                             ("shard unpin g", "group unpin GROUP TOPIC/SHARD"),
+                             ("member drain g", "group drain GROUP [MEMBER]"),
+                             ("shard rm t", "shard delete TOPIC NAME..."),
+                             ("group health", "group doctor [GROUP]"),
                              ("topic rm t", "topic delete TOPIC")):
             self.assertEqual(rosterctl(*words.split()).stderr.splitlines()[1:],
                              ["You may mean:", f"  rosterctl {meant}"])
