@@ -133,7 +133,8 @@ static void copy_consumer(struct arena *arena,
 static const char *role_of(const struct group_slot *slot, const struct member *member)
 {
     if (group_policy_drain(slot->committed, member) != NULL) {
-        return "draining";
+        bool is_drained = member->consumer != NULL && consumer_partitions_of(member) == 0;
+        return is_drained ? "drained" : "draining";
     }
     return placement_is_spare(slot, member) ? "spare" : "active";
 }

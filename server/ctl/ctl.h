@@ -119,6 +119,8 @@ ctl_command upgrade_finish_run;
 
 /* False: [text] is not a number from 1 to [max]. */
 bool ctl_parse_number(const char *text, int64_t max, int64_t *out);
+/* False: [text] is not a whole number with the unit ms, s, m or h. */
+bool ctl_parse_duration(const char *text, int64_t *ms);
 
 /* Splits TOPIC/NAME. Returns the topic, which the caller frees, or reports an error and returns
  * NULL. */

@@ -1,5 +1,4 @@
 /* rosterctl group set, drain, undrain, pin and unpin */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,20 +38,25 @@ static json_t *parse_count(const char *text)
 
 static json_t *parse_duration(const char *text)
 {
-    char *unit;
-    long long count = strtoll(text, &unit, 10);
-    int unit_ms = strcmp(unit, "ms") == 0 || strcmp(text, "0") == 0 ? 1
-                  : strcmp(unit, "s") == 0                          ? 1000
-                  : strcmp(unit, "m") == 0                          ? 60 * 1000
-                  : strcmp(unit, "h") == 0                          ? 3600 * 1000
-                                                                    : 0;
-    bool is_valid = isdigit((unsigned char)text[0]) && count <= INT32_MAX && unit_ms > 0;
-    return is_valid ? json_integer(count * unit_ms) : NULL;
+    int64_t ms = 0;
+    return strcmp(text, "0") == 0 || ctl_parse_duration(text, &ms) ? json_integer(ms) : NULL;
 }
 
 static json_t *parse_switch(const char *text)
 {
     return strcmp(text, "on") == 0 ? json_true() : strcmp(text, "off") == 0 ? json_false() : NULL;
+}
+
+/* A setting creates its group, so a mistyped name is no error. */
+static void warn_if_empty(struct ctl *ctl, const char *name)
+{
+    char *path = client_path("/v1/groups/", name, "?limit=1");
+    json_t *group = ctl->is_json ? NULL : client_probe(ctl->client, path);
+    if (group != NULL && json_array_size(json_object_get(group, "members")) == 0) {
+        ctl_error("group %s has no members; if the name is wrong, see rosterctl group list", name);
+    }
+    json_decref(group);
+    free(path);
 }
 
 enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
@@ -88,6 +92,7 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
     if (status == CTL_OK &&
         (status = change(ctl, "PUT", argv[0], "/settings", body, NULL)) == CTL_OK) {
         ctl_print_done(ctl, "group", argv[0], "configured");
+        warn_if_empty(ctl, argv[0]);
     }
     json_decref(body);
     return status;
@@ -107,7 +112,7 @@ static bool is_listed(const json_t *drained, const json_t *member)
     return false;
 }
 
-/* Returns a drained member that holds a shard or will get one, or NULL. The first call fills [ids],
+/* Returns a listed member that is not yet drained, or NULL. The first call fills [ids],
  * because a successor may take the name. */
 static const json_t *find_busy(const json_t *members, const json_t *drained, json_t *ids)
 {
@@ -119,12 +124,23 @@ static const json_t *find_busy(const json_t *members, const json_t *drained, jso
         if (is_first && is_listed(drained, member)) {
             json_object_set_new(ids, id, json_true());
         }
-        if (json_object_get(ids, id) != NULL &&
-            group_members_held(member) + json_array_size(json_object_get(member, "target")) > 0) {
+        if (json_object_get(ids, id) != NULL && strcmp(ctl_text(member, "role"), "drained") != 0) {
             busy = member;
         }
     }
     return busy;
+}
+
+/* The count omits topics that the user may not describe. */
+static void describe_busy(const json_t *member, char *line, size_t size)
+{
+    size_t held = group_members_held(member);
+    if (held == 0) {
+        snprintf(line, size, "member %s", group_members_name(member));
+    } else {
+        snprintf(line, size, "%zu shard%s of member %s", held, held == 1 ? "" : "s",
+                 group_members_name(member));
+    }
 }
 
 /* This only reads. Repeating the drain would hit the successors in the same rack or on that host.
@@ -137,23 +153,28 @@ static enum ctl_status wait_for_drain(struct ctl *ctl, const char *name, const j
     json_t *group;
     char shown[256] = "";
     bool is_done = false;
+    bool is_cancelled = false;
     while (group_members_fetch(ctl->client, name, &group) == CTL_OK) {
         char line[sizeof shown];
         const json_t *busy = find_busy(json_object_get(group, "members"), drained, ids);
         is_done = busy == NULL;
-        snprintf(line, sizeof line, "%zu shards of member %s", group_members_held(busy),
-                 group_members_name(busy));
+        is_cancelled = !is_done && strcmp(ctl_text(busy, "role"), "draining") != 0;
+        describe_busy(busy, line, sizeof line);
         json_decref(group);
         if (!is_done && strcmp(line, shown) != 0) {
             ctl_error("waiting for %s", line);
             memcpy(shown, line, sizeof shown);
         }
-        if (is_done || clock_monotonic_ms() >= until_ms) {
+        if (is_done || is_cancelled || clock_monotonic_ms() >= until_ms) {
             break;
         }
         usleep(POLL_MS * 1000);
     }
     json_decref(ids);
+    if (is_cancelled) {
+        ctl_error("the drain was cancelled; see rosterctl group history %s", name);
+        return CTL_REFUSED;
+    }
     if (!is_done) {
         ctl_error(
             "the drain continues. A member keeps the shards that no other can take; see rosterctl "

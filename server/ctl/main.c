@@ -1,4 +1,5 @@
 /* rosterctl: reads the command line and runs one command. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +30,31 @@ bool ctl_parse_number(const char *text, int64_t max, int64_t *out)
     return errno == 0 && end != text && *end == '\0' && value >= 1 && value <= max;
 }
 
+bool ctl_parse_duration(const char *text, int64_t *ms)
+{
+    char *unit;
+    long long count = strtoll(text, &unit, 10);
+    int unit_ms = strcmp(unit, "ms") == 0  ? 1
+                  : strcmp(unit, "s") == 0 ? 1000
+                  : strcmp(unit, "m") == 0 ? 60 * 1000
+                  : strcmp(unit, "h") == 0 ? 3600 * 1000
+                                           : 0;
+    bool is_valid = isdigit((unsigned char)text[0]) && count <= INT32_MAX && unit_ms > 0;
+    *ms = is_valid ? count * unit_ms : 0;
+    return is_valid;
+}
+
+/* Accepts whole seconds, with or without a unit. */
+static bool parse_timeout(const char *text, int64_t *seconds)
+{
+    int64_t ms;
+    if (!ctl_parse_duration(text, &ms)) {
+        return ctl_parse_number(text, TIMEOUT_S_MAX, seconds);
+    }
+    *seconds = ms / 1000;
+    return ms % 1000 == 0 && *seconds >= 1 && *seconds <= TIMEOUT_S_MAX;
+}
+
 char *ctl_split_shard(const char *text, const char **name)
 {
     const char *slash = strchr(text, '/');
@@ -54,8 +80,9 @@ static bool take_global_options(struct ctl *ctl, const struct line *line)
     }
     if (output != NULL && !ctl->is_json && strcmp(output, "table") != 0) {
         ctl_error("--output must be table or json, not %s", output);
-    } else if (timeout != NULL && !ctl_parse_number(timeout, TIMEOUT_S_MAX, &ctl->timeout_s)) {
-        ctl_error("--timeout must be from 1 to %d seconds, not %s", TIMEOUT_S_MAX, timeout);
+    } else if (timeout != NULL && !parse_timeout(timeout, &ctl->timeout_s)) {
+        ctl_error("--timeout must be from 1 to %d seconds, such as 30, 30s or 5m; not %s",
+                  TIMEOUT_S_MAX, timeout);
     } else if (line->unknown != NULL) {
         ctl_error("unexpected option %s; --help lists a command's options", line->unknown);
     } else if (line->unfinished != NULL) {

@@ -10,7 +10,7 @@ import { areCronJobs, readShards, showShards, total } from './shards.js'
 import { topicLink } from './topics.js'
 
 const STATES = { revoking: 'Revoking', waiting: 'Awaits shards', fenced: 'Removed', away: 'Away' }
-const ROLES = { spare: 'Spare', draining: 'Draining' }
+const ROLES = { spare: 'Spare', draining: 'Draining', drained: 'Drained' }
 const PROTOCOLS = { worker: 'HTTP worker', consumer: 'Kafka consumer (KIP-848)', classic: 'Kafka client (classic protocol)' }
 
 const sizeOf = member => member.assignment?.reduce((sum, of) => sum + of.partitions.length, 0)
@@ -34,7 +34,7 @@ export async function member(cluster, { member: name = '', search }) {
   return [
     groupCrumbs(group),
     heading(nameOf(found), badges(found),
-      page.may_change && (found.role === 'draining' ? undrainButton : drainButton)(path, found)),
+      page.may_change && (['draining', 'drained'].includes(found.role) ? undrainButton : drainButton)(path, found)),
     h('p.lead', PROTOCOLS[found.protocol]),
     stats({
       [search ? 'Matching shards' : 'Shards']: number(total(page.counts)),

@@ -7,8 +7,9 @@ import unittest
 import uuid
 
 import https_api
-from https_api import basic, bearer
+from https_api import basic, bearer, token
 from openapi import body_for, routes
+from programs import UNKNOWN, rosterctl
 
 # What each route needs, written down apart from routes.def. The first match counts.
 NEEDS = (
@@ -106,6 +107,17 @@ class Visibility(https_api.Case):
             self.assertEqual(answer.status, status, answer)
             self.assertNotIn(b"hidden-", answer.body)
         self.assertEqual([pause["user"] for pause in answer.json["pauses"]], ["ann"])
+
+    def test_a_drain_waits_for_hidden_shards(self):
+        self.begin(tokens=["ann"])
+        self.as_root("PUT", "/v1/topics/hidden-topic/shards/a", {})
+        self.grant(("ann", "read", "group", "g"), ("ann", "delete", "group", "g"))
+        self.join("g", ["hidden-topic"])
+        done = rosterctl("-b", f"127.0.0.1:{self.port()}", "--ca-file", self.ca.ca,
+                         "--token-file", self.file("ann", token("ann")), "--timeout", 5,
+                         "group", "drain", "g", "--host", "127.0.0.1")
+        self.assertEqual(done.returncode, UNKNOWN, done)
+        self.assertIn("waiting for member", done.stderr)
 
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])

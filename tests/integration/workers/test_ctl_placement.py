@@ -54,7 +54,7 @@ class Commands(worker_api.Case):
         self.wait(lambda: "unowned" in self.ctl("group describe g"), 10, "no reason is shown")
 
     def test_drain_waits_for_the_release(self):
-        self.assertIn("1 shards of member web:42",
+        self.assertIn("1 shard of member web:42",
                       self.ctl("group drain g web:42 --timeout 4", UNKNOWN))
         self.assertRegex(self.ctl("group members g"), r"big +active.*\nweb:42 +draining")
         self.ctl("group undrain g web:42")
@@ -64,6 +64,27 @@ class Commands(worker_api.Case):
                       "the drain does not end")
         self.assertIn("rack a drained", drain.result())
         self.assertEqual(self.named.shards, {})
+
+    def test_an_undrain_ends_the_wait(self):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            drain = pool.submit(self.ctl, "group drain g big", REFUSED)
+            self.wait(lambda: "draining" in self.ctl("group members g"), 10, "it does not drain")
+            self.ctl("group undrain g big")
+        self.assertIn("was cancelled", drain.result())
+
+    def test_set_warns_of_a_group_without_members(self):
+        self.assertIn("has no members", self.ctl("group set typo --max-shards 2"))
+        self.assertNotIn("has no members", self.ctl("group set g --max-shards 2"))
+
+    def test_a_timeout_may_have_a_unit(self):
+        for text, status in ("1h", OK), ("3601s", USAGE), ("0s", USAGE), ("1500ms", USAGE):
+            self.ctl(f"group list --timeout {text}", status)
+
+    def test_shards_without_owner_and_offset_are_listed(self):
+        http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause", {"all": True})
+        self.settle(self.members, [0, 0])
+        self.assertRegex(self.ctl("group describe g"), r"\ng +jobs +0 .*\ng +jobs +1 ")
+        self.assertIn("has no owner", self.ctl("shard owner g jobs/0", REFUSED))
 
     def test_mistakes(self):
         for line in ("set g", "set g --rebalance-delay 30", "set g --max-shards -1", "drain g",

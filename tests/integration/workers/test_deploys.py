@@ -130,7 +130,7 @@ class Members(worker_api.Case):
         cluster.restart(1)
         cluster.wait_leader()
         self.settle(members, [2, 2, 0, 0])
-        self.assertEqual(self.roles(), ["active", "active", "draining", "spare"])
+        self.assertEqual(self.roles(), ["active", "active", "drained", "spare"])
         shards = set(members[0].shards)
         members[0].about["leaving"] = True
         self.wait(lambda: self.settle(members, [0, 2, 0, 2]) or set(members[3].shards) == shards,
