@@ -161,7 +161,7 @@ static void check_status(struct check *check, const struct sample *s, enum shard
     }
     /* Also between back-offs, so that the finding lasts as long as the crash loop. */
     if (status != SHARD_STATUS_PAUSED && status != SHARD_STATUS_INACTIVE &&
-        crashes_of(check->slot, s->topic->id, s->partition).strikes > 1) {
+        strikes_of(check->slot, s->topic->id, s->partition).is_crash_loop) {
         report(check, FINDING_BACKING_OFF, s);
     }
 }
@@ -252,7 +252,7 @@ void check_shards(struct check *check)
 {
     track_committed_topics(check);
     /* A worker in a crash loop may never live long enough to be seen by a check. */
-    for (uint64_t id = 0; (id = crashes_next_topic(check->slot, id)) != 0; check_step(check, 0)) {
+    for (uint64_t id = 0; (id = strikes_next_topic(check->slot, id)) != 0; check_step(check, 0)) {
         check_topic(check, state_topic_by_id(check->state, id));
     }
     uint64_t at = 0;

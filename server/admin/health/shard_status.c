@@ -30,7 +30,7 @@ enum shard_status shard_status_of(const struct health *health,
     if (group_policy_pause(group, topic->id, partition) != NULL) {
         return SHARD_STATUS_PAUSED;
     }
-    if (crashes_of(slot, topic->id, partition).is_backing_off) {
+    if (strikes_of(slot, topic->id, partition).is_backing_off) {
         return SHARD_STATUS_BACKING_OFF;
     }
     if (failures_of(slot, topic->id, partition) != NULL) {

@@ -58,7 +58,7 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     placement_init(c, runtime);
     balance_init(c, runtime);
     failures_init(&cg->failures);
-    crashes_init(&cg->crashes);
+    strikes_init(&cg->strikes);
     int8_t pending = runtime->slot->committed->consumer->pending_cause;
     if (pending == CAUSE_BACKOFF || pending == CAUSE_WARMUP) {
         cg->requested = (enum rebalance_cause)pending; /* R1 (state implies action) */
@@ -108,7 +108,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     placement_reset(c, &cg->placement);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);
-    crashes_close(c, &cg->crashes);
+    strikes_close(c, &cg->strikes);
     batch_close(&cg->batch);
     buf_close(&cg->batch.records);
     job_subscriptions_free(cg->scan.subscriptions);

@@ -65,7 +65,7 @@ struct consumer_runtime {
     struct batch batch;
     struct balance balance;
     struct failures failures;
-    struct crashes crashes;
+    struct strikes strikes;
     struct placement placement;
     struct subscription_scan scan;
 

@@ -184,7 +184,7 @@ void consumer_session_ended(struct coordinator *c,
         member->consumer->is_away || consumer_is_fenced(member) ||
         (consumer_is_worker(member) && member->consumer->subscription->topics_count == 0);
     if (is_crash && !was_stopping && !is_excused(c, session, cause)) {
-        crashes_strike(c, session->runtime, member);
+        strikes_add_crash(c, session->runtime, member);
         session->consumer->heard_ms = -1; /* a retry of the record gives no further strike */
     }
 }

@@ -17,10 +17,10 @@ enum { SWEEP_MIN_MS = 250, SWEEP_MAX_MS = 5000 };
 /* Adjacent shards of a large assignment share a delay, so that it splits into few ranges. */
 enum { DELAYS_MAX = 128 };
 
-struct topic_crashes {
+struct topic_strikes {
     uint64_t id;
     int32_t count;
-    struct shard_crashes *shards; /* by partition */
+    struct shard_strikes *shards; /* by partition */
 };
 
 static int64_t min(int64_t a, int64_t b)
@@ -28,9 +28,9 @@ static int64_t min(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-static void drop(struct coordinator *c, struct crashes *crashes, struct topic_crashes *topic)
+static void drop(struct coordinator *c, struct strikes *strikes, struct topic_strikes *topic)
 {
-    sorted_array_remove(&crashes->topics, topic->id);
+    sorted_array_remove(&strikes->topics, topic->id);
     c->crash_shards -= topic->count;
     free(topic->shards);
     free(topic);
@@ -40,19 +40,19 @@ static void drop(struct coordinator *c, struct crashes *crashes, struct topic_cr
 
 static void end_backoff(struct coordinator *c,
                         struct group_runtime *runtime,
-                        struct shard_crashes *shard)
+                        struct shard_strikes *shard)
 {
     if (shard->is_backing_off) {
         shard->is_backing_off = false;
+        runtime->consumer->strikes.withheld_count--;
         target_request(c, runtime, CAUSE_BACKOFF);
     }
 }
 
-static void clear(struct coordinator *c, struct group_runtime *runtime, struct shard_crashes *shard)
+static void clear(struct coordinator *c, struct group_runtime *runtime, struct shard_strikes *shard)
 {
     end_backoff(c, runtime, shard);
-    runtime->consumer->crashes.looping_count -= shard->strikes > 1;
-    shard->strikes = 0;
+    *shard = (struct shard_strikes){0};
 }
 
 /* Strikes whose until_ms is at most the result have expired. [owner] may be NULL. */
@@ -71,7 +71,7 @@ static int64_t expired_ms(const struct coordinator *c,
 /* Returns when the topic needs its next sweep; INT64_MAX: no strike is left. */
 static int64_t sweep_topic(struct coordinator *c,
                            struct group_runtime *runtime,
-                           struct topic_crashes *topic)
+                           struct topic_strikes *topic)
 {
     const struct group *group = runtime->slot->committed;
     const struct topic *live = state_topic_by_id(c->state, topic->id);
@@ -81,13 +81,16 @@ static int64_t sweep_topic(struct coordinator *c,
     int64_t next_ms = INT64_MAX;
     int64_t limit_ms = 0;
     for (int32_t p = 0; p < topic->count; p++) {
-        struct shard_crashes *shard = &topic->shards[p];
+        struct shard_strikes *shard = &topic->shards[p];
         if (shard->strikes == 0) {
             continue;
         }
         if (p >= owner.end) {
             owner = consumer_owners_from(group->consumer->owners, topic->id, p, &cursor);
             limit_ms = expired_ms(c, runtime, group_member_by_id(group, owner.member));
+        }
+        if (shard->until_ms < c->now_ms && failures_of(runtime->slot, topic->id, p) != NULL) {
+            shard->until_ms = c->now_ms;
         }
         if (is_off || shard->until_ms <= limit_ms || shard_names_live_end(live, p, p + 1) == p) {
             clear(c, runtime, shard);
@@ -104,18 +107,21 @@ static int64_t sweep_topic(struct coordinator *c,
 static void sweep(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
-    struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, crashes.sweep);
-    struct crashes *crashes = &cg->crashes;
+    struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, strikes.sweep);
+    struct strikes *strikes = &cg->strikes;
     int64_t wait_ms = SWEEP_MAX_MS;
     uint64_t at = 0;
-    for (struct topic_crashes *topic; (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
+    for (struct topic_strikes *topic; (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
         int64_t next_ms = sweep_topic(c, cg->runtime, topic);
         wait_ms = min(wait_ms, next_ms - c->now_ms);
         if (next_ms == INT64_MAX) {
-            drop(c, crashes, topic);
+            drop(c, strikes, topic);
         }
     }
-    if (crashes->topics.count == 0) {
+    if (cg->runtime->slot->committed->members_count == 0) {
+        loads_expire(&cg->balance.loads, INT64_MAX); /* only the strikes outlive the members */
+    }
+    if (strikes->topics.count == 0) {
         runtime_mark_dirty(c, cg->runtime); /* it may be idle now */
     } else {
         deadline_set(&c->deadlines, deadline,
@@ -123,29 +129,29 @@ static void sweep(void *ctx, struct deadline *deadline)
     }
 }
 
-void crashes_init(struct crashes *crashes)
+void strikes_init(struct strikes *strikes)
 {
-    deadline_init(&crashes->sweep, sweep);
+    deadline_init(&strikes->sweep, sweep);
 }
 
-void crashes_close(struct coordinator *c, struct crashes *crashes)
+void strikes_close(struct coordinator *c, struct strikes *strikes)
 {
     uint64_t at = 0;
-    for (struct topic_crashes *topic; (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
-        drop(c, crashes, topic);
+    for (struct topic_strikes *topic; (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
+        drop(c, strikes, topic);
     }
-    sorted_array_close(&crashes->topics);
-    deadline_clear(&c->deadlines, &crashes->sweep);
+    sorted_array_close(&strikes->topics);
+    deadline_clear(&c->deadlines, &strikes->sweep);
 }
 
-void crashes_reset(struct coordinator *c,
+void strikes_reset(struct coordinator *c,
                    struct group_runtime *runtime,
                    uint64_t topic,
                    int32_t partition)
 {
-    const struct sorted_array *topics = &runtime->consumer->crashes.topics;
+    const struct sorted_array *topics = &runtime->consumer->strikes.topics;
     uint64_t at = topic;
-    for (struct topic_crashes *found;
+    for (struct topic_strikes *found;
          (found = sorted_array_next(topics, &at)) != NULL && (topic == 0 || found->id == topic);) {
         int64_t end = partition < 0 ? found->count : min(partition + 1, found->count);
         for (int32_t p = partition < 0 ? 0 : partition; p < end; p++) {
@@ -156,12 +162,18 @@ void crashes_reset(struct coordinator *c,
 
 /* ---- Strikes ---- */
 
-/* Returns the entries of all shards of the topic, or NULL if a limit is reached. */
-static struct shard_crashes *track(struct coordinator *c,
-                                   struct crashes *crashes,
+static bool is_enabled(const struct coordinator *c, const struct group *group, bool is_worker)
+{
+    return c->limits.backoff_max_ms > 0 &&
+           group_policy_setting(group, GROUP_SETTING_CRASH_BACKOFF, is_worker);
+}
+
+/* Schedules a sweep and returns the entries of all shards of the topic; NULL at the limit. */
+static struct shard_strikes *track(struct coordinator *c,
+                                   struct strikes *strikes,
                                    const struct topic *live)
 {
-    struct topic_crashes *topic = sorted_array_find(&crashes->topics, live->id);
+    struct topic_strikes *topic = sorted_array_find(&strikes->topics, live->id);
     int32_t more = live->partitions_count - (topic == NULL ? 0 : topic->count);
     if (c->crash_shards + more > LIMIT_CRASH_SHARDS) {
         c->counters.limit_failures++;
@@ -170,7 +182,7 @@ static struct shard_crashes *track(struct coordinator *c,
     if (topic == NULL) {
         topic = memory_new(sizeof *topic);
         topic->id = live->id;
-        sorted_array_put(&crashes->topics, live->id, topic);
+        sorted_array_put(&strikes->topics, live->id, topic);
     }
     if (more > 0) {
         size_t size = sizeof *topic->shards;
@@ -179,16 +191,33 @@ static struct shard_crashes *track(struct coordinator *c,
         topic->count += more;
         c->crash_shards += more;
     }
+    int64_t due_ms = c->now_ms + SWEEP_MIN_MS;
+    if (!deadline_is_set(&strikes->sweep) ||
+        deadline_at_ms(&c->deadlines, &strikes->sweep) > due_ms) {
+        deadline_set(&c->deadlines, &strikes->sweep, due_ms);
+    }
     return topic->shards;
 }
 
 /* Strike n > 1 costs between half and all of 4^(n - 1) seconds. */
-static void strike(const struct coordinator *c, struct shard_crashes *shard, uint64_t seed)
+static void strike(const struct coordinator *c, struct shard_strikes *shard, uint64_t seed)
 {
     int64_t full_ms = min(INT64_C(1000) << 2 * min(shard->strikes, 16), c->limits.backoff_max_ms);
     int64_t jitter_ms = (int64_t)(hash_of_id(seed) % (uint64_t)(full_ms / 2 + 1));
-    shard->is_backing_off = ++shard->strikes > 1;
-    shard->until_ms = c->now_ms + (shard->is_backing_off ? full_ms - jitter_ms : 0);
+    shard->until_ms = c->now_ms + (++shard->strikes > 1 ? full_ms - jitter_ms : 0);
+}
+
+void strikes_add_move(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      const struct topic *topic,
+                      int32_t partition)
+{
+    struct shard_strikes *shards = is_enabled(c, runtime->slot->committed, true)
+                                       ? track(c, &runtime->consumer->strikes, topic)
+                                       : NULL;
+    if (shards != NULL) {
+        strike(c, &shards[partition], (uint64_t)c->now_ms); /* one delay for the whole move */
+    }
 }
 
 /* The outcome of one crash, with the shard that has the most strikes. */
@@ -213,14 +242,13 @@ static void log_backoff(struct coordinator *c,
                 sum->strikes);
 }
 
-void crashes_strike(struct coordinator *c,
-                    struct group_runtime *runtime,
-                    const struct member *member)
+void strikes_add_crash(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       const struct member *member)
 {
     const struct group *group = runtime->slot->committed;
-    struct crashes *crashes = &runtime->consumer->crashes;
-    if (c->limits.backoff_max_ms == 0 ||
-        !group_policy_setting(group, GROUP_SETTING_CRASH_BACKOFF, consumer_is_worker(member))) {
+    struct strikes *strikes = &runtime->consumer->strikes;
+    if (!is_enabled(c, group, consumer_is_worker(member))) {
         return;
     }
     struct range_set held = consumer_held(member, &c->effects.arena);
@@ -230,20 +258,18 @@ void crashes_strike(struct coordinator *c,
     for (int32_t i = 0; i < held.count; i++) {
         struct range range = held.ranges[i];
         const struct topic *topic = state_topic_by_id(c->state, range.topic);
-        struct shard_crashes *shards = topic == NULL ? NULL : track(c, crashes, topic);
+        struct shard_strikes *shards = topic == NULL ? NULL : track(c, strikes, topic);
         for (int32_t p = range.first; shards != NULL && p < range.first + range.count; p++) {
             strike(c, &shards[p], seed + (uint64_t)(sum.struck++ / block));
-            crashes->looping_count += shards[p].strikes == 2;
-            sum.withheld += shards[p].is_backing_off;
+            if (shards[p].strikes > 1) {
+                strikes->withheld_count += !shards[p].is_backing_off;
+                shards[p].is_backing_off = shards[p].is_crash_loop = true;
+                sum.withheld++;
+            }
             if (shards[p].strikes > sum.strikes) {
                 sum = (struct summary){sum.struck, sum.withheld, shards[p].strikes, topic, p};
             }
         }
-    }
-    int64_t due_ms = c->now_ms + SWEEP_MIN_MS;
-    if (sum.struck > 0 && (!deadline_is_set(&crashes->sweep) ||
-                           deadline_at_ms(&c->deadlines, &crashes->sweep) > due_ms)) {
-        deadline_set(&c->deadlines, &crashes->sweep, due_ms);
     }
     if (sum.withheld > 0) {
         log_backoff(c, group, member, &sum);
@@ -253,7 +279,7 @@ void crashes_strike(struct coordinator *c,
 
 /* ---- Queries ---- */
 
-static void withhold(const struct topic_crashes *topic, struct assignor_topic *out, struct job *job)
+static void withhold(const struct topic_strikes *topic, struct assignor_topic *out, struct job *job)
 {
     size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
     uint64_t *bits = NULL;
@@ -270,12 +296,12 @@ static void withhold(const struct topic_crashes *topic, struct assignor_topic *o
     }
 }
 
-void crashes_withhold(const struct crashes *crashes, struct job *job)
+void strikes_withhold(const struct strikes *strikes, struct job *job)
 {
     uint64_t at = 0;
-    for (const struct topic_crashes *topic;
-         crashes->looping_count > 0 &&
-         (topic = sorted_array_next(&crashes->topics, &at)) != NULL;) {
+    for (const struct topic_strikes *topic;
+         strikes->withheld_count > 0 &&
+         (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
         int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
         if (index >= 0) {
             withhold(topic, &job->subscriptions->assignable.topics[index], job);
@@ -283,28 +309,23 @@ void crashes_withhold(const struct crashes *crashes, struct job *job)
     }
 }
 
-static const struct crashes *table_of(const struct group_slot *slot)
+static const struct strikes *table_of(const struct group_slot *slot)
 {
-    static const struct crashes none;
+    static const struct strikes none;
     const struct group_runtime *runtime = slot->runtime;
-    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->crashes;
+    return runtime == NULL || runtime->consumer == NULL ? &none : &runtime->consumer->strikes;
 }
 
-struct shard_crashes crashes_of(const struct group_slot *slot, uint64_t topic, int32_t partition)
+struct shard_strikes strikes_of(const struct group_slot *slot, uint64_t topic, int32_t partition)
 {
-    const struct topic_crashes *found = sorted_array_find(&table_of(slot)->topics, topic);
+    const struct topic_strikes *found = sorted_array_find(&table_of(slot)->topics, topic);
     return found != NULL && partition < found->count ? found->shards[partition]
-                                                     : (struct shard_crashes){0};
+                                                     : (struct shard_strikes){0};
 }
 
-uint64_t crashes_next_topic(const struct group_slot *slot, uint64_t after)
+uint64_t strikes_next_topic(const struct group_slot *slot, uint64_t after)
 {
     uint64_t at = after + 1;
-    const struct topic_crashes *topic = sorted_array_next(&table_of(slot)->topics, &at);
+    const struct topic_strikes *topic = sorted_array_next(&table_of(slot)->topics, &at);
     return topic == NULL ? 0 : topic->id;
-}
-
-int32_t crashes_count(const struct group_slot *slot)
-{
-    return table_of(slot)->looping_count;
 }

@@ -1,9 +1,11 @@
-/* Back-off for shards whose owners crash: the failures (failures.h) that no worker lives to report.
+/* Back-off for shards whose work fails.
  *
- * Each shard of a crashed member gets a strike. From the second on, it is withheld from the
- * assignor for a pseudo-random time that grows exponentially. The jitter separates the shard that
- * causes the crashes from its neighbors. Strikes are not replicated. They keep the runtime of an
- * empty group alive, so that the crash loop of a single worker is detected too. */
+ * A shard gets a strike when its owner crashes, and when it is moved because its owner reports
+ * failures (failure_move.h). From the second strike on, it gets no further owner for a
+ * pseudo-random time that grows exponentially: after a move it stays where it is, and after a crash
+ * it is withheld from the assignor. The jitter separates a shard that causes crashes from its
+ * neighbors. Strikes are not replicated. They keep the runtime of an empty group alive, so that the
+ * crash loop of a single worker is detected too. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_CRASHES_H
 #define SERVER_CORE_GROUP_CONSUMER_CRASHES_H
 
@@ -12,39 +14,43 @@
 
 struct job;
 
-struct shard_crashes {
-    int64_t until_ms; /* the end of its last back-off, or the time of its first strike */
+struct shard_strikes {
+    int64_t until_ms; /* the end of its last back-off, or its last failure if that is later */
     int32_t strikes;
-    bool is_backing_off;
+    bool is_crash_loop;  /* a crash has caused a back-off */
+    bool is_backing_off; /* it is withheld */
 };
 
-struct crashes {
+struct strikes {
     struct sorted_array topics; /* the strikes of all shards of a topic, owned, by topic.id */
     struct deadline sweep;
-    int32_t looping_count; /* shards with more than one strike */
+    int32_t withheld_count;
 };
 
-void crashes_init(struct crashes *crashes);
-void crashes_close(struct coordinator *c, struct crashes *crashes);
+void strikes_init(struct strikes *strikes);
+void strikes_close(struct coordinator *c, struct strikes *strikes);
 
 /* Gives a strike to each shard that the member holds, unless the back-off is disabled. */
-void crashes_strike(struct coordinator *c,
-                    struct group_runtime *runtime,
-                    const struct member *member);
+void strikes_add_crash(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       const struct member *member);
+/* The same for one shard that is moved away from a worker. */
+void strikes_add_move(struct coordinator *c,
+                      struct group_runtime *runtime,
+                      const struct topic *topic,
+                      int32_t partition);
 /* Ends back-offs and clears strikes. [topic] 0: of all topics; [partition] -1: of all shards. */
-void crashes_reset(struct coordinator *c,
+void strikes_reset(struct coordinator *c,
                    struct group_runtime *runtime,
                    uint64_t topic,
                    int32_t partition);
 /* Withholds the shards in back-off from the input of a JOB_TARGET. */
-void crashes_withhold(const struct crashes *crashes, struct job *job);
+void strikes_withhold(const struct strikes *strikes, struct job *job);
 
-/* ---- For any group on any node; a follower knows no crashes ---- */
+/* ---- For any group on any node; a follower knows no strikes ---- */
 
-struct shard_crashes crashes_of(const struct group_slot *slot, uint64_t topic, int32_t partition);
+struct shard_strikes strikes_of(const struct group_slot *slot, uint64_t topic, int32_t partition);
 /* The lowest topic.id above [after] that may have strikes, or 0. */
-uint64_t crashes_next_topic(const struct group_slot *slot, uint64_t after);
-/* The number of shards with more than one strike. O(1). */
-int32_t crashes_count(const struct group_slot *slot);
+uint64_t strikes_next_topic(const struct group_slot *slot, uint64_t after);
 
 #endif

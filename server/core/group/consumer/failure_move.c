@@ -29,10 +29,11 @@ static int64_t target_size(const struct member *member)
 
 /* The shard's owner if the shard should move and is not moving already; otherwise NULL. */
 static const struct member *source_of(const struct coordinator *c,
-                                      const struct group *group,
+                                      const struct group_slot *slot,
                                       const struct shard_failure *shard)
 {
-    if (!failures_should_move(group, shard, c->now_ms)) {
+    const struct group *group = slot->committed;
+    if (!failures_should_move(slot, shard, c->now_ms)) {
         return NULL;
     }
     const struct failure_report *report = &shard->report;
@@ -100,14 +101,14 @@ static struct move choose(const struct coordinator *c, struct group_runtime *run
     struct move move = {0};
     uint64_t at = 0;
     for (struct shard_failure *shard; (shard = sorted_array_next(shards, &at)) != NULL;) {
-        const struct member *from = source_of(c, group, shard);
-        if (from != NULL && (move.first == NULL || shard->move_at_ms < move.first->move_at_ms)) {
+        const struct member *from = source_of(c, runtime->slot, shard);
+        if (from != NULL && (move.first == NULL || shard->waiting_ms < move.first->waiting_ms)) {
             move.first = shard;
             move.from = from;
         }
     }
     if (move.first != NULL) {
-        move.first->move_at_ms = c->now_ms; /* if it cannot move, others are tried next */
+        move.first->waiting_ms = c->now_ms; /* if it cannot move, others are tried next */
         move.topic = state_topic_by_id(c->state, move.first->report.topic);
     }
     if (move.topic != NULL) {
@@ -116,19 +117,20 @@ static struct move choose(const struct coordinator *c, struct group_runtime *run
     return move;
 }
 
-static struct range back_off(struct shard_failure *shard, const struct member *from, int64_t now_ms)
+static struct range take(struct coordinator *c,
+                         struct group_runtime *runtime,
+                         const struct move *move,
+                         struct shard_failure *shard)
 {
     uint64_t *former = shard->former_owners;
     memmove(former + 1, former, (FAILURES_FORMER_OWNERS - 1) * sizeof *former);
-    former[0] = from->id;
-    shard->backoff_ms = shard->backoff_ms == 0
-                            ? LIMIT_FAILURE_BACKOFF_MS
-                            : (int32_t)min(2 * shard->backoff_ms, LIMIT_FAILURE_BACKOFF_MAX_MS);
-    shard->move_at_ms = now_ms + shard->backoff_ms;
+    former[0] = move->from->id;
+    shard->waiting_ms = c->now_ms;
+    strikes_add_move(c, runtime, move->topic, shard->report.partition);
     return (struct range){shard->report.topic, shard->report.partition, 1};
 }
 
-/* Returns the first shard and the others that can move with it, and starts their backoff. */
+/* Returns the first shard and the others that can move with it, and gives each a strike. */
 static struct range_set take_shards(struct coordinator *c,
                                     struct group_runtime *runtime,
                                     const struct move *move)
@@ -138,12 +140,13 @@ static struct range_set take_shards(struct coordinator *c,
     int32_t recency_max = recency(move->first, move->to);
     int32_t count = 0;
     uint64_t at = 0;
-    ranges[count++] = back_off(move->first, move->from, c->now_ms);
+    ranges[count++] = take(c, runtime, move, move->first);
     for (struct shard_failure *shard;
          count < move->shards_max && (shard = sorted_array_next(shards, &at)) != NULL;) {
-        if (shard->report.topic == move->topic->id && recency(shard, move->to) <= recency_max &&
-            source_of(c, runtime->slot->committed, shard) == move->from) {
-            ranges[count++] = back_off(shard, move->from, c->now_ms);
+        if (shard != move->first && shard->report.topic == move->topic->id &&
+            recency(shard, move->to) <= recency_max &&
+            source_of(c, runtime->slot, shard) == move->from) {
+            ranges[count++] = take(c, runtime, move, shard);
         }
     }
     return range_set_of_unsorted(&c->effects.arena, ranges, count);

@@ -25,12 +25,13 @@ static bool is_failing(const struct group *group, const struct failure_report *r
     return report->count > 0 && range != NULL && range->owner_epoch == report->owner_epoch;
 }
 
-bool failures_should_move(const struct group *group,
+bool failures_should_move(const struct group_slot *slot,
                           const struct shard_failure *shard,
                           int64_t now_ms)
 {
-    return shard->report.count >= LIMIT_FAILURE_ATTEMPTS && now_ms >= shard->move_at_ms &&
-           is_failing(group, &shard->report);
+    const struct failure_report *report = &shard->report;
+    return report->count >= LIMIT_FAILURE_ATTEMPTS && is_failing(slot->committed, report) &&
+           now_ms >= strikes_of(slot, report->topic, report->partition).until_ms;
 }
 
 static void drop(struct coordinator *c, struct failures *failures, struct shard_failure *shard)
@@ -56,8 +57,8 @@ static void sweep(void *ctx, struct deadline *deadline)
         }
         if (is_failing(group, &shard->report)) {
             failures->failing_count++;
-            failures->is_check_due |= failures_should_move(group, shard, c->now_ms);
-        } else if (shard->backoff_ms == 0) {
+            failures->is_check_due |= failures_should_move(cg->runtime->slot, shard, c->now_ms);
+        } else if (shard->former_owners[0] == 0) {
             drop(c, failures, shard);
         } else if (age_ms >= LIMIT_FAILURE_MEMORY_MS &&
                    age_ms >= LIMIT_FAILURE_MEMORY_RUNS * shard->interval_ms) {
@@ -89,6 +90,22 @@ void failures_close(struct coordinator *c, struct failures *failures)
     deadline_clear(&c->deadlines, &failures->sweep);
 }
 
+void failures_reset(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    uint64_t topic,
+                    int32_t partition)
+{
+    uint64_t at = partition < 0 ? 0 : key_of(topic, partition);
+    for (struct shard_failure *shard;
+         (shard = sorted_array_next(&runtime->consumer->failures.shards, &at)) != NULL &&
+         (partition < 0 || shard->report.partition == partition);) {
+        if ((topic == 0 || shard->report.topic == topic) && shard->former_owners[0] != 0) {
+            memset(shard->former_owners, 0, sizeof shard->former_owners);
+            target_request(c, runtime, CAUSE_LOAD);
+        }
+    }
+}
+
 /* Returns NULL if a limit is reached. */
 static struct shard_failure *add(struct coordinator *c, struct failures *failures, uint64_t key)
 {
@@ -97,7 +114,7 @@ static struct shard_failure *add(struct coordinator *c, struct failures *failure
         return NULL;
     }
     struct shard_failure *shard = memory_new(sizeof *shard);
-    shard->move_at_ms = c->now_ms;
+    shard->waiting_ms = c->now_ms;
     sorted_array_put(&failures->shards, key, shard);
     c->failures_count++;
     if (!deadline_is_set(&failures->sweep)) {

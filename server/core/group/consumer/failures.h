@@ -20,10 +20,9 @@ struct failure_report {
 struct shard_failure {
     struct failure_report report; /* the latest; its error points into [text] */
     int64_t reported_ms;
-    int64_t failed_ms;                              /* when its count last increased */
-    int64_t interval_ms;                            /* the longest between consecutive failures */
-    int64_t move_at_ms;                             /* the shard does not move before this */
-    int32_t backoff_ms;                             /* after its last move; 0: it has not moved */
+    int64_t failed_ms;   /* when its count last increased */
+    int64_t interval_ms; /* the longest between consecutive failures */
+    int64_t waiting_ms;  /* since its first report, or the last attempt to move it */
     uint64_t former_owners[FAILURES_FORMER_OWNERS]; /* member.id, the latest first */
     uint8_t text[LIMIT_FAILURE_ERROR_BYTES];
 };
@@ -42,8 +41,13 @@ void failures_close(struct coordinator *c, struct failures *failures);
 void failures_report(struct coordinator *c,
                      struct group_runtime *runtime,
                      const struct failure_report *report);
+/* Forgets on which workers shards have failed. Selects them like strikes_reset(). */
+void failures_reset(struct coordinator *c,
+                    struct group_runtime *runtime,
+                    uint64_t topic,
+                    int32_t partition);
 /* Whether the shard has failed often enough under its current owner, and its backoff is over. */
-bool failures_should_move(const struct group *group,
+bool failures_should_move(const struct group_slot *slot,
                           const struct shard_failure *shard,
                           int64_t now_ms);
 

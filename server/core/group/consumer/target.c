@@ -70,7 +70,7 @@ static void begin(struct coordinator *c, struct group_runtime *runtime, bool is_
     cg->building->member_topics_max = c->limits.member_topics_max;
     cg->building->member_partitions_max = c->limits.member_partitions_max;
     balance_prepare(c, runtime, cg->building);
-    crashes_withhold(&cg->crashes, cg->building);
+    strikes_withhold(&cg->strikes, cg->building);
     cg->requested = is_trial ? cg->requested : CAUSE_NONE;
     placement_prepare(c, runtime, cg->building);
     cg->target_job = ++c->next_job;

@@ -17,7 +17,7 @@ static void process_consumer_group(struct coordinator *c, struct group_runtime *
 
 static bool is_consumer_group_idle(const struct group_runtime *runtime)
 {
-    return consumer_runtime_is_idle(runtime) && runtime->consumer->crashes.topics.count == 0;
+    return consumer_runtime_is_idle(runtime) && runtime->consumer->strikes.topics.count == 0;
 }
 
 const struct runtime_kinds group_types = {

@@ -2,7 +2,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/consumer/batch.h"
-#include "server/core/group/consumer/crashes.h"
+#include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/rebalance_cause.h"
@@ -203,8 +203,12 @@ static void end_backoffs(struct coordinator *c,
                          const struct group_slot *slot,
                          struct policy_rules resumed)
 {
-    for (int32_t i = 0; i < resumed.count && crashes_count(slot) > 0; i++) {
-        crashes_reset(c, slot->runtime, resumed.at[i].subject, resumed.at[i].partition);
+    if (slot->runtime == NULL || slot->runtime->consumer == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < resumed.count; i++) {
+        failures_reset(c, slot->runtime, resumed.at[i].subject, resumed.at[i].partition);
+        strikes_reset(c, slot->runtime, resumed.at[i].subject, resumed.at[i].partition);
     }
 }
 

@@ -54,7 +54,7 @@ static const struct group_slot *slot(void)
 
 static int32_t strikes(void)
 {
-    return crashes_of(slot(), state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id, 0)
+    return strikes_of(slot(), state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id, 0)
         .strikes;
 }
 
@@ -65,14 +65,13 @@ Test(crashes, the_backoff_grows_and_separates_shards)
     crash_with(1000);
     for (int i = 0; i < 6; i++) {
         crash_with(1000);
-        cr_assert_eq(crashes_count(slot()), 1000);
         fixture_wait(full_ms[i] / 2 - 100);
         cr_assert_eq(strikes(), i + 2);
         uint64_t topic = state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id;
         int32_t early = 0;
         for (int32_t p = 0; p < 1000; p++) {
-            struct shard_crashes shard = crashes_of(slot(), topic, p);
-            cr_assert(shard.is_backing_off);
+            struct shard_strikes shard = strikes_of(slot(), topic, p);
+            cr_assert(shard.is_backing_off && shard.is_crash_loop);
             early += shard.until_ms < fixture.harness.now_ms + full_ms[i] / 4;
         }
         cr_assert(early > 250 && early < 750);
@@ -114,4 +113,24 @@ Test(crashes, the_tracked_shards_are_limited)
     fixture.harness.core->crash_shards--;
     crash_with(2);
     cr_assert_eq(strikes(), 1);
+}
+
+Test(crashes, the_largest_assignment_returns_in_few_ranges)
+{
+    enum { SHARDS = LIMIT_HEARTBEAT_SHARDS };
+    for (int32_t first = 0; first < SHARDS; first += 1000) {
+        fixture_create(first, 1000, 0);
+    }
+    crash_with(SHARDS);
+    crash_with(SHARDS);
+    uint64_t topic = state_topic(fixture.harness.core->state, SPAN_LITERAL("t"))->id;
+    int32_t ranges = 0;
+    for (int32_t p = 0; p < SHARDS; p++) {
+        struct shard_strikes shard = strikes_of(slot(), topic, p);
+        cr_assert(shard.is_backing_off);
+        ranges += shard.until_ms != strikes_of(slot(), topic, p + 1).until_ms;
+    }
+    cr_assert(ranges > 64 && ranges <= 128);
+    fixture_wait(4500);
+    cr_assert_eq(heartbeat(), SHARDS);
 }

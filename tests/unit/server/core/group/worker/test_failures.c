@@ -1,6 +1,7 @@
 /* Failure reports, and the moves that they cause. */
 #include <criterion/criterion.h>
 
+#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/failures.h"
 #include "tests/unit/server/core/group/worker/fixture.h"
 
@@ -35,6 +36,22 @@ static int32_t failing(void)
     return failures_count(state_group(fixture.harness.core->state, SPAN_LITERAL("g")));
 }
 
+static struct shard_strikes first_shard(void)
+{
+    const struct state *state = fixture.harness.core->state;
+    return strikes_of(state_group(state, SPAN_LITERAL("g")),
+                      state_topic(state, SPAN_LITERAL("t"))->id, 0);
+}
+
+static void resume(struct span shard)
+{
+    fixture_policy((struct group_policy_request){.kind = POLICY_PAUSE,
+                                                 .removes = true,
+                                                 .shards = &shard,
+                                                 .shards_count = shard.len > 0,
+                                                 .all = shard.len == 0});
+}
+
 Test(failures, a_single_shard_moves_to_a_healthy_worker_and_stays)
 {
     start(1, 2);
@@ -52,7 +69,7 @@ Test(failures, a_single_shard_moves_to_a_healthy_worker_and_stays)
 
 Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
 {
-    static const int64_t backoffs_s[] = {0, 10, 20, 40, 80, 160, 300, 300};
+    static const int64_t backoffs_s[] = {0, 0, 4, 16, 64, 256, 300, 300};
     int visits[4] = {0};
     start(1, 4);
     for (int i = 0; i < 4; i++) {
@@ -64,9 +81,13 @@ Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
             cr_assert_lt(fixture.harness.now_ms, due_ms + 2000);
             run(1);
         }
-        cr_assert_gt(fixture.harness.now_ms, due_ms - 2000);
+        cr_assert_gt(fixture.harness.now_ms, due_ms - 500 * backoffs_s[i] - 2000);
         cr_assert_eq(visits[fixture.owner[0]]++, i / 4);
     }
+    cr_assert(first_shard().strikes == 8 && !first_shard().is_crash_loop);
+    resume(SPAN_LITERAL("t/s0"));
+    run(2000);
+    cr_assert_gt(fixture.moves, 8);
 }
 
 Test(failures, a_failing_worker_loses_its_shards_and_is_tried_again_later)
@@ -125,4 +146,44 @@ Test(failures, reports_are_limited_and_expire)
     fixture.workers[0].failures = 1;
     run(1000);
     cr_assert_eq(failing(), 1);
+}
+
+Test(failures, a_move_and_a_crash_add_up)
+{
+    start(1, 2);
+    fixture.workers[0].failures = LIMIT_FAILURE_ATTEMPTS;
+    run(2000);
+    struct worker_leave_request request = {
+        .group_id = SPAN_LITERAL("g"), .member_id = SPAN_LITERAL("B"), .cause = CAUSE_CRASH};
+    fixture_request(WORKER_REQUEST_WorkerLeave, 0, &request);
+    cr_assert(first_shard().strikes == 2 && first_shard().is_backing_off);
+}
+
+Test(failures, strikes_expire_only_when_the_work_has_stopped_failing)
+{
+    start(1, 2);
+    fixture.workers[0].failures = LIMIT_FAILURE_ATTEMPTS;
+    fixture.workers[1].failures = 1;
+    run(2 * LIMIT_CRASH_RESET_MS);
+    cr_assert_eq(first_shard().strikes, 1);
+    fixture.workers[1].failures = 0;
+    run(LIMIT_FAILURE_REPORT_MS + LIMIT_CRASH_RESET_MS + 10000);
+    cr_assert_eq(first_shard().strikes, 0);
+}
+
+Test(failures, a_resume_ends_the_ejection_that_its_shard_caused)
+{
+    start(2, 2);
+    for (int all = 0; all < 2; all++) {
+        int worker = fixture.owner[1];
+        fixture.workers[worker].failures = LIMIT_FAILURE_ATTEMPTS;
+        run(5000);
+        fixture.workers[worker].failures = 0;
+        resume(SPAN_LITERAL("t/s0"));
+        run(5000);
+        cr_assert_eq(shards_of(worker), 0);
+        resume(span_from_cstr(all ? "" : "t/s1"));
+        run(5000);
+        cr_assert_eq(shards_of(worker), 1);
+    }
 }

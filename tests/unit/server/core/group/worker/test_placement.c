@@ -192,6 +192,21 @@ Test(placement, failing_shards_respect_pins_spares_and_the_limit)
     cr_assert_eq(fixture.owner[0], failing);
 }
 
+Test(placement, failing_shards_avoid_drained_members_and_those_without_capacity)
+{
+    begin(2, 0);
+    fixture_add_workers(1, -1);
+    set_drained(B, true);
+    expect("12 0 0");
+    fixture.moves = 0;
+    fixture.workers[A].failures = 100;
+    fixture_work(30000);
+    cr_assert_eq(fixture.moves, 0);
+    set_drained(B, false);
+    fixture_work(30000);
+    expect("0 12 0");
+}
+
 /* ---- The limit ---- */
 
 Test(placement, the_limit_excludes_pins_and_overrides_the_delay)
