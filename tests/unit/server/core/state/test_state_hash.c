@@ -176,8 +176,13 @@ Test(state_hash, differs_in_the_order_of_members)
         struct record_member members[2] = {{.is_kept = true}, {.is_kept = true}};
         members[n].id = state_fixture_member(&t, g, "a")->id;
         members[1 - n].id = state_fixture_member(&t, g, "b")->id;
-        struct record_generation record = {
-            g, 2, text("consumer"), text("range"), text("a"), 0, members, 2, SPAN_NULL, 0};
+        struct record_generation record = {.group = g,
+                                           .generation = 2,
+                                           .protocol_type = text("consumer"),
+                                           .protocol_name = text("range"),
+                                           .leader = text("a"),
+                                           .members = members,
+                                           .members_count = 2};
         state_fixture_put(&t, RECORD_GENERATION, &record);
         hashes[n] = state_totals(t.state)->hash;
         state_fixture_close(&t);

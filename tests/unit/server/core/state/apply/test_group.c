@@ -128,8 +128,13 @@ Test(group, kept_members_keep_their_facts_and_lose_their_assignment)
         {.id = 999, .is_kept = true},
         {.member_id = text("c"), .instance_id = text("i")},
     };
-    struct record_generation record = {
-        g, 2, text("consumer"), text("range"), text("b"), 0, members, 4, SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 2,
+                                       .protocol_type = text("consumer"),
+                                       .protocol_name = text("range"),
+                                       .leader = text("b"),
+                                       .members = members,
+                                       .members_count = 4};
     struct apply_result apply_result = state_fixture_put(&t, RECORD_GENERATION, &record);
     const struct group *group = state_fixture_facts(&t, g);
     cr_assert_eq(group->members_count, 3, "a dead id is skipped");
@@ -158,8 +163,13 @@ Test(group, a_dead_id_is_no_member_again)
         {.id = a, .is_kept = true},
         {.id = dead, .member_id = text("b"), .session_timeout_ms = 77},
     };
-    struct record_generation record = {
-        g, 2, text("consumer"), text("range"), text("a"), 0, members, 2, SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 2,
+                                       .protocol_type = text("consumer"),
+                                       .protocol_name = text("range"),
+                                       .leader = text("a"),
+                                       .members = members,
+                                       .members_count = 2};
     cr_assert_eq(state_fixture_put(&t, RECORD_GENERATION, &record).error, 0);
     cr_assert_eq(state_fixture_facts(&t, g)->members_count, 1);
     cr_assert_null(group_find_member(state_fixture_facts(&t, g), text("b")));
@@ -175,8 +185,13 @@ Test(group, members_of_one_generation_are_distinct)
         {.member_id = text("")},
         {.is_kept = true},
     };
-    struct record_generation record = {g, 1,       text("x"), text("y"), text("a"),
-                                       0, members, 5,         SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 1,
+                                       .protocol_type = text("x"),
+                                       .protocol_name = text("y"),
+                                       .leader = text("a"),
+                                       .members = members,
+                                       .members_count = 5};
     cr_assert_eq(state_fixture_put(&t, RECORD_GENERATION, &record).error, 0);
     cr_assert_eq(state_fixture_facts(&t, g)->members_count, 1);
 }
@@ -283,8 +298,13 @@ Test(group, a_new_incarnation_takes_place_assignment_and_leadership)
         {.member_id = text("i-1"), .instance_id = text("i")},
         {.member_id = text("b")},
     };
-    struct record_generation begun = {
-        g, 1, text("consumer"), text("range"), text("i-1"), 0, members, 2, SPAN_NULL, 0};
+    struct record_generation begun = {.group = g,
+                                      .generation = 1,
+                                      .protocol_type = text("consumer"),
+                                      .protocol_name = text("range"),
+                                      .leader = text("i-1"),
+                                      .members = members,
+                                      .members_count = 2};
     state_fixture_put(&t, RECORD_GENERATION, &begun);
     state_fixture_assign(&t, g, 1);
     uint64_t old = state_fixture_member(&t, g, "i-1")->id;
@@ -405,8 +425,13 @@ Test(group, large_groups_find_their_members)
         }
     }
     cr_assert_eq(state_fixture_facts(&t, g)->pending_count, N);
-    struct record_generation begun = {
-        g, 1, text("consumer"), text("range"), text("m9"), 0, members, N, SPAN_NULL, 0};
+    struct record_generation begun = {.group = g,
+                                      .generation = 1,
+                                      .protocol_type = text("consumer"),
+                                      .protocol_name = text("range"),
+                                      .leader = text("m9"),
+                                      .members = members,
+                                      .members_count = N};
     state_fixture_put(&t, RECORD_GENERATION, &begun);
     cr_assert_eq(state_fixture_facts(&t, g)->pending_count, 0);
     cr_assert_eq(state_fixture_facts(&t, g)->members_count, N);
@@ -439,8 +464,13 @@ static bool subscribes(const char *type, struct span metadata, const char *topic
     struct record_member_protocol protocol = {text("range"), metadata};
     struct record_member member = {
         .member_id = text("m"), .protocols = &protocol, .protocols_count = 1};
-    struct record_generation record = {g, ++generation, text(type), text("range"), text("m"),
-                                       0, &member,      1,          SPAN_NULL,     0};
+    struct record_generation record = {.group = g,
+                                       .generation = ++generation,
+                                       .protocol_type = text(type),
+                                       .protocol_name = text("range"),
+                                       .leader = text("m"),
+                                       .members = &member,
+                                       .members_count = 1};
     state_fixture_put(&t, RECORD_GENERATION, &record);
     struct topic asked = {.name = text(topic)};
     return group_subscribes(state_fixture_facts(&t, g), &asked);

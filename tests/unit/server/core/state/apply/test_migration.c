@@ -94,8 +94,14 @@ static void classic_group(struct span a_metadata, struct span b_metadata)
     };
     members[0].protocols_count = 1;
     members[1].protocols_count = 1;
-    struct record_generation record = {
-        g, 3, text("consumer"), text("range"), text("a"), CAUSE_JOIN, members, 2, SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 3,
+                                       .protocol_type = text("consumer"),
+                                       .protocol_name = text("range"),
+                                       .leader = text("a"),
+                                       .cause = CAUSE_JOIN,
+                                       .members = members,
+                                       .members_count = 2};
     cr_assert_eq(state_fixture_put(&t, RECORD_GENERATION, &record).error, 0);
 }
 
@@ -228,8 +234,13 @@ Test(migration, other_types_are_refused)
     struct record_member_protocol protocol = {text("default"), subscription(0)};
     struct record_member member = {
         .member_id = text("a"), .protocols = &protocol, .protocols_count = 1};
-    struct record_generation record = {
-        g, 1, text("connect"), text("default"), text("a"), 0, &member, 1, SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 1,
+                                       .protocol_type = text("connect"),
+                                       .protocol_name = text("default"),
+                                       .leader = text("a"),
+                                       .members = &member,
+                                       .members_count = 1};
     state_fixture_put(&t, RECORD_GENERATION, &record);
     cr_assert_eq(begun(1).error, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }

@@ -555,8 +555,13 @@ Test(snapshot, carries_every_field)
         .protocols = &protocol,
         .protocols_count = 1,
     };
-    struct record_generation record = {
-        g, 3, text("consumer"), text("range"), text("m"), 0, &member, 1, SPAN_NULL, 0};
+    struct record_generation record = {.group = g,
+                                       .generation = 3,
+                                       .protocol_type = text("consumer"),
+                                       .protocol_name = text("range"),
+                                       .leader = text("m"),
+                                       .members = &member,
+                                       .members_count = 1};
     state_fixture_put(&t, RECORD_GENERATION, &record);
     state_fixture_assign(&t, g, 3);
     struct buf bytes = state_fixture_snapshot(&t);
