@@ -99,7 +99,7 @@ add_library(core STATIC
     group/consumer/job_compare.c
     group/consumer/job_loads.c
     group/consumer/job_subscriptions.c
-    group/consumer/crashes.c
+    group/consumer/strikes.c
     group/consumer/deleted_topic.c
     group/consumer/loads.c
     group/consumer/patterns.c

@@ -184,10 +184,8 @@ enum {
     LIMIT_FAILURE_MEMORY_MS = 300000, /* a moved shard is tracked this long after its last report */
     LIMIT_FAILURE_MEMORY_RUNS = 30,   /* and for this many times the interval of its failures */
     LIMIT_FAILURE_ATTEMPTS = 3,       /* consecutive failures before a shard moves */
-    LIMIT_FAILURE_BACKOFF_MS = 10000, /* between its first two moves; then it doubles */
-    LIMIT_FAILURE_BACKOFF_MAX_MS = 300000,
 
-    /* Shards whose owners crash (group/consumer/crashes.h). */
+    /* Back-off of shards (group/consumer/strikes.h). */
     LIMIT_CRASH_SHARDS = 1000000,   /* none: in the topics with strikes, over all groups */
     LIMIT_CRASH_RESET_MS = 60000,   /* strikes expire when an owner has survived this long, */
     LIMIT_CRASH_MEMORY_MS = 900000, /* or else this long after the back-off */

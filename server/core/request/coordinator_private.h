@@ -106,7 +106,7 @@ struct coordinator {
     struct long_polls *long_polls;     /* group/consumer/long_poll.c */
     struct departed *departed;         /* group/worker/departed.c; NULL: no worker has left */
     int32_t failures_count;            /* entries of group/consumer/failures.h in all groups */
-    int32_t crash_shards;              /* the same for group/consumer/crashes.h */
+    int32_t crash_shards;              /* the same for group/consumer/strikes.h */
     struct retirement *retirement;     /* topics/retirement.c */
     struct reclaim *reclaim;           /* topics/reclaim.c */
     struct import_waits *import_waits; /* gateway/import_waits.c */

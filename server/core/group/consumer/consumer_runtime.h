@@ -11,10 +11,10 @@
 #include "server/core/group/consumer/balance.h"
 #include "server/core/group/consumer/batch.h"
 #include "server/core/group/consumer/consumer_shards.h"
-#include "server/core/group/consumer/crashes.h"
 #include "server/core/group/consumer/failures.h"
 #include "server/core/group/consumer/job.h"
 #include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/strikes.h"
 #include "server/core/group/consumer/subscription_scan.h"
 #include "server/core/group/runtime/runtime.h"
 

@@ -45,7 +45,7 @@ void consumer_session_extend_revoke(struct coordinator *c,
                                     struct member_session *session,
                                     const struct member *member);
 
-/* Call before the member's shards are freed. Gives them a strike (crashes.h) if it has crashed. */
+/* Call before the member's shards are freed. Gives them a strike (strikes.h) if it has crashed. */
 void consumer_session_ended(struct coordinator *c,
                             struct member_session *session,
                             enum rebalance_cause cause);

@@ -1,4 +1,4 @@
-#include "server/core/group/consumer/crashes.h"
+#include "server/core/group/consumer/strikes.h"
 
 #include <stdlib.h>
 

@@ -6,8 +6,8 @@
  * it is withheld from the assignor. The jitter separates a shard that causes crashes from its
  * neighbors. Strikes are not replicated. They keep the runtime of an empty group alive, so that the
  * crash loop of a single worker is detected too. */
-#ifndef SERVER_CORE_GROUP_CONSUMER_CRASHES_H
-#define SERVER_CORE_GROUP_CONSUMER_CRASHES_H
+#ifndef SERVER_CORE_GROUP_CONSUMER_STRIKES_H
+#define SERVER_CORE_GROUP_CONSUMER_STRIKES_H
 
 #include "server/core/containers/sorted_array.h"
 #include "server/core/group/runtime/runtime.h"
