@@ -126,9 +126,42 @@ static bool copy_item(const struct item *item)
     return true;
 }
 
+static bool merge_item(const struct item *item)
+{
+    const struct group *group = item->slot->committed;
+    if (item->from->offset >= 0 &&
+        (group_cutover_is_restored(group_cutover_of(group), item->state->totals.index) ||
+         (item->row == NULL && !group_cutover_needs_mirror(group, NULL)))) {
+        struct offset_value value = renewed(item, AUTHORITY_ROSTER);
+        value.version = group_cutover_of(group)->mirrored; /* Kafka has it already */
+        take_offset(&value, item->from);
+        put(item, &value);
+    }
+    return true;
+}
+
+static void merge(struct apply *apply, const struct record_offsets_copied *record)
+{
+    struct group_slot *slot = find_taken(apply, record->group);
+    if (slot == NULL) {
+        return;
+    }
+    each_item((struct item){.state = apply->state, .slot = slot}, record->topics,
+              record->topics_count, merge_item);
+    if (record->takes) {
+        struct group_cutover cutover = *group_cutover_of(slot->committed);
+        cutover.since = apply->state->totals.index;
+        set_cutover(apply->state, slot, cutover);
+    }
+}
+
 void apply_offsets_copied(struct apply *apply, const void *body)
 {
     const struct record_offsets_copied *record = body;
+    if (record->merges) {
+        merge(apply, record);
+        return;
+    }
     struct state *state = apply->state;
     struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
     if (slot == NULL) {

@@ -1,6 +1,7 @@
 #include "server/core/state/group/group_cutover.h"
 
 #include "server/core/containers/hash.h"
+#include "server/core/state/restore_fence.h"
 #include "server/core/state/state_edit.h"
 
 uint64_t group_cutover_hash(uint64_t group, const struct group_cutover *cutover)
@@ -16,6 +17,12 @@ uint64_t group_cutover_hash(uint64_t group, const struct group_cutover *cutover)
     hash = hash_word(hash, cutover->mirrored);
     hash = cutover->reset == 0 ? hash : hash_word(hash, cutover->reset);
     return hash_end(hash_word(hash, (uint64_t)cutover->mirrored_ms));
+}
+
+bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t index)
+{
+    return cutover->stage == CUTOVER_TAKEN &&
+           fence_restores(cutover->since) < fence_restores(index);
 }
 
 bool group_cutover_needs_mirror(const struct group *group, const struct offset_row *row)

@@ -21,7 +21,7 @@ enum cutover_stage {
 struct group_cutover {
     uint8_t stage;
     bool transacts;      /* a transaction has committed offsets since the takeover */
-    uint64_t since;      /* the takeover */
+    uint64_t since;      /* the takeover, or the merge after a restore */
     uint64_t changed;    /* the last offset change that must be mirrored */
     uint64_t erased;     /* the last deletion among these */
     uint64_t reset;      /* the last commit among these that lowers an offset, or has no member */
@@ -40,6 +40,10 @@ static inline bool group_cutover_must_overwrite(const struct group_cutover *cuto
 {
     return cutover->erased > cutover->mirrored || cutover->reset > cutover->mirrored;
 }
+
+/* Whether the group, at log index [index], still has the offsets of a backup. Kafka's may be
+ * newer. */
+bool group_cutover_is_restored(const struct group_cutover *cutover, uint64_t index);
 
 struct group;
 struct offset_row;
