@@ -271,6 +271,9 @@ struct coordinator_limits {
     /* group.consumer.assignors. The first is the default. The strings outlive the coordinator. */
     const char *consumer_assignors[LIMIT_ASSIGNORS];
     int32_t consumer_assignors_count;
+    /* The bounds of a group's own settings: group.consumer.min.* and group.consumer.max.*. */
+    int32_t consumer_session_min_ms, consumer_session_max_ms;
+    int32_t consumer_heartbeat_min_ms, consumer_heartbeat_max_ms;
 
     int32_t worker_session_min_ms; /* workers.min.session.ms: INVALID_SESSION_TIMEOUT */
 

@@ -45,6 +45,8 @@ struct ctl {
     const char *rebalance_delay;
     const char *max_shards;
     const char *crash_backoff;
+    const char *session_timeout;
+    const char *heartbeat_interval;
     bool waits_for_spare;
     bool is_cluster;
     const char *partitions;

@@ -70,6 +70,10 @@ enum ctl_status group_set_run(struct ctl *ctl, int argc, char **argv)
          "--rebalance-delay must be a time such as 500ms, 30s or 5m"},
         {ctl->max_shards, "max_shards", parse_count, "--max-shards must be a number"},
         {ctl->crash_backoff, "crash_backoff", parse_switch, "--crash-backoff must be on, off"},
+        {ctl->session_timeout, "session_timeout_ms", parse_duration,
+         "--session-timeout must be a time such as 50s"},
+        {ctl->heartbeat_interval, "heartbeat_interval_ms", parse_duration,
+         "--heartbeat-interval must be a time such as 10s"},
     };
     enum ctl_status status = CTL_OK;
     json_t *body = json_object();

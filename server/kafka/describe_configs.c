@@ -7,17 +7,18 @@
  *
  * The response has only what is always true here: admin tools ask for these settings before they
  * show a topic or a node. The settings of rosterd itself concern operators, not clients. The
- * exceptions are two times that a member of a consumer group must know to stop in time (`rosterctl
- * work`). */
+ * exceptions are the default session timeout and heartbeat interval of consumer groups. A group has
+ * the settings in group_settings.def. */
 #include <stdio.h>
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/repeated.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/kafka/local_handler.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
-enum config_source { SOURCE_STATIC_BROKER = 4, SOURCE_DEFAULT = 5 };
+enum config_source { SOURCE_STATIC_BROKER = 4, SOURCE_DEFAULT = 5, SOURCE_GROUP = 8 };
 enum config_type { TYPE_BOOL = 1, TYPE_STRING = 2, TYPE_INT = 3, TYPE_LONG = 5, TYPE_LIST = 7 };
 
 struct row {
@@ -184,10 +185,45 @@ static void describe_broker(const struct builder *builder,
     }
 }
 
+static void describe_group(const struct builder *builder,
+                           const struct describe_configs_request_resource *resource,
+                           struct describe_configs_response_result *out)
+{
+    const struct group_slot *slot = state_group(builder->ctx->state, resource->resource_name);
+    const int32_t defaults[GROUP_SETTINGS] = {
+        [GROUP_SETTING_CRASH_BACKOFF] = slot != NULL && slot->committed->had_workers,
+        [GROUP_SETTING_SESSION_TIMEOUT_MS] = builder->ctx->limits->consumer_session_timeout_ms,
+        [GROUP_SETTING_HEARTBEAT_INTERVAL_MS] =
+            builder->ctx->limits->consumer_heartbeat_interval_ms,
+    };
+    struct row rows[GROUP_SETTINGS];
+    for (enum group_setting key = 0; key < GROUP_SETTINGS; key++) {
+        const struct group_setting_info *info = &GROUP_SETTING_INFO[key];
+        int32_t set = slot == NULL ? -1 : group_policy_setting(slot->committed, key, -1);
+        int32_t value = set < 0 ? defaults[key] : set;
+        char *number = arena_alloc(builder->arena, sizeof "-2147483648");
+        snprintf(number, sizeof "-2147483648", "%d", value);
+        rows[key] =
+            (struct row){info->config_key,
+                         !info->is_boolean ? number
+                         : value           ? "true"
+                                           : "false",
+                         info->is_boolean ? TYPE_BOOL : TYPE_INT,
+                         set < 0 ? SOURCE_DEFAULT : SOURCE_GROUP, "See rosterctl help group set."};
+    }
+    fill_table(builder, resource, (struct config_table){rows, GROUP_SETTINGS}, out);
+    for (int32_t i = 0; i < out->configs_count; i++) {
+        out->configs[i].read_only = builder->ctx->id_base == 0; /* only a gateway alters them */
+    }
+}
+
 static bool is_denied(struct builder *builder,
                       const struct describe_configs_request_resource *resource,
                       struct describe_configs_response_result *out)
 {
+    if (builder->req->is_authorized) {
+        return false;
+    }
     enum acl_resource type = resource->resource_type == RESOURCE_TOPIC   ? ACL_TOPIC
                              : resource->resource_type == RESOURCE_GROUP ? ACL_GROUP
                                                                          : ACL_CLUSTER;
@@ -222,7 +258,8 @@ static void describe(struct builder *builder,
             describe_broker(builder, resource, out);
             break;
         case RESOURCE_GROUP:
-            break; /* groups have no settings of their own */
+            describe_group(builder, resource, out);
+            break;
         default:
             reject(out, KAFKA_INVALID_REQUEST, "Resources of this type have no settings here.");
     }

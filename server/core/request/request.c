@@ -30,7 +30,7 @@ void request_begin(struct coordinator *c,
     req->deadline_ms = INT64_MAX;
     req->reserved = (struct reservation){0};
     req->done = 0;
-    req->is_permitted = false;
+    req->is_permitted = req->is_authorized;
     req->permitted_names = 0;
     req->denial = SPAN_NULL;
     req->is_unanswered = false;

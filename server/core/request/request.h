@@ -40,10 +40,11 @@ struct request {
     /* The server's completion callback. NULL: the response goes to the connection. */
     void (*answered)(struct request *req, const void *response);
 
-    struct span about; /* the group that a REQUEST_READ is about; null: none */
-    bool is_operator;  /* from the admin API: a leave is a removal */
-    bool is_sliced;    /* use EFFECT_BUILD_RESPONSE; otherwise responses are built inline */
-    bool is_large;     /* even its error response takes long to build */
+    struct span about;  /* the group that a REQUEST_READ is about; null: none */
+    bool is_operator;   /* from the admin API: a leave is a removal */
+    bool is_authorized; /* by the server, in place of the permission in handlers.def */
+    bool is_sliced;     /* use EFFECT_BUILD_RESPONSE; otherwise responses are built inline */
+    bool is_large;      /* even its error response takes long to build */
 
     /* For the coordinator. request_begin() sets them. */
     const struct request_handler *handler; /* its row in handlers.def */

@@ -32,7 +32,8 @@ class Policy(worker_api.Case):
         self.ask("PUT", "settings", {"rebalance_delay_ms": 3_600_000, "max_shards": 3})
         self.ask("PUT", "settings", {"max_shards": None, "crash_backoff": False})
         self.assertEqual(self.ask("GET", "policy")["settings"], {
-            "rebalance_delay_ms": 3_600_000, "max_shards": None, "crash_backoff": False})
+            "rebalance_delay_ms": 3_600_000, "max_shards": None, "crash_backoff": False,
+            "session_timeout_ms": None, "heartbeat_interval_ms": None})
 
     def test_a_refused_request_changes_nothing(self):
         self.begin()

@@ -169,7 +169,7 @@ static void send_response(struct coordinator *c,
                           struct request *req)
 {
     consumer_session_touch(c, session, member);
-    consumer_reply(c, req, member,
+    consumer_reply(c, req, session->runtime->slot->committed, member,
                    includes_assignment(c, &session->consumer->progress, member, req));
 }
 

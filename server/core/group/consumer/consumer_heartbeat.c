@@ -152,7 +152,8 @@ static void handle_regular(struct coordinator *c,
         return;
     }
     if (is_superseded(session, member, req)) {
-        consumer_reply(c, req, member, true); /* does not renew the session */
+        consumer_reply(c, req, session->runtime->slot->committed, member,
+                       true); /* does not renew the session */
         return;
     }
     if (is_undecided) {
@@ -180,7 +181,8 @@ static void handle_regular(struct coordinator *c,
         (req->done & STEP_ADVANCED) == 0 && request->member_epoch != member->consumer->epoch;
     if (is_lost_reply) {
         consumer_session_touch(c, session, member);
-        consumer_reply(c, req, member, true); /* repeats the last response (R13) */
+        consumer_reply(c, req, session->runtime->slot->committed, member,
+                       true); /* repeats the last response (R13) */
     } else {
         consumer_advance(c, runtime, session, member, req);
     }

@@ -203,7 +203,7 @@ static void continue_join(struct coordinator *c, struct group_runtime *runtime, 
         /* Another join of this client was answered. Repeat that response, which may be lost,
          * R13 (lost replies). */
         consumer_session_touch(c, session, member);
-        consumer_reply(c, req, member, true);
+        consumer_reply(c, req, session->runtime->slot->committed, member, true);
     } else {
         consumer_advance(c, runtime, session, member, req);
     }
@@ -243,7 +243,7 @@ void consumer_join(struct coordinator *c, struct group_slot *slot, struct reques
         /* This join predates the current incarnation, which a newer join created. Another
          * incarnation would fence the client. */
         consumer_session_touch(c, session, old);
-        consumer_reply(c, req, old, true);
+        consumer_reply(c, req, session->runtime->slot->committed, old, true);
     } else if (is_unassigned(old) && span_equal(old->member_id, record.member_id) &&
                consumer_member_compare(req, slot->committed, old, &record) == MEMBER_SAME) {
         req->done |= STEP_JOINED;

@@ -12,6 +12,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group/group_policy.h"
 
 struct span consumer_member_id(struct request *req)
 {
@@ -53,7 +54,8 @@ struct record_consumer_member consumer_member_record(struct coordinator *c,
         .rack_id = request->rack_id,
         .client_id = req->client_id,
         .client_host = req->client_host,
-        .session_timeout_ms = c->limits.consumer_session_timeout_ms,
+        .session_timeout_ms = group_policy_setting(group, GROUP_SETTING_SESSION_TIMEOUT_MS,
+                                                   c->limits.consumer_session_timeout_ms),
         .rebalance_timeout_ms = request->rebalance_timeout_ms,
         .topics = request->subscribed_topic_names,
         .topics_count = request->subscribed_topic_names_count,

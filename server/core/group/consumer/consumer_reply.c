@@ -10,6 +10,7 @@
 #include "server/core/request/audit.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group/group_policy.h"
 
 /* ---- Partitions ---- */
 
@@ -103,6 +104,7 @@ static struct consumer_group_heartbeat_response *new_response(struct request *re
 
 void consumer_reply(struct coordinator *c,
                     struct request *req,
+                    const struct group *group,
                     const struct member *member,
                     bool has_assignment)
 {
@@ -113,7 +115,8 @@ void consumer_reply(struct coordinator *c,
     struct consumer_group_heartbeat_response *response = new_response(req);
     response->member_id = member->member_id;
     response->member_epoch = member->consumer->epoch;
-    response->heartbeat_interval_ms = c->limits.consumer_heartbeat_interval_ms;
+    response->heartbeat_interval_ms = group_policy_setting(
+        group, GROUP_SETTING_HEARTBEAT_INTERVAL_MS, c->limits.consumer_heartbeat_interval_ms);
     bool is_acl_filtered = regex_acl_on_heartbeat(c, req, member);
     c->counters.heartbeats++;
     if (has_assignment) {

@@ -7,6 +7,7 @@
 /* Includes the member's assignment if [has_assignment]. May first wait for a read barrier. */
 void consumer_reply(struct coordinator *c,
                     struct request *req,
+                    const struct group *group,
                     const struct member *member,
                     bool has_assignment);
 

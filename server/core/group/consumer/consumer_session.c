@@ -10,6 +10,7 @@
 #include "server/core/group/runtime/pending_leaves.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/state/group/group_policy.h"
 
 int16_t consumer_session_identify(struct coordinator *c,
                                   struct group_slot *slot,
@@ -54,13 +55,18 @@ static int32_t worker_session_ms(const struct coordinator *c, const struct membe
     return min > member->session_timeout_ms ? min : member->session_timeout_ms;
 }
 
-static int32_t session_ms(const struct coordinator *c, const struct member *member)
+static int32_t session_ms(const struct coordinator *c,
+                          const struct member_session *session,
+                          const struct member *member)
 {
     if (member->consumer->worker != NULL) {
         return worker_session_ms(c, member);
     }
-    return member->consumer->is_classic ? member->session_timeout_ms
-                                        : c->limits.consumer_session_timeout_ms;
+    return member->consumer->is_classic
+               ? member->session_timeout_ms
+               : group_policy_setting(session->runtime->slot->committed,
+                                      GROUP_SETTING_SESSION_TIMEOUT_MS,
+                                      c->limits.consumer_session_timeout_ms);
 }
 
 void consumer_session_touch(struct coordinator *c,
@@ -69,7 +75,7 @@ void consumer_session_touch(struct coordinator *c,
 {
     session->consumer->is_unanswered = false;
     session->consumer->heard_ms = c->now_ms;
-    deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_ms(c, member));
+    deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_ms(c, session, member));
 }
 
 void consumer_session_extend(struct coordinator *c,
@@ -77,7 +83,7 @@ void consumer_session_extend(struct coordinator *c,
                              const struct member *member)
 {
     deadline_set(&c->deadlines, &session->expiry,
-                 c->now_ms + session_ms(c, member) + 2 * LIMIT_PROPOSAL_TIMEOUT_MS);
+                 c->now_ms + session_ms(c, session, member) + 2 * LIMIT_PROPOSAL_TIMEOUT_MS);
 }
 
 /* The client did not revoke its partitions within the rebalance timeout, so it is removed. */
@@ -142,7 +148,7 @@ void consumer_session_arm(struct coordinator *c,
     session->consumer->began_ms = c->now_ms;
     session->consumer->heard_ms = -1;
     session->consumer->is_inherited = false;
-    if (consumer_is_fenced(member) && member->session_timeout_ms > session_ms(c, member)) {
+    if (consumer_is_fenced(member) && member->session_timeout_ms > session_ms(c, session, member)) {
         session_touch(c, session, member->session_timeout_ms); /* a classic client chose its own */
     }
     consumer_session_arm_revoke(c, session, member);
@@ -170,7 +176,7 @@ static bool is_excused(const struct coordinator *c,
     const struct consumer_session *consumer = session->consumer;
     bool saw_outage = consumer->is_inherited || consumer->began_ms < c->serving_ms;
     int64_t grace_ms =
-        saw_outage && cause != CAUSE_CRASH ? session_ms(c, session_member(session)) : 0;
+        saw_outage && cause != CAUSE_CRASH ? session_ms(c, session, session_member(session)) : 0;
     return consumer->heard_ms < c->serving_ms + grace_ms;
 }
 

@@ -7,6 +7,7 @@
 #include "server/core/containers/ids.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/containers/table.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 
 /* A variant is a distinct pair of topic names and regex; it is resolved only once. Variants that
@@ -277,7 +278,7 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
 /* A policy replaces a classic member's assignor, but must preserve its co-partitioning. */
 static bool needs_range(const struct group *group, const struct member *member)
 {
-    return group_ext(group)->policy != NULL && member->protocols->count > 0 &&
+    return !group_policy_are_timing(group_policy_all(group)) && member->protocols->count > 0 &&
            member->consumer->subscription->topics_count > 1 &&
            span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
 }

@@ -6,6 +6,7 @@
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group/group_policy.h"
 
 bool wait_is_allowed(struct coordinator *c, struct request *req, int32_t timeout_ms)
 {
@@ -55,9 +56,11 @@ void wait_for_epoch(struct coordinator *c, struct group_runtime *runtime, struct
 
 /* librdkafka times out a heartbeat and disconnects after one heartbeat interval. Its next join
  * would wait just as long, so respond before that. */
-static int32_t first_target_ms(const struct coordinator *c)
+static int32_t first_target_ms(const struct coordinator *c, const struct group *group)
 {
-    int32_t client_timeout_ms = c->limits.consumer_heartbeat_interval_ms / 4 * 3;
+    int32_t interval_ms = group_policy_setting(group, GROUP_SETTING_HEARTBEAT_INTERVAL_MS,
+                                               c->limits.consumer_heartbeat_interval_ms);
+    int32_t client_timeout_ms = interval_ms / 4 * 3;
     return client_timeout_ms < LIMIT_FIRST_TARGET_MS ? client_timeout_ms : LIMIT_FIRST_TARGET_MS;
 }
 
@@ -69,12 +72,12 @@ void wait_for_target(struct coordinator *c, struct group_runtime *runtime, struc
         reply_error(c, req, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
-    if (!wait_is_allowed(c, req, first_target_ms(c))) {
+    if (!wait_is_allowed(c, req, first_target_ms(c, runtime->slot->committed))) {
         req->done |= STEP_AWAITED;
         wait_wake(c, runtime, req);
         return;
     }
-    delay(c, &cg->for_target, req, first_target_ms(c));
+    delay(c, &cg->for_target, req, first_target_ms(c, runtime->slot->committed));
     if (!deadline_is_set(&cg->for_target_due)) {
         deadline_set(&c->deadlines, &cg->for_target_due, req->deadline_ms);
     }

@@ -154,7 +154,7 @@ static bool is_compatible(struct coordinator *c,
         return false;
     }
     if (old == NULL && request->protocols_count > 0 &&
-        group_policy_exists(c->state, runtime->slot->committed) &&
+        group_policy_affects_assignment(c->state, runtime->slot->committed) &&
         !upgrade_is_standard_assignor(request->protocols[0].name)) {
         join_request_log_invalid(c, req,
                                  "A custom assignor cannot run in a group with settings, pauses, "

@@ -25,7 +25,7 @@ static bool is_due(const struct coordinator *c, const struct group_runtime *runt
            (int64_t)group->bytes <= c->limits.group_metadata_bytes_max &&
            runtime->removals == NULL && runtime->waiting.count == 0 &&
            runtime->consumer->target_job == 0 && consumer_runtime_is_idle(runtime) &&
-           !group_policy_exists(c->state, group);
+           !group_policy_affects_assignment(c->state, group);
 }
 
 static void downgraded(struct coordinator *c,

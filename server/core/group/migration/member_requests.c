@@ -45,7 +45,7 @@ void join_group_handle(struct coordinator *c, struct request *req)
     } else if (slot->committed->consumer == NULL) {
         join_group(c, slot, req);
     } else if (slot->committed->members_count == 0 &&
-               !group_policy_exists(c->state, slot->committed)) {
+               !group_policy_affects_assignment(c->state, slot->committed)) {
         downgrade_empty(c, slot, req);
     } else {
         charge(c, slot->committed, request->member_id, request->group_instance_id);

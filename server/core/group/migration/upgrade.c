@@ -311,7 +311,7 @@ struct request_error upgrade_check_policy(struct coordinator *c,
 {
     const struct group *group = slot->committed;
     struct span type = group_protocol_type(group);
-    if (group_policy_exists(c->state, group)) {
+    if (group_policy_affects_assignment(c->state, group)) {
         return REQUEST_ERROR_NONE;
     }
     if (type.len > 0 && !span_equal(type, SPAN_LITERAL("consumer"))) {

@@ -119,6 +119,24 @@ static void propose(struct coordinator *c,
     }
 }
 
+static void refuse_timing(struct request *req, void *response, int32_t item, int16_t error)
+{
+    (void)req;
+    (void)item;
+    ((struct group_policy_response *)response)->error_code = error;
+}
+
+static void propose_timing(struct coordinator *c,
+                           struct request *req,
+                           const struct group *group,
+                           const struct record_group_policy *record)
+{
+    struct audit *audit = audit_of(c, req, group, record);
+    audit->response = policy_progress(c, req, group, (struct policy_rules){0});
+    audit->awaits_propagation = true; /* any node may describe the settings next */
+    audit_propose_items(c, audit, req, refuse_timing);
+}
+
 static void created(struct coordinator *c,
                     struct proposal *proposal,
                     const struct apply_result *apply_results,
@@ -174,13 +192,19 @@ static struct request_error change(struct coordinator *c,
                                    struct record_group_policy *record)
 {
     const struct group *group = slot->committed;
-    struct request_error failure = upgrade_check_policy(c, slot, req);
+    struct policy_rules changes = {record->rules, record->rules_count};
+    bool is_timing = group_policy_are_timing(changes);
+    struct request_error failure =
+        is_timing ? REQUEST_ERROR_NONE : upgrade_check_policy(c, slot, req);
     if (failure.error == KAFKA_NONE) {
-        failure =
-            check_limits(c, req, group, (struct policy_rules){record->rules, record->rules_count});
+        failure = check_limits(c, req, group, changes);
     }
     if (failure.error != KAFKA_NONE) {
         return failure;
+    }
+    if (is_timing) {
+        propose_timing(c, req, group, record);
+        return REQUEST_ERROR_NONE;
     }
     if (group->consumer == NULL) {
         return upgrade_for_policy(c, slot, req);
@@ -228,7 +252,7 @@ static struct request_error decide(struct coordinator *c,
             record.rules[record.rules_count++] = selected.at[i];
         }
     }
-    if (record.rules_count == 0) {
+    if (record.rules_count == 0 || request->validate_only) {
         if (slot != NULL && request->kind == POLICY_PAUSE && request->removes) {
             end_backoffs(c, slot, selected);
         }

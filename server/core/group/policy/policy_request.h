@@ -2,7 +2,8 @@
  * (state/group/group_policy.h), and reports whether the change has taken effect.
  *
  * A request is atomic and idempotent. It is handled again after each write, until nothing is left
- * to change: the group is created, then upgraded, and then gets its rules. */
+ * to change: the group is created, then upgraded, and then gets its rules. Timing settings
+ * alone neither upgrade nor rebalance it. */
 #ifndef SERVER_CORE_GROUP_POLICY_POLICY_REQUEST_H
 #define SERVER_CORE_GROUP_POLICY_POLICY_REQUEST_H
 

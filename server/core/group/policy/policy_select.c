@@ -51,11 +51,65 @@ static struct request_error no_member(void)
                                                "members lists their names, ids and hosts.")};
 }
 
+/* The value that a setting has once the request is applied. */
+static int32_t value_after(const struct selection *s, enum group_setting key, int32_t fallback)
+{
+    for (int32_t i = 0; i < s->request->settings_count; i++) {
+        const struct group_policy_request_setting *setting = &s->request->settings[i];
+        if (setting->key == (int32_t)key) {
+            return setting->value < 0 ? fallback : setting->value;
+        }
+    }
+    return s->slot == NULL ? fallback : group_policy_setting(s->slot->committed, key, fallback);
+}
+
+static struct request_error out_of_bounds(struct selection *s,
+                                          const char *key,
+                                          int32_t min,
+                                          int32_t max)
+{
+    return reply_format_error(s->req, KAFKA_INVALID_CONFIG,
+                              "consumer.%s must be from %d to %d; group.consumer.min.%s and "
+                              "group.consumer.max.%s on Roster's nodes set this range.",
+                              key, min, max, key, key);
+}
+
+static struct request_error check_timing(struct selection *s,
+                                         struct group_policy_request_setting setting)
+{
+    const struct coordinator_limits *limits = &s->c->limits;
+    bool is_session = setting.key == GROUP_SETTING_SESSION_TIMEOUT_MS;
+    if (!is_session && setting.key != GROUP_SETTING_HEARTBEAT_INTERVAL_MS) {
+        return REQUEST_ERROR_NONE;
+    }
+    int32_t min = is_session ? limits->consumer_session_min_ms : limits->consumer_heartbeat_min_ms;
+    int32_t max = is_session ? limits->consumer_session_max_ms : limits->consumer_heartbeat_max_ms;
+    if (setting.value >= 0 && (setting.value < min || setting.value > max)) {
+        return out_of_bounds(s, is_session ? "session.timeout.ms" : "heartbeat.interval.ms", min,
+                             max);
+    }
+    int32_t session_ms =
+        value_after(s, GROUP_SETTING_SESSION_TIMEOUT_MS, limits->consumer_session_timeout_ms);
+    int32_t heartbeat_ms =
+        value_after(s, GROUP_SETTING_HEARTBEAT_INTERVAL_MS, limits->consumer_heartbeat_interval_ms);
+    if (session_ms <= heartbeat_ms || session_ms < 4 * limits->election_timeout_ms) {
+        return reply_format_error(s->req, KAFKA_INVALID_CONFIG,
+                                  "The session timeout (%d ms) must exceed the heartbeat interval "
+                                  "(%d ms), and be at least four times raft.election.timeout.ms.",
+                                  session_ms, heartbeat_ms);
+    }
+    return REQUEST_ERROR_NONE;
+}
+
 static struct request_error select_settings(struct selection *s)
 {
     reserve(s, s->request->settings_count);
     for (int32_t i = 0; i < s->request->settings_count; i++) {
         const struct group_policy_request_setting *setting = &s->request->settings[i];
+        struct request_error failure = check_timing(s, *setting);
+        if (failure.error != KAFKA_NONE) {
+            return failure;
+        }
         s->common.is_removed = setting->value < 0;
         s->common.value = setting->value < 0 ? 0 : setting->value;
         add(s, (uint64_t)setting->key, -1);

@@ -1,4 +1,4 @@
-/* Record group_policy: changes the settings, pauses, pins or drains of a consumer group. */
+/* Record group_policy: changes the settings, pauses, pins or drains of a group. */
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
@@ -33,8 +33,12 @@ void apply_group_policy(struct apply *apply, const void *body)
     const struct record_group_policy *record = body;
     struct policy_rules changes = {record->rules, record->rules_count};
     struct state *state = apply->state;
-    struct group_slot *slot = apply_find_consumer(apply, record->group);
-    if (slot == NULL || !apply_consumer_can_raise(apply, slot->committed, record->epoch, true)) {
+    bool rebalances = !group_policy_are_timing(changes);
+    struct group_slot *slot =
+        rebalances ? apply_find_consumer(apply, record->group)
+                   : apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    if (slot == NULL ||
+        (rebalances && !apply_consumer_can_raise(apply, slot->committed, record->epoch, true))) {
         return;
     }
     apply->result.error = check(state, slot->committed, changes);
@@ -52,6 +56,10 @@ void apply_group_policy(struct apply *apply, const void *body)
     struct group *group = state_edit_group(state, slot);
     group_policy_set(&state->cow, group, merged);
     group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
+    if (!rebalances) { /* keeps the version, on which a membership write in flight depends */
+        state_account_group(state, group, group->members_count);
+        return;
+    }
     track(state, group, changes.at);
     apply_consumer_raise(apply, group, record->epoch);
     rebalance_tracker_progress(state, group);

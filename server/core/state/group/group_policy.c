@@ -97,11 +97,33 @@ bool group_policy_is_live(const struct state *state,
            (rule->partition < 0 || shard_names_phase(topic, rule->partition) == SHARD_LIVE);
 }
 
+static bool is_timing(const struct policy_rule *rule)
+{
+    return rule->kind == POLICY_SETTING && (rule->subject == GROUP_SETTING_SESSION_TIMEOUT_MS ||
+                                            rule->subject == GROUP_SETTING_HEARTBEAT_INTERVAL_MS);
+}
+
+bool group_policy_are_timing(struct policy_rules rules)
+{
+    for (int32_t i = 0; i < rules.count; i++) {
+        if (!is_timing(&rules.at[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool group_policy_exists(const struct state *state, const struct group *group)
+{
+    return group_policy_rules(group, POLICY_SETTING).count > 0 ||
+           group_policy_affects_assignment(state, group);
+}
+
+bool group_policy_affects_assignment(const struct state *state, const struct group *group)
 {
     struct policy_rules all = group_policy_all(group);
     for (int32_t i = 0; i < all.count; i++) {
-        if (group_policy_is_live(state, group, &all.at[i])) {
+        if (!is_timing(&all.at[i]) && group_policy_is_live(state, group, &all.at[i])) {
             return true;
         }
     }
@@ -112,6 +134,9 @@ int32_t group_policy_setting(const struct group *group,
                              enum group_setting setting,
                              int32_t fallback)
 {
+    if (group_ext(group)->policy == NULL) {
+        return fallback;
+    }
     const struct policy_rule *rule = group_policy_find(group, POLICY_SETTING, setting, -1);
     return rule == NULL ? fallback : (int32_t)rule->value;
 }

@@ -37,6 +37,7 @@ enum group_setting {
 
 struct group_setting_info {
     const char *name;
+    const char *config_key;
     bool is_boolean;
     int32_t max;
 };
@@ -60,8 +61,13 @@ struct group_policy {
 bool group_policy_is_live(const struct state *state,
                           const struct group *group,
                           const struct policy_rule *rule);
-/* Whether any rule is in effect. Such a group neither expires nor is downgraded. */
+/* Whether any rule is in effect. Such a group does not expire. */
 bool group_policy_exists(const struct state *state, const struct group *group);
+/* The same without timing settings. Such a group is a consumer group, and is not downgraded. */
+bool group_policy_affects_assignment(const struct state *state, const struct group *group);
+/* Whether all [rules] are timing settings: the session timeout and heartbeat interval of members
+ * that use the consumer protocol. True without rules. */
+bool group_policy_are_timing(struct policy_rules rules);
 
 struct policy_rules group_policy_all(const struct group *group);
 struct policy_rules group_policy_rules(const struct group *group, enum policy_kind kind);

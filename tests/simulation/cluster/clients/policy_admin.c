@@ -44,12 +44,12 @@ static struct span random_member(struct sim *sim, const struct group *group)
 
 static void draw_setting(struct sim *sim, struct group_policy_request *request, struct arena *arena)
 {
-    static const int32_t maxima[GROUP_SETTINGS] = {
+    static const int32_t maxima[] = {
         [GROUP_SETTING_REBALANCE_DELAY_MS] = POLICY_ADMIN_DELAY_MS_MAX,
         [GROUP_SETTING_MAX_SHARDS] = 6,
         [GROUP_SETTING_CRASH_BACKOFF] = 1,
     };
-    int32_t key = (int32_t)rng_below(&sim->rng, GROUP_SETTINGS);
+    int32_t key = (int32_t)rng_below(&sim->rng, sizeof maxima / sizeof *maxima);
     int32_t value = request->removes ? -1 : (int32_t)rng_between(&sim->rng, 0, maxima[key]);
     request->kind = POLICY_SETTING;
     request->settings = arena_alloc(arena, sizeof *request->settings);
