@@ -21,6 +21,7 @@ add_library(admin STATIC
     groups.c
     gateway_status.c
     gateway_lists.c
+    gateway_move.c
     health/check_group.c
     health/check_history.c
     health/check_members.c

@@ -1,8 +1,9 @@
-/* The lists under /v1/gateway: hidden topics, groups imported from Kafka, and groups with mirror
+/* The lists under /v1/gateway: hidden topics, imported or moved groups, and groups with mirror
  * lag. */
 #include "server/admin/gateway_status.h"
 #include "server/admin/handlers.h"
 #include "server/admin/limits.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
@@ -35,17 +36,42 @@ void gateway_lists_hidden(struct exchange *exchange, const void *response)
     page_answer(exchange, at < (uint64_t)hidden->named_count, at, 0);
 }
 
-static json_t *show_group(const struct group *group)
+static json_t *show_group(const struct state *state, struct span name)
 {
-    const struct group_cutover *cutover = group_cutover_of(group);
+    static const char *const stages[] = {"none", "copied", "taken"};
+    static const struct group_cutover none;
+    const struct group_slot *slot = state_group(state, name);
+    const struct group_cutover *cutover = slot == NULL ? &none : group_cutover_of(slot->committed);
     json_t *json = to_json_object();
-    to_json_set(json, "group", to_json_text(group->name));
-    to_json_set(json, "stage", json_string(cutover->stage == CUTOVER_TAKEN ? "taken" : "copied"));
+    to_json_set(json, "group", to_json_text(name));
+    to_json_set(json, "coordinator",
+                json_string(group_routes_is_kafkas(state, name) ? "kafka" : "roster"));
+    to_json_set(json, "route", json_string(group_routes_kind_name(group_routes_kind(state, name))));
+    to_json_set(json, "stage", json_string(stages[cutover->stage]));
     to_json_set(json, "transacts", json_boolean(cutover->transacts));
     to_json_set(json, "is_mirrored", json_boolean(group_cutover_is_mirrored(cutover)));
     to_json_set(json, "mirrored_at",
                 to_json_time(cutover->mirrored_ms > 0 ? cutover->mirrored_ms : -1));
     return json;
+}
+
+/* Advances over groups and routes, whose ids come from one counter. Returns false at the end. Sets
+ * [*name] if the row is to be listed. */
+static bool next_name(const struct state *state, uint64_t *at, struct span *name)
+{
+    const struct group_slot *slot = state_next_group(state, &(uint64_t){*at});
+    const struct group_route *route = group_routes_next(state, &(uint64_t){*at});
+    if (route != NULL && (slot == NULL || route->id < slot->committed->id)) {
+        *at = route->id + 1;
+        *name = route->name;
+    } else if (slot != NULL) {
+        *at = slot->committed->id + 1;
+        if (group_cutover_of(slot->committed)->stage != CUTOVER_NONE &&
+            group_routes_kind(state, slot->committed->name) == GROUP_ROUTE_NONE) {
+            *name = slot->committed->name;
+        }
+    }
+    return slot != NULL || route != NULL;
 }
 
 void gateway_lists_groups(struct exchange *exchange, const void *response)
@@ -58,10 +84,10 @@ void gateway_lists_groups(struct exchange *exchange, const void *response)
     for (int32_t n = 0, scanned = 0; any && n < exchange->query.limit && scanned < ADMIN_SCAN_ITEMS;
          scanned++) {
         yield_steps(exchange->yield, 1);
-        const struct group_slot *slot = state_next_group(exchange_state(exchange), &at);
-        any = slot != NULL;
-        if (any && group_cutover_of(slot->committed)->stage != CUTOVER_NONE) {
-            page_add(exchange, show_group(slot->committed));
+        struct span name = SPAN_NULL;
+        any = next_name(exchange_state(exchange), &at, &name);
+        if (!span_is_null(name)) {
+            page_add(exchange, show_group(exchange_state(exchange), name));
             n++;
         }
     }

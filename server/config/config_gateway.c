@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "server/config/config_check.h"
+#include "server/core/limits.h"
 
 #define SERVERS "gateway.bootstrap.servers"
 
@@ -209,6 +210,21 @@ static void check_tls(struct config *config, struct buf *errors)
     }
 }
 
+static void check_groups(const struct config *config, struct buf *errors)
+{
+    struct span list = span_from_cstr(config->gateway_groups);
+    if (list.len > LIMIT_GROUP_LIST_BYTES) {
+        config_error(errors, "gateway.groups: may have %d bytes; use prefixes",
+                     LIMIT_GROUP_LIST_BYTES);
+    }
+    for (struct span item; endpoint_next_item(&list, &item);) {
+        if (item.len == 0 || memchr(item.data, '*', item.len - 1) != NULL) {
+            config_item_error(errors, "gateway.groups", item,
+                              "write a name, or a prefix that ends with *");
+        }
+    }
+}
+
 void config_gateway_check(struct config *config, struct buf *errors)
 {
     struct config_gateway *gateway = &config->gateway;
@@ -219,6 +235,7 @@ void config_gateway_check(struct config *config, struct buf *errors)
     read_servers(config, errors);
     check_ports(config, errors);
     check_ids(config, errors);
+    check_groups(config, errors);
     check_login(config, errors);
     check_listeners(config, errors);
     check_tls(config, errors);

@@ -141,6 +141,7 @@ add_library(core STATIC
     state/group/group_version.c
     state/ranges/assigned_ranges.c
     state/kafka_cluster.c
+    state/group_routes.c
     state/topic/lineage.c
     state/topic/lineage_edit.c
     state/group/member.c
@@ -166,6 +167,7 @@ add_library(core STATIC
     state/usage.c
     state/security/user.c
     state/state_size.c
+    gateway/group_move.c
     gateway/kafka_forget.c
     gateway/kafka_update.c
     gateway/offset_sync_requests.c

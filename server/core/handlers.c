@@ -39,6 +39,7 @@ const struct request_handler *handlers_find(int16_t api_key)
         };                                                                             \
         return &handler;                                                               \
     }
+#include "server/core/gateway/group_move.h"
 #include "server/core/handlers.def"
 #undef REQUEST
         default:

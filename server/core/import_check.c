@@ -11,6 +11,7 @@
 #include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
 
 /* A request and the group of it that is being checked. */
@@ -248,9 +249,15 @@ static bool intercept_groups(struct import_check *check)
                                                                  * iteration */
             return true;
         }
-        if (kind != IMPORT_NONE &&
-            authorize_allows(check->c, req, operation, ACL_GROUP, check->name) &&
-            wait_for_import(check, kind)) {
+        if (group_routes_is_kafkas(check->c->state, check->name)) {
+            /* The admin API may read the name, but not a stale copy of its offsets. */
+            if ((req->api_key != REQUEST_READ || check->stage == CUTOVER_COPIED) &&
+                import_waits_redirect(check->c, req)) {
+                return true;
+            }
+        } else if (kind != IMPORT_NONE &&
+                   authorize_allows(check->c, req, operation, ACL_GROUP, check->name) &&
+                   wait_for_import(check, kind)) {
             return true;
         }
         req->moved++;
@@ -295,6 +302,28 @@ static bool intercept_commit(struct import_check *check,
            wait_for_import(check, kind);
 }
 
+/* Whether a request for a single group belongs to Kafka. HTTP clients need not be in gateway.groups
+ * to use Roster's own topics. */
+static bool is_for_kafka(struct import_check check)
+{
+    const struct request *req = check.req;
+    const struct request_permission *permission = &req->handler->permission;
+    struct span name;
+    if (permission->is_checked_by_handler) {
+        return false;
+    }
+    memcpy(&name, (const char *)req->body + permission->name_at, sizeof name);
+    if (!group_routes_is_kafkas(check.c->state, name)) {
+        return false;
+    }
+    select_group(&check, name);
+    bool may_create = req->api_key == WORKER_REQUEST_WorkerHeartbeat ||
+                      (req->api_key == API_OffsetCommit && req->is_operator);
+    return !may_create || check.stage != CUTOVER_NONE ||
+           group_routes_kind(check.c->state, name) != GROUP_ROUTE_NONE ||
+           !writes_native_only(&check);
+}
+
 static bool intercept(struct coordinator *c, struct request *req)
 {
     struct import_check check = {.c = c, .req = req, .lookups_left = LIMIT_IMPORT_LOOKUPS};
@@ -303,6 +332,9 @@ static bool intercept(struct coordinator *c, struct request *req)
     const struct worker_heartbeat_request *worker = req->body;
     const struct offset_commit_request *commit = req->body;
     const struct offset_delete_request *deletion = req->body;
+    if (is_for_kafka(check)) {
+        return import_waits_redirect(c, req);
+    }
     switch (req->api_key) {
         case API_JoinGroup:
             return intercept_write(&check, join->group_id, true, join->member_id.len == 0);

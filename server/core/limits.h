@@ -64,8 +64,10 @@ enum {
     LIMIT_KAFKA_BROKERS = 1000,
     LIMIT_KAFKA_APIS = 256,
     LIMIT_KAFKA_FEATURES = 64,
-    LIMIT_KAFKA_TEXT_BYTES = 255, /* of a cluster id, a host, a rack and a feature's name */
-    LIMIT_KAFKA_BATCH = 250,      /* none: topics added or deleted per log entry */
+    LIMIT_KAFKA_TEXT_BYTES = 255,  /* of a cluster id, a host, a rack and a feature's name */
+    LIMIT_GROUP_LIST_BYTES = 4096, /* of gateway.groups */
+    LIMIT_GROUP_ROUTES = 10000,    /* POLICY_VIOLATION: moved groups; as many marked ones */
+    LIMIT_KAFKA_BATCH = 250,       /* none: topics added or deleted per log entry */
 
     /* A group's policy (state/group/group_policy.h). Apply uses these, so they must never change.
      */

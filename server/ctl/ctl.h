@@ -31,6 +31,7 @@ struct ctl {
     const char *children;
     const char *weight;
     const char *without;
+    const char *to;
     const char *to_datetime;
     const char *reason;
     bool is_all;
@@ -68,6 +69,7 @@ ctl_command cluster_change_replace;
 ctl_command cluster_change_transfer;
 ctl_command gateway_run;
 ctl_command gateway_groups;
+ctl_command gateway_move;
 ctl_command gateway_forget;
 ctl_command groups_run;
 ctl_command group_describe_run;

@@ -1,4 +1,4 @@
-/* rosterctl gateway status, rosterctl gateway groups, rosterctl gateway forget */
+/* rosterctl gateway status, groups, move and forget */
 #include <stdlib.h>
 #include <string.h>
 
@@ -138,8 +138,32 @@ enum ctl_status gateway_groups(struct ctl *ctl, int argc, char **argv)
     (void)argc;
     (void)argv;
     return list_run(ctl, "/v1/gateway/groups", "groups",
-                    "GROUP STAGE TRANSACTS MIRRORED MIRRORED-AT",
-                    "group stage transacts is_mirrored mirrored_at");
+                    "GROUP COORDINATOR ROUTE STAGE TRANSACTS MIRRORED MIRRORED-AT",
+                    "group coordinator route stage transacts is_mirrored mirrored_at");
+}
+
+enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
+{
+    (void)argc;
+    if (ctl->to == NULL || (strcmp(ctl->to, "roster") != 0 && strcmp(ctl->to, "kafka") != 0)) {
+        ctl_error("gateway move needs --to roster or --to kafka");
+        return CTL_USAGE;
+    }
+    json_t *response;
+    json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
+    char *path = client_path("/v1/gateway/groups/", argv[0], "/move");
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, &response);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        printf(ctl->executes ? "Group %s is now coordinated by %s.\n"
+                             : "Group %s can move to %s. Nothing was changed; add --execute.\n",
+               argv[0], strcmp(ctl->to, "kafka") == 0 ? "Kafka" : "Roster");
+    }
+    free(path);
+    json_decref(body);
+    json_decref(response);
+    return status;
 }
 
 static enum ctl_status preview_forget(struct ctl *ctl, const char *cluster_id)

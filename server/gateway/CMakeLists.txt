@@ -50,6 +50,7 @@ add_library(gateway STATIC
     offsets/kafka_group.c
     offsets/ledger.c
     offsets/mirror.c
+    offsets/move.c
     offsets/offset_batch.c
     offsets/offset_sync.c
     offsets/sync_task.c

@@ -194,6 +194,9 @@ void reject_with_error(struct exchange *exchange, int16_t code, struct span mess
         respond_error(exchange, 503, code, "%s", REJECT_ACTIVE_AT_KAFKA);
         return;
     }
+    if (code == KAFKA_INVALID_GROUP_ID && exchange->req.has_waited_for_kafka) {
+        message = SPAN_LITERAL(REJECT_KAFKAS_GROUP);
+    }
     switch (code) {
         case KAFKA_NOT_COORDINATOR:
         case KAFKA_NOT_CONTROLLER:

@@ -16,6 +16,11 @@ struct exchange;
     "The group still has members at Kafka, or Kafka has not answered. Try again. If this does " \
     "not pass, rosterctl gateway status shows which it is, and the leader's log says what to do."
 
+/* What INVALID_GROUP_ID means after import_waits_redirect(). */
+#define REJECT_KAFKAS_GROUP                                                                  \
+    "Kafka coordinates this group. Use Kafka's tools, or rosterctl gateway move GROUP --to " \
+    "roster."
+
 /* Returns false if this node leads or is about to. Otherwise responds with 503: the request could
  * not be forwarded (forward.h), or leadership was lost while it waited. */
 bool reject_if_follower(struct exchange *exchange);

@@ -46,6 +46,9 @@ static struct span explain(int16_t error, struct span message)
     if (!span_is_empty(message)) {
         return message;
     }
+    if (error == KAFKA_INVALID_GROUP_ID) {
+        return SPAN_LITERAL(REJECT_KAFKAS_GROUP);
+    }
     return span_from_cstr(
         error == KAFKA_UNKNOWN_MEMBER_ID
             ? "This id is no longer a member. Stop all work, and join with a new id."

@@ -1275,6 +1275,7 @@ def ask_admin(e, method, path, bodies):
     code, text = min(at_once(ask, bodies))
     # A working cluster refuses the routes of a recovery. This one has no such Kafka or member.
     is_meant = (path, code) in (("/node/backup", 409), ("/v1/gateway/clusters/none", 404),
+                                ("/v1/gateway/groups/rich/move", 409),
                                 ("/v1/groups/crowd/remove-member", 404))
     is_meant |= code == 404 and (path.endswith("drain") or "/pins/" in path)
     if code >= 400 and code != 503 and not is_meant:
@@ -1300,6 +1301,7 @@ ROUTES = (
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
     *(("GET", "/v1/gateway" + path, "", "?limit=500", None)
       for path in ("", "/hidden", "/groups", "/mirror")),
+    ("POST", "/v1/gateway/groups/{group}/move", "rich", "", lambda e, i: {"to": "kafka"}),
     ("DELETE", "/v1/gateway/clusters/{cluster}", "", "", None),
     ("GET", "/v1/acls", "", "", None),
     *(("POST", path, "", "", lambda e, i: {

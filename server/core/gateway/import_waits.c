@@ -11,6 +11,7 @@
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/import_result.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group_routes.h"
 
 struct import_wait {
     struct import_spec spec;
@@ -75,15 +76,32 @@ static int32_t count_groups(const struct request *req)
     }
 }
 
+static void set_result(struct request *req, enum import_result result)
+{
+    if (req->import_results == NULL) {
+        req->import_results = arena_alloc(req->arena, (size_t)count_groups(req));
+    }
+    req->import_results[req->moved] = (uint8_t)result;
+}
+
+/* An HTTP client cannot reach Kafka's coordinator, so it gets an error that it does not retry. */
+bool import_waits_redirect(struct coordinator *c, struct request *req)
+{
+    if (count_groups(req) >= 2) {
+        set_result(req, IMPORT_RESULT_KAFKAS);
+        return false;
+    }
+    req->has_waited_for_kafka = true;
+    request_reject(c, req, req->is_operator ? KAFKA_INVALID_GROUP_ID : KAFKA_NOT_COORDINATOR);
+    return true;
+}
+
 /* Records the group's result in each waiting request that names at least [items] groups. */
 static void set_results(struct import_wait *wait, enum import_result fate, int32_t items)
 {
     for (struct request *req = wait->requests.first; req != NULL; req = req->next) {
         if (count_groups(req) >= items) {
-            if (req->import_results == NULL) {
-                req->import_results = arena_alloc(req->arena, (size_t)count_groups(req));
-            }
-            req->import_results[req->moved] = (uint8_t)fate;
+            set_result(req, fate);
         }
     }
 }
@@ -137,7 +155,7 @@ static void expire(void *ctx, struct deadline *deadline)
     struct coordinator *c = ctx;
     struct import_wait *wait = container_of(deadline, struct import_wait, due);
     if (wait->is_started) {
-        import_waits_finish(c, wait->spec.number, true);
+        import_waits_finish(c, wait->spec.number, true, SPAN_EMPTY);
     } else if (wait->requests.count == 0 || wait->spec.kind == IMPORT_CONFLICT_CHECK) {
         end(c, wait, true);
     } else {
@@ -241,12 +259,37 @@ bool import_waits_next(struct coordinator *c,
     return true;
 }
 
-void import_waits_finish(struct coordinator *c, uint64_t number, bool has_failed)
+/* Answers the requests of a failed import that a retry would not help. */
+static void refuse_requests(struct coordinator *c, struct import_wait *wait, struct span refusal)
+{
+    bool is_move = wait->spec.kind >= IMPORT_MOVE_IN;
+    if (is_move ? refusal.len == 0 : !group_routes_is_kafkas(c->state, wait->spec.group)) {
+        return;
+    }
+    c->import_waits->requests[wait->queue] -= wait->requests.count;
+    for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
+        if (is_move) {
+            struct request_error *response = req->handler->error(req, KAFKA_POLICY_VIOLATION);
+            response->text = arena_copy(req->arena, refusal);
+            reply_send(c, req, response);
+        } else {
+            request_dispatch(c, req); /* redirects it */
+        }
+    }
+}
+
+void import_waits_finish(struct coordinator *c,
+                         uint64_t number,
+                         bool has_failed,
+                         struct span refusal)
 {
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         struct import_wait *wait = sorted_array_find(&c->import_waits->by_number[queue], number);
         if (wait == NULL) {
             continue;
+        }
+        if (has_failed) {
+            refuse_requests(c, wait, refusal);
         }
         if (has_failed && wait->spec.kind != IMPORT_CONFLICT_CHECK) {
             set_results(wait, IMPORT_RESULT_FAILED, 2);

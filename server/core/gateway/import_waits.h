@@ -21,6 +21,12 @@ enum import_kind {
     IMPORT_CONFLICT_CHECK,
     IMPORT_DELETE, /* Delete it in Kafka, and release it. */
     IMPORT_COPY,   /* Copy its offsets, if Kafka has any. */
+    /* For group_move.h. The checks are dry runs. */
+    IMPORT_MARK,
+    IMPORT_MOVE_IN,
+    IMPORT_MOVE_OUT,
+    IMPORT_CHECK_MOVE_IN,
+    IMPORT_CHECK_MOVE_OUT,
 };
 
 /* Any client can make up group names. Takeovers and lookups of unknown groups (IDLE) therefore have
@@ -68,7 +74,14 @@ void import_waits_add(struct coordinator *c,
                       struct request *req,
                       enum import_kind kind,
                       struct span group);
-void import_waits_finish(struct coordinator *c, uint64_t number, bool has_failed);
+/* A failed move is refused with [refusal], unless that is empty. */
+void import_waits_finish(struct coordinator *c,
+                         uint64_t number,
+                         bool has_failed,
+                         struct span refusal);
+/* Fails the request's current group, which is Kafka's. Returns false if the request has other
+ * groups, and true if it has been answered. */
+bool import_waits_redirect(struct coordinator *c, struct request *req);
 /* Resumes the requests that wait for the group's takeover, before newer ones can overtake them. */
 void import_waits_taken_over(struct coordinator *c, const struct group *group);
 

@@ -12,6 +12,8 @@
 #define BODY(name_) HEAD(name_, 0, 9, 0)
 #define SCHEMA_ROWS "server/core/state/records/offset_sync_requests.def"
 #include "rpc/kafka/schema_tables.h"
+#include "server/core/request/audit.h"
+#include "server/core/state/group_routes.h"
 #undef BODY
 
 static void applied(struct coordinator *c,
@@ -32,14 +34,14 @@ static void applied(struct coordinator *c,
     }
 }
 
-static uint64_t propose(struct coordinator *c,
-                        struct request *req,
-                        struct buf *records,
-                        enum record_type type,
-                        const void *record)
+static void propose(struct coordinator *c,
+                    struct request *req,
+                    struct buf *records,
+                    enum record_type type,
+                    const void *record)
 {
     record_append(records, type, record);
-    return proposal_submit(c, req, records, applied)->number;
+    proposal_submit(c, req, records, applied);
 }
 
 /* Reserves state quota for the offsets. Returns false at a limit. [group] may be NULL. */
@@ -92,21 +94,52 @@ static void copy(struct coordinator *c, struct request *req, const struct group 
     propose(c, req, &records, RECORD_OFFSETS_COPIED, &record);
 }
 
+/* Holds back the group's requests until the next proposal is applied, or replies with an error. */
+static bool begin_release(struct coordinator *c, struct request *req, const struct group_slot *slot)
+{
+    if (!deletable_group(slot) || import_waits_releasing_group(c) != 0) {
+        reply_error(c, req,
+                    deletable_group(slot) ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NON_EMPTY_GROUP);
+        return false;
+    }
+    c->released = slot->committed->id;
+    c->released_by = c->next_number;
+    released_groups_add(&c->releases, slot->committed->name, c->released_by);
+    return true;
+}
+
 static void release(struct coordinator *c, struct request *req, const struct group_slot *slot)
 {
     const struct offset_sync_request *request = req->body;
     struct record_group_released record = {slot->committed->id, (uint64_t)request->index,
                                            request->deletes};
-    if (!deletable_group(slot)) {
-        reply_error(c, req, KAFKA_NON_EMPTY_GROUP);
-    } else if (import_waits_releasing_group(c) != 0) {
-        reply_error(c, req, KAFKA_CONCURRENT_TRANSACTIONS);
-    } else {
-        struct buf records = BUF_EMPTY;
-        c->released = record.group;
-        c->released_by = propose(c, req, &records, RECORD_GROUP_RELEASED, &record);
-        released_groups_add(&c->releases, request->group_id, c->released_by);
+    struct buf records = BUF_EMPTY;
+    if (begin_release(c, req, slot)) {
+        propose(c, req, &records, RECORD_GROUP_RELEASED, &record);
     }
+}
+
+static void refuse_route(struct request *req, void *response, int32_t item, int16_t error)
+{
+    (void)req;
+    (void)item;
+    ((struct offset_sync_response *)response)->error_code = error;
+}
+
+static void route(struct coordinator *c, struct request *req, const struct group_slot *slot)
+{
+    const struct offset_sync_request *request = req->body;
+    struct record_group_routed record = {request->group_id, (uint64_t)request->route,
+                                         (uint64_t)request->index};
+    if (slot != NULL && request->route >= GROUP_ROUTE_KAFKA && !begin_release(c, req, slot)) {
+        return;
+    }
+    struct audit *audit = audit_new(c, req, offset_sync_error(req, KAFKA_NONE));
+    audit_add(audit, 0, RECORD_GROUP_ROUTED, &record, "group_routed group=%s route=%s",
+              effect_text(&c->effects, request->group_id),
+              group_routes_kind_name((enum group_route_kind)request->route));
+    audit->awaits_propagation = true;
+    audit_propose_items(c, audit, req, refuse_route);
 }
 
 void offset_sync_handle(struct coordinator *c, struct request *req)
@@ -118,9 +151,11 @@ void offset_sync_handle(struct coordinator *c, struct request *req)
     struct buf records = BUF_EMPTY;
     if (req->api_key == REQUEST_OFFSET_SYNC_IMPORT_DONE) {
         reply_ok(c, req);
-        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed);
+        import_waits_finish(c, (uint64_t)request->import_id, request->has_failed, request->refusal);
     } else if (kafka_cluster_of(c->state) == NULL) {
         reply_error(c, req, KAFKA_INCONSISTENT_CLUSTER_ID);
+    } else if (req->api_key == REQUEST_OFFSET_SYNC_ROUTE) {
+        route(c, req, slot);
     } else if (req->api_key == REQUEST_OFFSET_SYNC_COPY &&
                (request->known_id == 0 || (uint64_t)request->known_id == id)) {
         copy(c, req, group);

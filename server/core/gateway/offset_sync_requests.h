@@ -30,6 +30,9 @@ enum {
      * instead, as in record offsets_pending. */
     REQUEST_OFFSET_SYNC_TXN_CHECK,
     REQUEST_OFFSET_SYNC_TXN_MARK,
+    /* Writes record group_routed, and audits it as a change by the request's principal. Takes a
+     * struct offset_sync_request, and fails like RELEASE. */
+    REQUEST_OFFSET_SYNC_ROUTE,
 };
 
 #endif

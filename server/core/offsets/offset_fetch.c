@@ -278,8 +278,8 @@ static void fill_groups(struct fetch *fetch,
             is_denied ? KAFKA_GROUP_AUTHORIZATION_FAILED : check_member(fetch, requested);
         if (is_denied) {
             charge_acl_check(fetch); /* for the audit log */
-        } else if (import_result_of(fetch->req, i) == IMPORT_RESULT_FAILED) {
-            group->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        } else if (import_result_error(fetch->req, i) != KAFKA_NONE) {
+            group->error_code = import_result_error(fetch->req, i);
         } else if (group->error_code == KAFKA_NONE) {
             group->topics = fill_group(fetch, requested->group_id, requested->topics,
                                        requested->topics_count, &group->topics_count);

@@ -67,6 +67,7 @@ static bool are_brokers_valid(const struct record_kafka_cluster *fields)
 bool kafka_cluster_is_valid(const struct record_kafka_cluster *fields)
 {
     bool is_valid = is_text(fields->cluster_id) && fields->apis_count <= LIMIT_KAFKA_APIS &&
+                    fields->groups.len <= LIMIT_GROUP_LIST_BYTES &&
                     fields->features_count <= LIMIT_KAFKA_FEATURES &&
                     fields->brokers_count <= LIMIT_KAFKA_BROKERS;
     for (int32_t i = 0; is_valid && i < fields->apis_count; i++) {

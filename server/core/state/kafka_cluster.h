@@ -16,7 +16,7 @@
 struct state;
 
 struct kafka_cluster {
-    /* records.def explains the fields: cluster_id, apis, features, features_epoch and brokers. */
+    /* records.def explains the fields. */
     struct record_kafka_cluster record;
     uint64_t hash; /* of the contents; usable to detect changes */
 

@@ -93,6 +93,7 @@ static void drop_rest(struct state *state, struct cow *cow)
     }
     acls_drop(cow, &state->acls);
     quotas_drop(cow, &state->quotas);
+    group_routes_drop(cow, &state->routes);
     if (state->kafka != NULL) {
         cow_drop(cow, state->kafka, state->kafka->cow_epoch);
     }

@@ -111,6 +111,7 @@ void state_check(const struct state *state)
     check_rest(state, &found, &hash);
     hash += user_check(state, &found.stored_size);
     quotas_check(state, &found.stored_size, &hash);
+    group_routes_check(state, &found.stored_size, &hash);
     check_usage(state);
     ensure(found.groups == totals->groups && found.groups == state->groups.count);
     ensure(found.members == totals->members);

@@ -11,6 +11,7 @@
 #include "server/core/containers/sorted_array.h"
 #include "server/core/containers/table.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/offsets/offset_row.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/security/acls.h"
@@ -53,6 +54,7 @@ struct state {
     struct staged **staged_last;
     struct acls acls;
     struct quotas quotas;
+    struct group_routes routes;
     struct deleted_offsets *deleted_offsets; /* for state_sweep_offsets() */
     struct deadlines histories;              /* heap of rebalance histories, by oldest entry */
     struct snapshot_reader *ahead;           /* state_read_ahead() */

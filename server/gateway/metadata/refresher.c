@@ -231,6 +231,19 @@ static void begin_probe(struct refresher *r)
 
 /* ---- Publishing ---- */
 
+/* gateway.groups without the blanks around its items. */
+static struct span group_list(const struct config *config, struct arena *arena)
+{
+    struct span list = span_from_cstr(config->gateway_groups);
+    uint8_t *text = arena_alloc(arena, list.len + 1);
+    size_t len = 0;
+    for (struct span item; endpoint_next_item(&list, &item); len += item.len + 1) {
+        memcpy(text + len, item.data, item.len);
+        text[len + item.len] = ',';
+    }
+    return span_of(text, len - (len > 0));
+}
+
 static bool write_cluster(struct refresher *r)
 {
     const struct kafka_cluster *known = kafka_cluster_of(state_of(r));
@@ -242,6 +255,7 @@ static bool write_cluster(struct refresher *r)
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     cluster.cluster_id = buf_span(&r->cluster_id);
+    cluster.groups = group_list(r->env.server->config, &arena);
     cluster.brokers = r->slots.brokers;
     cluster.brokers_count = r->slots.count;
     if (r->common.responses > 0) {

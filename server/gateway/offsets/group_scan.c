@@ -47,11 +47,29 @@ static bool audit_all(struct sync_task *task)
     return true;
 }
 
+/* Checks the marks that are older than [id]. The client of a newer one may not have reached Kafka
+ * yet. */
+static void check_marks(struct sync_task *task, uint64_t id)
+{
+    const struct group_route *route;
+    uint64_t at = 0;
+    while (sync_task_sleep(task, 1) &&
+           (route = group_routes_next(offset_sync_state(task->sync), &at)) != NULL &&
+           route->id < id) {
+        if (route->kind == GROUP_ROUTE_MARKED) {
+            group_sync_queue_name(task->sync, route->name, GROUP_SYNC_UNMARK);
+        }
+    }
+}
+
 void group_scan_local(struct sync_task *task)
 {
     if (!task->is_cancelled && find_unfinished(task)) {
         task->sync->is_loaded = true;
+        uint64_t id = state_next_id(offset_sync_state(task->sync));
         while (audit_all(task)) {
+            check_marks(task, id);
+            id = state_next_id(offset_sync_state(task->sync));
         }
     }
 }

@@ -18,7 +18,8 @@ enum group_sync_need {
     GROUP_SYNC_WRITE = 1,
     GROUP_SYNC_RESOLVE = 2,
     GROUP_SYNC_CHECK = 4,
-    GROUP_SYNC_AUDIT = 8
+    GROUP_SYNC_AUDIT = 8,
+    GROUP_SYNC_UNMARK = 16
 };
 enum { GROUP_SYNC_TEXT_BYTES = 64 };
 

@@ -144,8 +144,13 @@ static bool is_empty_in_kafka(struct sync_task *task)
         sync_tasks_now_ms(task->sync) < group_sync->direct_members_ms + OFFSET_SYNC_REFUSED_MS) {
         return false;
     }
-    if (!kafka_group_describe(task)) {
+    if (!kafka_group_describe(task) ||
+        (group_sync->direct_members == 0 && !kafka_group_find_type(task))) {
         return refuse(task, group_sync->error, "check that the gateway can describe the group");
+    }
+    if (task->is_share_or_streams) {
+        return refuse(task, "share-or-streams",
+                      "leave it to Kafka, which alone coordinates such groups");
     }
     if (group_sync->direct_members > 0) {
         task->sync->counters.takeovers_refused++;
@@ -184,8 +189,19 @@ static bool await_kafka(struct sync_task *task)
     return true;
 }
 
+bool import_is_possible(struct sync_task *task)
+{
+    struct kafka_group_offsets offsets = {0};
+    bool ok = fetch(task, &offsets);
+    kafka_group_offsets_close(&offsets);
+    return ok;
+}
+
 bool import_group(struct sync_task *task, bool takes)
 {
+    if (sync_task_is_kafkas(task)) {
+        return false;
+    }
     if (sync_task_owned_group(task) != NULL) {
         return sync_task_read_barrier(task) >= 0; /* waits for any pending release */
     }

@@ -2,6 +2,7 @@
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
+#include "server/core/state/kafka_cluster.h"
 #include "server/gateway/offsets/ledger.h"
 
 /* Frees the request, records any error, and returns whether it succeeded. */
@@ -71,6 +72,29 @@ bool kafka_group_describe(struct sync_task *task)
     }
     return finish(task, req, response, unless_missing(group->error_code)) &&
            (has_members || describe_consumer_group(task));
+}
+
+bool kafka_group_find_type(struct sync_task *task)
+{
+    enum { LIST_GROUPS_WITH_TYPES = 5 };
+    const struct record_kafka_api *api =
+        kafka_cluster_api(kafka_cluster_of(offset_sync_state(task->sync)), API_ListGroups);
+    if (api == NULL || api->max_version < LIST_GROUPS_WITH_TYPES) {
+        return true;
+    }
+    struct span types[] = {SPAN_LITERAL("share"), SPAN_LITERAL("streams")};
+    struct kafka_request *req = kafka_request_new(task->sync->kafka, API_ListGroups);
+    struct list_groups_request *request = req->request;
+    request->types_filter = types;
+    request->types_filter_count = sizeof types / sizeof *types;
+    const struct list_groups_response *response = sync_task_send(task, req);
+    for (int32_t i = 0; response != NULL && i < response->groups_count; i++) {
+        const struct list_groups_response_group *group = &response->groups[i];
+        task->is_share_or_streams |=
+            span_equal(group->group_id, task->group_sync->name) &&
+            (span_equal(group->group_type, types[0]) || span_equal(group->group_type, types[1]));
+    }
+    return finish(task, req, response, response == NULL ? KAFKA_NONE : response->error_code);
 }
 
 /* ---- Reading offsets ---- */
@@ -216,7 +240,12 @@ void kafka_group_offsets_close(struct kafka_group_offsets *offsets)
 static const void *send_write(struct sync_task *task, struct kafka_request *req)
 {
     req->timeout_ms = OFFSET_SYNC_WRITE_MS;
-    return sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
+    const void *response = sync_task_is_fresh(task) ? sync_task_send(task, req) : NULL;
+    if (response == NULL) {
+        task->sync->writes_settle_ms =
+            sync_tasks_now_ms(task->sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
+    }
+    return response;
 }
 
 bool kafka_group_commit(struct sync_task *task, const struct offset_batch *batch)

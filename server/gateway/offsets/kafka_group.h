@@ -7,6 +7,8 @@
 
 /* Updates group_sync.direct_members. */
 bool kafka_group_describe(struct sync_task *task);
+/* Updates task->is_share_or_streams. kafka_group_describe() does not see such groups. */
+bool kafka_group_find_type(struct sync_task *task);
 
 /* An iterator over an OffsetFetch response. */
 struct kafka_group_offsets {

@@ -30,6 +30,10 @@ enum {
     OFFSET_SYNC_QUIET_INTERVALS = 6,   /* without commits, before releasing a dirty group */
     OFFSET_SYNC_AUDIT_INTERVALS = 120, /* to audit every group once */
 
+    /* A move to Roster. */
+    OFFSET_SYNC_NODES_MS = 2500, /* for all nodes to report an entry as applied */
+    OFFSET_SYNC_DRAIN_MS = 1000, /* for Kafka to handle the requests that they passed on before */
+
     /* These make delayed writes to Kafka rare. R30 (transactions) does not depend on them. */
     OFFSET_SYNC_FRESH_MS = 1000, /* maximum age of the leadership check before a write */
     OFFSET_SYNC_WRITE_MS = 3000, /* mirror write timeout; transactions wait for it */

@@ -41,8 +41,18 @@ static bool execute(struct sync_task *task, enum import_kind kind)
             return kafka_client_pick(task->sync->kafka, &any) && conflict_check_run(task, false);
         case IMPORT_DELETE:
             return import_for_deletion(task);
+        case IMPORT_TAKEOVER:
+            return move_take_over(task);
+        case IMPORT_MARK:
+            return move_out(task, GROUP_ROUTE_MARKED, false);
+        case IMPORT_MOVE_IN:
+        case IMPORT_CHECK_MOVE_IN:
+            return move_in(task, kind == IMPORT_CHECK_MOVE_IN);
+        case IMPORT_MOVE_OUT:
+        case IMPORT_CHECK_MOVE_OUT:
+            return move_out(task, GROUP_ROUTE_KAFKA, kind == IMPORT_CHECK_MOVE_OUT);
         default:
-            return import_group(task, kind == IMPORT_TAKEOVER);
+            return import_group(task, false);
     }
 }
 
@@ -53,6 +63,11 @@ static void run_import(struct sync_task *task)
                                        .has_failed = true};
     if (group_sync_lock(task)) {
         done.has_failed = !execute(task, import_job->kind);
+        done.refusal = task->warning;
+        if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
+            !sync_task_is_kafkas(task)) {
+            move_out(task, GROUP_ROUTE_MARKED, false);
+        }
         task->group_sync->is_locked = false;
     }
     sync_task_call(task, REQUEST_OFFSET_SYNC_IMPORT_DONE, &done);
@@ -95,6 +110,9 @@ static void run_round(struct sync_task *task)
     if (group_sync_lock(task)) {
         unsigned needs = group_sync->needs;
         group_sync->needs = 0;
+        if ((needs & GROUP_SYNC_UNMARK) != 0) {
+            move_unmark(task);
+        }
         if ((needs & GROUP_SYNC_RESOLVE) != 0) {
             txn_outcome_resolve(task, TXN_OUTCOME_PENDING);
         }
@@ -151,6 +169,8 @@ static void follow_leadership(struct offset_sync *sync)
     }
     if (sync->term == 0 && driver_is_leading(driver)) {
         sync->term = term;
+        sync->writes_settle_ms =
+            sync_tasks_now_ms(sync) + OFFSET_SYNC_FRESH_MS + OFFSET_SYNC_WRITE_MS;
         sync->term_index = totals->index;
         sync_task_new(sync, NULL, group_scan_local);
         sync_task_new(sync, NULL, group_scan_kafka);

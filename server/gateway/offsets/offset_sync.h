@@ -2,6 +2,7 @@
  *
  *   import.c           takes a group over, or copies its offsets for a read   R28 (takeover)
  *   mirror.c           writes changed offsets to Kafka                        R29 (mirror)
+ *   move.c             changes who coordinates a group                        R32 (moves)
  *   conflict_check.c   detects clients that use Kafka directly
  *   txn_commit.c       forwards transactional commits to Kafka                R30 (transactions)
  *   txn_outcome.c      reads their outcome from the group's ledger (ledger.h)

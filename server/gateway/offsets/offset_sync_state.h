@@ -3,6 +3,7 @@
 #define SERVER_GATEWAY_OFFSETS_OFFSET_SYNC_STATE_H
 
 #include "server/core/gateway/import_waits.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/gateway/offsets/group_sync.h"
 #include "server/gateway/offsets/limits.h"
@@ -21,6 +22,7 @@ struct offset_sync {
     uint64_t term;       /* the term in which this node leads; 0: not leading */
     uint64_t term_index; /* no entry of an earlier term is above this */
     bool is_loaded;
+    int64_t writes_settle_ms; /* until then an unanswered mirror write may still reach Kafka */
     int64_t next_ms[IMPORT_QUEUES]; /* earliest start of each queue's next import */
     int32_t imports[IMPORT_QUEUES], rounds, stalled, commits; /* running tasks by kind */
 };
@@ -45,12 +47,27 @@ static inline const struct group *sync_task_owned_group(const struct sync_task *
     return group != NULL && group_cutover_of(group)->stage == CUTOVER_TAKEN ? group : NULL;
 }
 
+static inline bool sync_task_is_kafkas(const struct sync_task *task)
+{
+    return group_routes_is_kafkas(offset_sync_state(task->sync), task->group_sync->name);
+}
+
 /* The operations below require the group's lock, and return false on failure. */
 
 /* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also takes the group over. */
 bool import_group(struct sync_task *task, bool takes);
+/* A dry run of a takeover. */
+bool import_is_possible(struct sync_task *task);
 /* Deletes the group in Kafka, and leaves it CUTOVER_COPIED if either side had it. */
 bool import_for_deletion(struct sync_task *task);
+
+/* Takes the group over. If it is moving in, a failure returns it to Kafka. */
+bool move_take_over(struct sync_task *task);
+bool move_in(struct sync_task *task, bool is_dry_run);
+/* [kind] is GROUP_ROUTE_KAFKA or GROUP_ROUTE_MARKED. */
+bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run);
+/* Drops the group's mark if Kafka no longer has the group. */
+void move_unmark(struct sync_task *task);
 
 enum mirror_scope {
     MIRROR_DIRTY,

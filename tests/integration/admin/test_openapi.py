@@ -83,6 +83,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
     NOT_BROUGHT_ABOUT = {("GET", "/node/backup", 503), ("GET", "/metrics", 503),
                          ("POST", "/v1/quotas", 409),
                          ("DELETE", "/v1/gateway/clusters/{cluster}", 204),
+                         *(("POST", "/v1/gateway/groups/{group}/move", s) for s in (200, 202)),
                          *(("PUT", "/node/backup", status) for status in (204, 400, 413, 503))}
 
     def changes(self, cluster, leader, follower):

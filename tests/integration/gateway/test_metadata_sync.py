@@ -218,7 +218,7 @@ class MetadataSync(unittest.TestCase):
                               if part["timestamp"] >= 0][-1], 1_577_836_800_000 + ms)
         self.until(lambda: self.offsets("lag") == [7] * 3 and self.offsets("start") == [2] * 3)
         self.until(lambda: Metrics(self.cluster, 1)("roster_group_lag") == 21)
-        self.assertRegex(self.ctl("gateway", "groups"), r"\ng +taken")
+        self.assertRegex(self.ctl("gateway", "groups"), r"\ng +roster +default +taken")
         self.kafka.brokers[2].hooks["ListOffsets"] = lambda call: HANG_UP
         self.assertIn("Nothing was changed",
                       self.ctl("group", "seek", "g", "end", "--execute", status=1))

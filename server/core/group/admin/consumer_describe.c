@@ -246,8 +246,8 @@ static const void *describe(struct coordinator *c, struct request *req)
         struct consumer_group_describe_response_group *out = &response->groups[i];
         yield_steps(req->yield, 1);
         bool fits = bytes <= LIMIT_REPLY_BYTES && i < LIMIT_DESCRIBED_GROUPS;
-        if (import_result_of(req, i) == IMPORT_RESULT_FAILED) {
-            out->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        if (import_result_error(req, i) != KAFKA_NONE) {
+            out->error_code = import_result_error(req, i);
         } else if (fits) {
             describe_one(c, req, &bytes, out);
         }

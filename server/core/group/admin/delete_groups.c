@@ -119,9 +119,8 @@ void delete_groups_handle(struct coordinator *c, struct request *req)
             continue;
         }
         const struct group_slot *slot = state_group(c->state, result->group_id);
-        int16_t error = import_result_of(req, i) == IMPORT_RESULT_FAILED
-                            ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
-                            : check_group(slot, audit);
+        int16_t error = import_result_error(req, i) != KAFKA_NONE ? import_result_error(req, i)
+                                                                  : check_group(slot, audit);
         refuse_item(req, response, i, error);
         log_refused(c, req, i);
         if (error == KAFKA_NONE) {

@@ -150,8 +150,8 @@ static const void *describe(struct coordinator *c, struct request *req)
         }
         set_error(out, authorize_item(c, req, ACL_DESCRIBE, ACL_GROUP, out->group_id));
         yield_steps(req->yield, ACCESS_STEPS);
-        if (import_result_of(req, i) == IMPORT_RESULT_FAILED) {
-            out->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        if (import_result_error(req, i) != KAFKA_NONE) {
+            out->error_code = import_result_error(req, i);
         } else if (out->error_code == KAFKA_NONE) {
             group_reader_run(c, req, out->group_id, &bytes, fill_requested, out);
         }

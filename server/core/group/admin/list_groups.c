@@ -12,6 +12,7 @@
 #include "server/core/request/coordinator_private.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/group_routes.h"
 
 static uint8_t lower(uint8_t ch)
 {
@@ -85,8 +86,9 @@ static const void *list(struct coordinator *c, struct request *req)
     response->groups = reply_elements(req, list_groups_response_group_schema(), max);
     for (const struct group_slot *slot;
          response->groups_count < max && (slot = state_next_group(c->state, &at)) != NULL;) {
-        if (!sees_all &&
-            !authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, slot->committed->name)) {
+        if (group_routes_is_kafkas(c->state, slot->committed->name) ||
+            (!sees_all &&
+             !authorize_allows(c, req, ACL_DESCRIBE, ACL_GROUP, slot->committed->name))) {
             yield_steps(req->yield, ACCESS_STEPS);
             continue;
         }

@@ -39,7 +39,7 @@ apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
     apply_shards_resharded;
 apply_fn apply_offsets_copied, apply_group_mirrored, apply_group_released, apply_offsets_pending,
-    apply_offsets_resolved;
+    apply_offsets_resolved, apply_group_routed;
 apply_fn apply_worker_heartbeat;
 
 /* ---- Lookups (apply.c). On failure they set the result's error and return NULL. ---- */

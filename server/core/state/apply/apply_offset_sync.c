@@ -28,6 +28,10 @@ void apply_offset_sync_forgotten(struct state *state)
             set_cutover(state, slot, (struct group_cutover){0});
         }
     }
+    at = 0;
+    for (const struct group_route *route; (route = group_routes_next(state, &at)) != NULL;) {
+        group_routes_put(state, 0, route->name, GROUP_ROUTE_NONE);
+    }
 }
 
 static struct group_slot *find_taken(struct apply *apply, uint64_t group)
@@ -112,6 +116,67 @@ static void drop(const struct item *item)
     state_remove_offset(item->state, state_edit_group(item->state, item->slot), item->row);
 }
 
+/* ---- R32 (moves) ---- */
+
+/* A route that agrees with gateway.groups is not stored. */
+static enum group_route_kind stored_kind(const struct state *state,
+                                         struct span name,
+                                         enum group_route_kind kind)
+{
+    bool is_listed = group_routes_is_listed(state, name);
+    return kind == (is_listed ? GROUP_ROUTE_ROSTER : GROUP_ROUTE_KAFKA) ? GROUP_ROUTE_NONE : kind;
+}
+
+static void release_to_kafka(struct apply *apply, const struct group *group, uint64_t index)
+{
+    if (group->members_count > 0 || group_routes_is_native(group) ||
+        group_cutover_of(group)->since > index) {
+        apply->result.error = KAFKA_NON_EMPTY_GROUP;
+    } else if (group_cutover_of(group)->stage == CUTOVER_TAKEN) {
+        bool deletes = group_ext(group)->shards == NULL && group_ext(group)->policy == NULL &&
+                       group->pending_count == 0;
+        apply_group_released(apply, &(struct record_group_released){group->id, index, deletes});
+    }
+}
+
+void apply_group_routed(struct apply *apply, const void *body)
+{
+    const struct record_group_routed *record = body;
+    struct state *state = apply->state;
+    const struct group_slot *slot = state_group(state, record->name);
+    if (state->kafka == NULL || record->kind >= GROUP_ROUTE_KINDS) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+        return;
+    }
+    enum group_route_kind kind =
+        stored_kind(state, record->name, (enum group_route_kind)record->kind);
+    if (!group_routes_has_room(state, record->name, kind)) {
+        apply->result.error = KAFKA_POLICY_VIOLATION;
+    } else if (slot != NULL && record->kind >= GROUP_ROUTE_KAFKA) {
+        release_to_kafka(apply, slot->committed, record->index);
+    }
+    if (apply->result.error == KAFKA_NONE) {
+        group_routes_put(state, state->next_id++, record->name, kind);
+    }
+}
+
+/* Keeps a group Roster's whatever stage an import leaves it in. A takeover completes a move. */
+static int16_t route_import(struct state *state, struct span name, bool takes)
+{
+    enum group_route_kind old = group_routes_kind(state, name);
+    enum group_route_kind kind = stored_kind(state, name, GROUP_ROUTE_ROSTER);
+    if (group_routes_is_kafkas(state, name)) {
+        return KAFKA_NOT_COORDINATOR;
+    }
+    if (!group_routes_has_room(state, name, kind)) {
+        return KAFKA_POLICY_VIOLATION;
+    }
+    if (kind != old && (takes || old == GROUP_ROUTE_NONE)) {
+        group_routes_put(state, state->next_id++, name, kind);
+    }
+    return KAFKA_NONE;
+}
+
 /* ---- R28 (takeover) ---- */
 
 static bool copy_item(const struct item *item)
@@ -169,6 +234,10 @@ void apply_offsets_copied(struct apply *apply, const void *body)
     }
     if (group_cutover_of(slot->committed)->stage == CUTOVER_TAKEN || state->kafka == NULL) {
         apply->result.error = KAFKA_DUPLICATE_RESOURCE;
+        return;
+    }
+    apply->result.error = route_import(state, slot->committed->name, record->takes);
+    if (apply->result.error != KAFKA_NONE) {
         return;
     }
     each_item((struct item){.state = state, .slot = slot}, record->topics, record->topics_count,

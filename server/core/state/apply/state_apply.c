@@ -35,6 +35,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_OFFSETS_COPIED] = apply_offsets_copied,
     [RECORD_GROUP_MIRRORED] = apply_group_mirrored,
     [RECORD_GROUP_RELEASED] = apply_group_released,
+    [RECORD_GROUP_ROUTED] = apply_group_routed,
     [RECORD_OFFSETS_PENDING] = apply_offsets_pending,
     [RECORD_OFFSETS_RESOLVED] = apply_offsets_resolved,
     [RECORD_QUOTA] = apply_quota,

@@ -49,6 +49,7 @@ enum snapshot_status snapshot_read(struct state *state, struct span snapshot);
 int32_t snapshot_feature_level(struct span snapshot);
 
 struct acl_row;
+struct group_route;
 struct quotas_row;
 struct staged;
 
@@ -70,6 +71,8 @@ struct snapshot_view {
     int32_t acls_count;
     const struct quotas_row **quotas;
     size_t quotas_count;
+    const struct group_route **routes;
+    size_t routes_count;
 };
 
 #endif

@@ -195,6 +195,18 @@ static bool restore_quota(struct snapshot_reader *r, const void *body)
     return true;
 }
 
+static bool restore_group_route(struct snapshot_reader *r, const void *body)
+{
+    const struct snapshot_group_route *row = body;
+    if (!restore_has_new_id(r, row->id) || r->state->kafka == NULL ||
+        row->kind == GROUP_ROUTE_NONE || row->kind >= GROUP_ROUTE_KINDS ||
+        group_routes_kind(r->state, row->name) != GROUP_ROUTE_NONE) {
+        return false;
+    }
+    group_routes_put(r->state, row->id, row->name, (enum group_route_kind)row->kind);
+    return true;
+}
+
 static bool restore_last(struct snapshot_reader *r, const void *body)
 {
     const struct snapshot_end *row = body;
@@ -217,7 +229,7 @@ static const uint8_t ranks[SNAPSHOT_ROWS_END] = {
     [SNAPSHOT_PENDING] = 9,        [SNAPSHOT_REBALANCE] = 9,
     [SNAPSHOT_OFFSETS] = 10,       [SNAPSHOT_STAGED] = 11,
     [SNAPSHOT_ACL] = 12,           [SNAPSHOT_QUOTA] = 13,
-    [SNAPSHOT_END] = 14,
+    [SNAPSHOT_GROUP_ROUTE] = 14,   [SNAPSHOT_END] = 15,
 };
 
 static bool is_of_group(unsigned row)
@@ -255,6 +267,7 @@ static bool restore_body(struct snapshot_reader *r, unsigned row, unsigned versi
         [SNAPSHOT_STAGED] = restore_staged,
         [SNAPSHOT_ACL] = restore_acl,
         [SNAPSHOT_QUOTA] = restore_quota,
+        [SNAPSHOT_GROUP_ROUTE] = restore_group_route,
         [SNAPSHOT_END] = restore_last,
         [SNAPSHOT_CONSUMER_GROUP] = restore_consumer_group,
         [SNAPSHOT_CONSUMER_PATTERN] = restore_consumer_pattern,

@@ -49,6 +49,12 @@ void *state_freeze(struct state *state)
             frozen->quotas[frozen->quotas_count++] = state->quotas.rows.entries[i].item;
         }
     }
+    frozen->routes = new_array(state->routes.rows.count);
+    for (size_t i = 0; i < state->routes.rows.used; i++) {
+        if (state->routes.rows.entries[i].item != NULL) {
+            frozen->routes[frozen->routes_count++] = state->routes.rows.entries[i].item;
+        }
+    }
     cow_freeze(&state->cow);
     return frozen;
 }
@@ -65,6 +71,7 @@ void state_release(struct state *state, void *frozen)
     free(held->staged);
     free(held->acls);
     free(held->quotas);
+    free(held->routes);
     free(held);
 }
 

@@ -5,6 +5,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/restore_fence.h"
 #include "tests/unit/server/core/state/apply/state_fixture.h"
@@ -172,4 +173,49 @@ Test(committed, a_registration_tells_ports_and_unserved_brokers)
         }
         buf_close(&registration);
     }
+}
+
+static int16_t route(const char *name, enum group_route_kind kind, uint64_t index)
+{
+    return state_fixture_put(&t, RECORD_GROUP_ROUTED,
+                             &(struct record_group_routed){text(name), kind, index})
+        .error;
+}
+
+Test(committed, group_list)
+{
+    static const uint8_t bytes[LIMIT_GROUP_LIST_BYTES + 1];
+    cluster.groups = span_of(bytes, sizeof bytes);
+    cr_assert_eq(put_cluster(), KAFKA_INVALID_REQUEST);
+    cluster.groups.len--;
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+    cluster.groups = SPAN_EMPTY;
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+    cr_assert(group_routes_is_kafkas(t.state, text("a")));
+    cr_assert_eq(route("a", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
+    cr_assert_not(group_routes_is_kafkas(t.state, text("a")));
+}
+
+Test(committed, routes_and_marks_have_separate_limits)
+{
+    cr_assert_eq(put_cluster(), KAFKA_NONE);
+    struct buf records = BUF_EMPTY;
+    for (int i = 2; i < 2 * LIMIT_GROUP_ROUTES; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "%d", i);
+        record_append(&records, RECORD_GROUP_ROUTED,
+                      &(struct record_group_routed){
+                          text(name), i % 2 == 0 ? GROUP_ROUTE_KAFKA : GROUP_ROUTE_MARKED, 0});
+    }
+    const struct state_totals *totals = state_totals(t.state);
+    state_apply(t.state, totals->index, totals->term, totals->stamp_ms, buf_span(&records), NULL,
+                0);
+    buf_close(&records);
+    cr_assert_eq(route("a", GROUP_ROUTE_MARKED, 0), KAFKA_NONE);
+    cr_assert_eq(route("b", GROUP_ROUTE_MARKED, 0), KAFKA_POLICY_VIOLATION);
+    cr_assert_eq(route("b", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    cr_assert_eq(route("c", GROUP_ROUTE_KAFKA, 0), KAFKA_POLICY_VIOLATION);
+    cr_assert_eq(route("b", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
+    cr_assert_eq(forget("one"), KAFKA_NONE);
+    cr_assert_null(group_routes_next(t.state, &(uint64_t){0}));
 }

@@ -1,0 +1,25 @@
+/* Requests that change who coordinates a group (state/group_routes.h). They wait for the gateway's
+ * offset sync, which does the work (server/gateway/offsets/move.c).
+ *
+ * Both return a struct request_error. POLICY_VIOLATION is a refusal, with the reason as its text.
+ * After COORDINATOR_LOAD_IN_PROGRESS, repeat the request. */
+#ifndef SERVER_CORE_GATEWAY_GROUP_MOVE_H
+#define SERVER_CORE_GATEWAY_GROUP_MOVE_H
+
+#include <stdbool.h>
+
+#include "rpc/base/span.h"
+
+enum {
+    REQUEST_GROUP_MOVE = 20410,
+    /* On behalf of a client of a share or streams group. Uses only [group_id]. */
+    REQUEST_GROUP_MARK,
+};
+
+struct group_move_request {
+    struct span group_id;
+    bool to_kafka;
+    bool is_dry_run;
+};
+
+#endif

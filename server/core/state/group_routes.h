@@ -1,0 +1,69 @@
+/* Decides whether Roster or Kafka coordinates a group name: R32 (moves). The first that applies:
+ *
+ *   1. The name's route, which a move or a share or streams request has stored.
+ *   2. Roster, if it has taken the group over, or the group uses only Roster's own topics.
+ *   3. Roster if gateway.groups matches the name, and otherwise Kafka.
+ *
+ * The leader replicates its gateway.groups (kafka_cluster.h), so the answer depends on the
+ * replicated state alone. */
+#ifndef SERVER_CORE_STATE_GROUP_ROUTES_H
+#define SERVER_CORE_STATE_GROUP_ROUTES_H
+
+#include <stdbool.h>
+
+#include "rpc/base/span.h"
+#include "server/core/containers/sorted_array.h"
+#include "server/core/containers/table.h"
+
+struct cow;
+struct group;
+struct state;
+
+enum group_route_kind {
+    GROUP_ROUTE_NONE,
+    GROUP_ROUTE_ROSTER,
+    GROUP_ROUTE_MOVING_IN, /* Roster's, but some nodes may not know it yet */
+    GROUP_ROUTE_KAFKA,
+    GROUP_ROUTE_MARKED, /* Kafka's for as long as it is a share or streams group there */
+    GROUP_ROUTE_KINDS
+};
+
+/* Immutable; valid until the next apply. */
+struct group_route {
+    uint64_t id; /* from the replicated counter; a change takes a new one */
+    struct span name;
+    enum group_route_kind kind;
+    uint32_t cow_epoch;
+};
+
+struct group_routes {
+    struct sorted_array rows;
+    struct table by_name;
+    size_t marked;
+};
+
+/* False without a known Kafka cluster. Allocates nothing. */
+bool group_routes_is_kafkas(const struct state *state, struct span name);
+/* Whether the group has members or offsets, and has used only Roster's own topics. */
+bool group_routes_is_native(const struct group *group);
+/* Whether gateway.groups matches the name. */
+bool group_routes_is_listed(const struct state *state, struct span name);
+enum group_route_kind group_routes_kind(const struct state *state, struct span name);
+const char *group_routes_kind_name(enum group_route_kind kind);
+/* Iterates by id. Start with [*at] = 0; NULL marks the end. */
+const struct group_route *group_routes_next(const struct state *state, uint64_t *at);
+/* Whether LIMIT_GROUP_ROUTES allows the name to have this kind of route. */
+bool group_routes_has_room(const struct state *state, struct span name, enum group_route_kind kind);
+
+/* ---- For state/ ---- */
+
+/* Replaces the name's route. GROUP_ROUTE_NONE removes it. */
+void group_routes_put(struct state *state,
+                      uint64_t id,
+                      struct span name,
+                      enum group_route_kind kind);
+void group_routes_drop(struct cow *cow, struct group_routes *routes);
+/* Adds the rows' accounted size and hash. Aborts if an index is wrong. */
+void group_routes_check(const struct state *state, int64_t *size, uint64_t *hash);
+
+#endif

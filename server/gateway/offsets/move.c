@@ -1,0 +1,176 @@
+/* Moves a group between Kafka and Roster: R32 (moves). Each step leaves the group with one
+ * coordinator that has all its offsets, so a new leader has nothing to resume. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/gateway/offsets/kafka_group.h"
+
+enum { NODES_POLL_MS = 20 };
+
+static bool refuse(struct sync_task *task, const char *why, const char *what_to_do)
+{
+    return group_sync_warn(task, "move_refused", why, what_to_do);
+}
+
+static enum group_route_kind route_of(const struct sync_task *task)
+{
+    return group_routes_kind(offset_sync_state(task->sync), task->group_sync->name);
+}
+
+/* [index] is as in record group_routed. */
+static bool set_route(struct sync_task *task, enum group_route_kind kind, uint64_t index)
+{
+    struct offset_sync_request request = {
+        .group_id = task->group_sync->name, .index = (int64_t)index, .route = (int8_t)kind};
+    int16_t error = sync_task_call(task, REQUEST_OFFSET_SYNC_ROUTE, &request).error_code;
+    if (error == KAFKA_POLICY_VIOLATION) {
+        return refuse(task, "over-limit",
+                      "too many groups are exceptions to gateway.groups; make the list agree with "
+                      "some, and repeat their moves");
+    }
+    return error == KAFKA_NONE;
+}
+
+/* ---- To Roster ---- */
+
+/* Returns another node that has not reported [index] as applied, or 0. */
+static uint64_t find_lagging(const struct driver *driver, uint64_t index)
+{
+    struct raftlog_node nodes[RAFTLOG_NODES_MAX];
+    struct raftlog_progress progress;
+    for (size_t i = 0, count = raftlog_nodes(driver->log, nodes); i < count; i++) {
+        if (nodes[i].is_member && nodes[i].id != driver->node_id &&
+            (!raftlog_progress(driver->log, nodes[i].id, &progress) ||
+             progress.applied_index < index)) {
+            return nodes[i].id;
+        }
+    }
+    return 0;
+}
+
+/* Waits until every node has the present state. One that lacks a route passes the group's requests
+ * on to Kafka. */
+static bool await_nodes(struct sync_task *task)
+{
+    const struct driver *driver = &task->sync->server->driver;
+    uint64_t index = state_totals(driver_state(driver))->index;
+    int64_t until_ms = sync_tasks_now_ms(task->sync) + OFFSET_SYNC_NODES_MS;
+    while (sync_task_sleep(task, NODES_POLL_MS) && driver->log != NULL) {
+        uint64_t node = find_lagging(driver, index);
+        if (node == 0) {
+            return true;
+        }
+        if (sync_tasks_now_ms(task->sync) >= until_ms) {
+            char why[64];
+            snprintf(why, sizeof why, "node-behind node=%" PRIu64, node);
+            return refuse(task, why, "start this node, let it catch up, or remove it");
+        }
+    }
+    return false;
+}
+
+bool move_take_over(struct sync_task *task)
+{
+    if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
+        return import_group(task, true);
+    }
+    if (await_nodes(task) && sync_task_sleep(task, OFFSET_SYNC_DRAIN_MS) &&
+        import_group(task, true)) {
+        return true;
+    }
+    set_route(task, GROUP_ROUTE_KAFKA, 0);
+    return false;
+}
+
+bool move_in(struct sync_task *task, bool is_dry_run)
+{
+    if (sync_task_owned_group(task) != NULL) {
+        return is_dry_run || set_route(task, GROUP_ROUTE_ROSTER, 0);
+    }
+    if (!task->sync->server->config->gateway.takes_over) {
+        return refuse(task, "takeover-off", "set gateway.offsets.takeover to true");
+    }
+    if (!is_dry_run && !sync_task_is_kafkas(task)) {
+        return move_take_over(task);
+    }
+    /* Checked first, so that a refused move does not disturb the group's clients. */
+    if (!import_is_possible(task) || !await_nodes(task)) {
+        return false;
+    }
+    return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_take_over(task));
+}
+
+/* ---- To Kafka ---- */
+
+static bool is_pending(const void *ctx, const struct group *group, const struct offset_row *row)
+{
+    (void)ctx;
+    (void)group;
+    return offset_row_authority(row) == AUTHORITY_PENDING;
+}
+
+static bool can_mirror_all(struct sync_task *task)
+{
+    struct offset_batch_cursor cursor = {.filter = is_pending};
+    struct offset_batch pending;
+    offset_batch_init(&pending);
+    do {
+        offset_batch_fill(&pending, task, &cursor);
+    } while (!cursor.has_ended && pending.count == 0 && sync_task_sleep(task, 1));
+    bool is_open = pending.count > 0 && sync_task_owned_group(task) != NULL;
+    offset_batch_close(&pending);
+    if (cursor.has_own) {
+        return refuse(task, "own-topics", "delete the group's offsets for Roster's own topics");
+    }
+    return !is_open ||
+           refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
+}
+
+static bool check_move_out(struct sync_task *task)
+{
+    if (sync_task_owned_group(task) == NULL) {
+        return can_mirror_all(task);
+    }
+    if (!task->sync->server->config->gateway.mirrors) {
+        return refuse(task, "mirror-off", "set gateway.offsets.mirror to true");
+    }
+    if (!txn_outcome_resolve(task, TXN_OUTCOME_ALL) || !kafka_group_describe(task)) {
+        return task->group_sync->error != NULL &&
+               refuse(task, task->group_sync->error, "check that the gateway can reach Kafka");
+    }
+    return can_mirror_all(task);
+}
+
+bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run)
+{
+    bool is_possible = check_move_out(task);
+    if (!is_possible || is_dry_run) {
+        return is_possible;
+    }
+    if (sync_task_owned_group(task) == NULL) {
+        return set_route(task, kind, 0);
+    }
+    /* All offsets are written again, after any delayed write that could have lowered them. The
+     * mirror skips the offsets of a transaction that has begun meanwhile. */
+    if (sync_tasks_now_ms(task->sync) < task->sync->writes_settle_ms ||
+        !conflict_check_run(task, true)) {
+        return false;
+    }
+    const struct group *group = sync_task_owned_group(task);
+    uint64_t index = group == NULL ? 0 : group_cutover_of(group)->mirrored;
+    return task->group_sync->direct_members == 0 && can_mirror_all(task) &&
+           set_route(task, kind, index);
+}
+
+void move_unmark(struct sync_task *task)
+{
+    struct kafka_group_offsets offsets = {0};
+    if (route_of(task) == GROUP_ROUTE_MARKED && kafka_group_find_type(task) &&
+        !task->is_share_or_streams && kafka_group_describe(task) &&
+        task->group_sync->direct_members == 0 && kafka_group_fetch(task, NULL, true, &offsets) &&
+        offsets.topics_count == 0) {
+        set_route(task, GROUP_ROUTE_NONE, 0);
+    }
+    kafka_group_offsets_close(&offsets);
+}
