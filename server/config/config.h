@@ -163,6 +163,10 @@ void config_addresses_probe(const struct config *config, struct buf *errors);
 /* The limits that the coordinator takes from the configuration. */
 struct coordinator_limits config_limits(const struct config *config);
 
+/* Returns how the gateway lets clients do what Kafka would refuse, and the remedy; NULL: it does
+ * not. The text is static. */
+const char *config_gateway_wider_access(const struct config *config);
+
 /* Print what --help and --docs show. */
 void config_help_print(FILE *out);
 void config_help_print_docs(FILE *out);

@@ -50,6 +50,11 @@ struct dispatch_gateway {
     /* Called for each request on a gateway listener, after authentication and before the body is
      * decoded. Returns true if the hook takes over the request. NULL: no gateway. */
     bool (*intercept)(void *ctx, struct conn_request *request);
+    /* For a relayed login: looks up the permissions that a decoded request needs. */
+    void (*look_up)(struct conn_request *request, struct yield *yield);
+    /* For a relayed login: called before the request runs, and again before a read is answered.
+     * Returns true if a decision of Kafka is missing. The hook then takes over the request. */
+    bool (*awaits_kafka)(struct conn_request *request);
     /* Returns an error if a decoded TxnOffsetCommit is too large. The error response echoes every
      * name, so the decoding task builds it. */
     int16_t (*check_commit)(const struct request *req);
@@ -91,6 +96,9 @@ struct local_context dispatch_local_context(struct dispatch *dispatch,
 
 /* Passes a large write that has its own answered() to the coordinator, subject to backpressure. */
 void dispatch_write(struct dispatch *dispatch, struct request *req);
+
+/* Starts a request that has changed nothing again from its frame. */
+void dispatch_restart(struct dispatch *dispatch, struct conn_request *request);
 
 /* Three of the conns_events (conn_state.h). [ctx] is the dispatch. */
 void dispatch_request(void *ctx, struct conn_request *request);

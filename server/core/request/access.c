@@ -1,6 +1,7 @@
 #include "server/core/request/access.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/core/state/state.h"
 
 bool access_is_on(const struct access *access)
 {
@@ -29,7 +30,7 @@ bool access_next_super(struct span *rest, struct span *principal)
     return true;
 }
 
-bool access_is_super(const struct access *access, const struct principal *principal)
+static bool bypasses_acls(const struct access *access, const struct principal *principal)
 {
     if (!access_is_on(access) || principal == NULL) {
         return true;
@@ -44,6 +45,11 @@ bool access_is_super(const struct access *access, const struct principal *princi
         }
     }
     return false;
+}
+
+bool access_is_super(const struct access *access, const struct principal *principal)
+{
+    return principal == NULL || (!principal->is_relayed && bypasses_acls(access, principal));
 }
 
 static struct acl_query question_of(const struct principal *principal,
@@ -88,7 +94,7 @@ static int32_t granted(const struct access *access,
                        enum acl_resource resource,
                        struct span name)
 {
-    if (access_is_super(access, principal)) {
+    if (bypasses_acls(access, principal)) {
         return UINT16_MAX;
     }
     struct acl_permissions rights = rights_of(acls_of(access->state), principal, resource, name);
@@ -98,13 +104,49 @@ static int32_t granted(const struct access *access,
     return rights.allowed & ~rights.denied;
 }
 
+static bool is_delegated(const struct access *access,
+                         const struct principal *principal,
+                         enum acl_operation operation,
+                         enum acl_resource resource,
+                         struct span name)
+{
+    if (access == NULL || principal == NULL || !principal->is_relayed) {
+        return false;
+    }
+    if (resource == ACL_TOPIC) {
+        const struct topic *topic = state_topic(access->state, name);
+        return topic == NULL || topic->is_kafkas;
+    }
+    return resource == ACL_GROUP || (resource == ACL_CLUSTER && operation == ACL_DESCRIBE);
+}
+
+enum access_decision access_decide(const struct access *access,
+                                   struct principal *principal,
+                                   enum acl_operation operation,
+                                   enum acl_resource resource,
+                                   struct span name)
+{
+    int32_t bit = 1 << operation;
+    if (!is_delegated(access, principal, operation, resource, name)) {
+        return (granted(access, principal, resource, name) & bit) != 0 ? ACCESS_ALLOWED
+                                                                       : ACCESS_DENIED;
+    }
+    if (!bypasses_acls(access, principal) &&
+        (rights_of(acls_of(access->state), principal, resource, name).denied & bit) != 0) {
+        return ACCESS_DENIED;
+    }
+    struct principal_delegate *delegate = principal->delegate;
+    return delegate == NULL ? ACCESS_UNDECIDED
+                            : delegate->decide(delegate, operation, resource, name);
+}
+
 bool access_allows(const struct access *access,
                    struct principal *principal,
                    enum acl_operation operation,
                    enum acl_resource resource,
                    struct span name)
 {
-    return (granted(access, principal, resource, name) & 1 << operation) != 0;
+    return access_decide(access, principal, operation, resource, name) == ACCESS_ALLOWED;
 }
 
 bool access_check(const struct access *access,
@@ -113,15 +155,17 @@ bool access_check(const struct access *access,
                   enum acl_resource resource,
                   struct span name)
 {
-    if (access_allows(access, principal, operation, resource, name)) {
-        return true;
+    enum access_decision decision = access_decide(access, principal, operation, resource, name);
+    if (decision != ACCESS_DENIED) {
+        return decision == ACCESS_ALLOWED;
     }
     ++*access->denials;
     if (access->denied != NULL) {
         struct acl_query question = question_of(principal, resource, name);
         const struct acl *rule = acls_find_deny(acls_of(access->state), &question, operation);
-        access->denied(access->ctx,
-                       &(struct access_denial){principal, operation, resource, name, rule});
+        bool is_kafkas = is_delegated(access, principal, operation, resource, name);
+        access->denied(access->ctx, &(struct access_denial){principal, operation, resource, name,
+                                                            rule, is_kafkas});
     }
     return false;
 }
@@ -141,7 +185,15 @@ int32_t access_operations(const struct access *access,
     int32_t supported = resource == ACL_TOPIC   ? OF_TOPIC
                         : resource == ACL_GROUP ? OF_GROUP
                                                 : OF_CLUSTER;
-    return supported & granted(access, principal, resource, name);
+    if (!is_delegated(access, principal, ACL_DESCRIBE, resource, name)) {
+        return supported & granted(access, principal, resource, name);
+    }
+    for (enum acl_operation each = ACL_READ; each <= ACL_IDEMPOTENT_WRITE; each++) {
+        if (!access_allows(access, principal, each, resource, name)) {
+            supported &= ~(1 << each);
+        }
+    }
+    return supported;
 }
 
 int16_t access_error(enum acl_resource resource)

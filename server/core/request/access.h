@@ -6,7 +6,10 @@
  * 3. Otherwise access is denied, unless allow.everyone.if.no.acl.found is set and the resource has
  *    no ACL at all.
  *
- * A check does not allocate. Each principal caches its recent results until the ACLs change.
+ * For a relayed login, Kafka decides on groups, on all topics but Roster's own, and on describing
+ * the cluster (principal_delegate). There Roster's ACLs can only deny.
+ *
+ * A repeated check does not allocate. Each principal caches recent results until the ACLs change.
  * [access] may be NULL, which allows everything. */
 #ifndef SERVER_CORE_REQUEST_ACCESS_H
 #define SERVER_CORE_REQUEST_ACCESS_H
@@ -26,6 +29,7 @@ struct access_denial {
     enum acl_resource resource;
     struct span name;
     const struct acl *rule; /* the ACL that denies; NULL: none allows */
+    bool is_kafkas;         /* Kafka's ACLs decide on the resource */
 };
 
 struct access {
@@ -35,12 +39,20 @@ struct access {
     /* Writes a denial to the audit log, and does nothing else. May be NULL. */
     void (*denied)(void *ctx, const struct access_denial *denial);
     void *ctx;
+    bool has_relayed_logins; /* set by the gateway */
 };
 
 bool access_is_on(const struct access *access);
-/* Whether the principal bypasses the ACLs. Always true while the authorizer is disabled. */
+/* Whether the principal passes every check. Never true for a relayed login, and true for all others
+ * while the authorizer is disabled. */
 bool access_is_super(const struct access *access, const struct principal *principal);
 
+/* Only a check of a relayed login can be undecided. The other functions then do not allow it. */
+enum access_decision access_decide(const struct access *access,
+                                   struct principal *principal,
+                                   enum acl_operation operation,
+                                   enum acl_resource resource,
+                                   struct span name);
 /* Checks without logging, for example to filter a listing. */
 bool access_allows(const struct access *access,
                    struct principal *principal,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
 
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES])
@@ -15,6 +16,24 @@ struct principal *principal_new(struct span name, const uint8_t address[PRINCIPA
     }
     memcpy(principal->address, address, sizeof principal->address);
     return principal;
+}
+
+struct principal *principal_new_relayed(struct span name,
+                                        const uint8_t address[PRINCIPAL_ADDRESS_BYTES])
+{
+    struct buf full = BUF_EMPTY;
+    buf_append(&full, PRINCIPAL_RELAYED, strlen(PRINCIPAL_RELAYED));
+    buf_append(&full, name.data, name.len);
+    struct principal *principal = principal_new(buf_span(&full), address);
+    principal->is_relayed = true;
+    buf_close(&full);
+    return principal;
+}
+
+struct span principal_login_name(const struct principal *principal)
+{
+    size_t prefix = principal->is_relayed ? strlen(PRINCIPAL_RELAYED) : 0;
+    return span_of(principal->name.data + prefix, principal->name.len - prefix);
 }
 
 struct principal *principal_hold(struct principal *principal)

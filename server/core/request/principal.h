@@ -12,6 +12,8 @@
 
 /* The name of an unauthenticated client, as in Kafka. */
 #define PRINCIPAL_ANONYMOUS "ANONYMOUS"
+/* Precedes the name of a user whom Kafka has authenticated. No user of Roster has such a name. */
+#define PRINCIPAL_RELAYED "kafka:"
 
 enum { PRINCIPAL_ADDRESS_BYTES = ACL_HOST_BYTES };
 enum { PRINCIPAL_CACHE_ENTRIES = 4, PRINCIPAL_CACHE_NAME_BYTES = 56 };
@@ -28,16 +30,35 @@ struct principal_acl_cache {
     } entries[PRINCIPAL_CACHE_ENTRIES];
 };
 
+enum access_decision { ACCESS_UNDECIDED, ACCESS_DENIED, ACCESS_ALLOWED };
+
+/* Supplies Kafka's decisions for a relayed login. */
+struct principal_delegate {
+    /* Returns the latest decision without blocking, and arranges to get a missing or old one. */
+    enum access_decision (*decide)(struct principal_delegate *delegate,
+                                   enum acl_operation operation,
+                                   enum acl_resource resource,
+                                   struct span name);
+    uint32_t version; /* changes when results derived from decisions should be computed again */
+};
+
 struct principal {
     struct span name;                         /* without Kafka's prefix "User:" */
     uint8_t address[PRINCIPAL_ADDRESS_BYTES]; /* an IPv4 address has its mapped IPv6 form */
     struct span listener;                     /* its name, for the audit log; set by the creator */
     int32_t refs;
+    bool is_relayed;                     /* Kafka has authenticated it */
+    struct principal_delegate *delegate; /* owned by the connection; NULL: all is undecided */
     struct principal_acl_cache cache;
 };
 
 /* Copies both arguments. The caller owns the first reference. */
 struct principal *principal_new(struct span name, const uint8_t address[PRINCIPAL_ADDRESS_BYTES]);
+/* The same for a user whom Kafka has authenticated. Adds PRINCIPAL_RELAYED to the name. */
+struct principal *principal_new_relayed(struct span name,
+                                        const uint8_t address[PRINCIPAL_ADDRESS_BYTES]);
+/* The name as the client gave it. */
+struct span principal_login_name(const struct principal *principal);
 /* Whether it is authenticated. [principal] may be NULL. */
 static inline bool principal_is_user(const struct principal *principal)
 {

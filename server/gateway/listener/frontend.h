@@ -4,6 +4,7 @@
  *   listener_session.h   a client connection to a listener
  *   upstream_conn.h      that client's connection to Kafka
  *   sasl_relay.h         that client's login, which Kafka verifies
+ *   kafka_authz.h        that client's permissions, which Kafka decides
  *   intercept.h          one request, from a listener or the proxy */
 #ifndef SERVER_GATEWAY_LISTENER_FRONTEND_H
 #define SERVER_GATEWAY_LISTENER_FRONTEND_H
@@ -43,6 +44,7 @@ struct frontend {
     struct rewrite_hooks hooks;
     struct upstream_conns upstreams;
     struct frontend_counters counters;
+    struct log_rate undecided_log_rate;
     int64_t opened_ms;
 
     struct broker_map *broker_map;

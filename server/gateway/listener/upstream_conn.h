@@ -44,6 +44,8 @@ typedef void upstream_conn_done(void *ctx, struct buf *reply);
  * if connecting fails. The response must start within [timeout_ms] and finish within
  * gateway.request.timeout.ms. The request fails early if the broker becomes unreachable.
  *
+ * One request may be sent while another is in flight. It waits, and its timeout applies to both.
+ *
  * done() is called once, in a later loop iteration, and may free [upstream]. */
 void upstream_conn_send(struct upstream_conn *upstream,
                         struct buf *frame,
@@ -53,6 +55,7 @@ void upstream_conn_send(struct upstream_conn *upstream,
 
 /* Disables reconnecting, because the current connection carries the client's login. */
 void upstream_conn_bind(struct upstream_conn *upstream);
+bool upstream_conn_is_open(const struct upstream_conn *upstream);
 /* Whether a bound connection has closed although Kafka is reachable. The client must then
  * authenticate again, so close its connection when it next needs Kafka. */
 bool upstream_conn_is_lost(struct upstream_conn *upstream);

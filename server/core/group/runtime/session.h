@@ -53,6 +53,7 @@ struct consumer_session {
     int64_t heard_ms;              /* the last renewal by the client; -1: none */
     uint64_t batch;                /* the last batch of the group with a record of this member */
     struct principal *principal;   /* a reference, for group/consumer/regex_acl.h; may be NULL */
+    uint32_t delegate_version;     /* of [principal] at the last heartbeat */
     bool is_sample;                /* [principal] is a sample principal of the group */
     bool is_inherited;             /* it joined under an earlier leader */
     bool is_revoke_extended;       /* the rebalance limiter extends revoke_due only once */
