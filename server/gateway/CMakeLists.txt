@@ -8,11 +8,14 @@ add_library(rewrite STATIC
     rewrite/rewrite_configs.c
     rewrite/rewrite_coordinator.c
     rewrite/rewrite_decline.c
+    rewrite/rewrite_groups.c
     rewrite/rewrite_message.c
     rewrite/rewrite_metadata.c
+    rewrite/rewrite_redirect.c
     rewrite/rewrite_topics.c
     rewrite/rewrite_versions.c
     rewrite/routes.c
+    rewrite/share_streams_wire.c
     rewrite/wire.c
 )
 target_link_libraries(rewrite PUBLIC kafka_local)

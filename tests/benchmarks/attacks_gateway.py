@@ -38,7 +38,7 @@ def attack(api, what):
 def unattacked():
     known = {attack.api for attack in ATTACKS}
     return {name for name, (_, actions) in ROUTES.items()
-            if {"REWRITE", "DECLINE"} & set(actions)} - known
+            if {"REWRITE", "DECLINE", "GROUP"} & set(actions)} - known
 
 
 class KafkaState(LargeState):
@@ -189,10 +189,21 @@ RELAYED = (
     ("DescribeGroups", "131,000 groups", 0, False, lambda e: many(e, string("g")), None),
     ("OffsetDelete", "131,000 partitions", 0, False,
      lambda e: string("g") + partitions(e, b""), None),
+    ("ListGroups", "131,000 groups of Kafka's", 0, False, lambda e: b"",
+     lambda e: int16(0) + many(e, string("g") + string("share"))),
+    *((api, "8 MB", version, True, lambda e: compact_string("") + padding(e), lambda e: bytes(9))
+      for api, version in (("ShareGroupHeartbeat", 1), ("StreamsGroupHeartbeat", 1),
+                           ("AlterShareGroupOffsets", 0), ("DeleteShareGroupOffsets", 0),
+                           ("StreamsGroupTopologyDescriptionUpdate", 0))),
+    *((api, "100 groups with the longest name", 1, True,
+       lambda e, rest=rest: compact_array([compact_string(LONGEST) + rest] * 100) + bytes(3),
+       lambda e: bytes(9))
+      for api, rest in (("ShareGroupDescribe", b""), ("StreamsGroupDescribe", b""),
+                        ("DescribeShareGroupOffsets", b"\0\0"))),
     # Those requests of attacks.py that an endpoint declines, and that are large by themselves.
     *((api, what, version, is_flexible, make, None)
       for api, what, _, version, is_flexible, _, make in REQUESTS
-      if ROUTES[api][1][1] == "DECLINE" and re.match("131,000|100,000|8 MB|a ", what)),
+      if ROUTES[api][1][1] == "GROUP" and re.match("131,000|100,000|8 MB|a ", what)),
     ("FindCoordinator", "131,000 groups", 4, True, lambda e: b"\0" + words(e, "g") + b"\0", None),
     ("ApiVersions", "8 MB", 3, True, lambda e: compact_string(LONGEST) * 2 + padding(e), None),
 )

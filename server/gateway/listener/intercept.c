@@ -9,7 +9,7 @@
 #include "server/net/conn_reply.h"
 #include "server/system/lazy_free.h"
 
-enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, ENDING };
+enum stage { AWAITING_METADATA, BEGINNING, AWAITING_MEMORY, FORWARDED, CALLING, ENDING };
 
 /* Replies that are expected to be smaller need no reservation. */
 enum { SMALL_BYTES = 65536 };
@@ -120,7 +120,11 @@ static void end(struct intercept *c)
     }
     charge_for(c, 0);
     c->client.conn = NULL; /* end() may close it */
-    c->events->end(c->ctx, c->step == REWRITE_RESPOND ? &c->rewrite.out : NULL);
+    if (c->step == REWRITE_PASS) {
+        c->events->pass(c->ctx);
+    } else {
+        c->events->end(c->ctx, c->step == REWRITE_RESPOND ? &c->rewrite.out : NULL);
+    }
     free_intercept(c);
 }
 
@@ -203,6 +207,28 @@ static bool exceeds_budget(const struct intercept *c)
             budget->abandoned > budget->max / 2);
 }
 
+static void begin_task(struct intercept *c, enum stage stage);
+
+static void on_called(struct request *req, const void *response)
+{
+    struct intercept *c = container_of(req, struct intercept, rewrite.call);
+    c->rewrite.call_response = response;
+    if (c->events == NULL) {
+        free_intercept(c);
+    } else {
+        begin_task(c, ENDING);
+    }
+}
+
+/* The coordinator holds the request until it responds, even if the client disconnects. */
+static void call(struct intercept *c)
+{
+    c->stage = CALLING;
+    c->rewrite.call.arena = &c->arena;
+    c->rewrite.call.answered = on_called;
+    driver_request(&c->frontend->server->driver, &c->rewrite.call);
+}
+
 static void on_rewritten(void *data, bool is_complete)
 {
     struct intercept *c = data;
@@ -226,7 +252,9 @@ static void on_rewritten(void *data, bool is_complete)
     if (!is_complete || (c->step == REWRITE_FORWARD && is_over_budget)) {
         c->step = REWRITE_CLOSE;
     }
-    if (c->step != REWRITE_FORWARD) {
+    if (c->step == REWRITE_CALL) {
+        call(c);
+    } else if (c->step != REWRITE_FORWARD) {
         end(c);
     } else if (memory_needed(c) == 0 || (TAILQ_EMPTY(&queue_of(c)->waiting) && has_memory(c))) {
         forward(c);
@@ -290,6 +318,7 @@ struct intercept *intercept_begin(struct frontend *frontend,
 void intercept_replied(struct intercept *c, struct buf *frame)
 {
     ensure(c->stage == FORWARDED);
+    lazy_free_buf(&c->frontend->server->loop, &c->reply);
     if (frame != NULL) {
         c->reply = *frame;
         *frame = BUF_EMPTY;
@@ -311,7 +340,7 @@ void intercept_cancel(struct intercept *c)
     }
     if (c->task != NULL) {
         scheduler_cancel(&c->frontend->server->dispatch.scheduler, c->task);
-    } else {
+    } else if (c->stage != CALLING) {
         free_intercept(c);
     }
 }

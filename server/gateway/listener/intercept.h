@@ -1,5 +1,5 @@
-/* Runs one intercepted request on the main loop: ROUTE_REWRITE or ROUTE_DECLINE from a listener or
- * the proxy, or ROUTE_PASS from a listener. It adds scheduling and memory accounting
+/* Runs one intercepted request on the main loop: ROUTE_REWRITE, _DECLINE or _GROUP from a listener
+ * or the proxy, or ROUTE_PASS from a listener. It adds scheduling and memory accounting
  * (queued.max.bytes) to rewrite/rewrite.h.
  *
  *   intercept_begin() --+---------------------------------------+--> end()
@@ -26,11 +26,13 @@ struct intercept_client {
 
 /* Frames include the length prefix. To keep one, replace it with BUF_EMPTY. */
 struct intercept_events {
-    /* Send this request to the broker, then call intercept_replied(). Called at most once. */
+    /* Send this request to the broker, then call intercept_replied(). May be called again. */
     void (*forward)(void *ctx, struct buf *frame);
     /* Send this response to the client, or close its connection if NULL. The interception then
      * frees itself. */
     void (*end)(void *ctx, struct buf *frame);
+    /* At an endpoint, instead of the others: proxy the request unchanged. */
+    void (*pass)(void *ctx);
 };
 
 /* [frame] is the request with its length prefix. It is borrowed until end() or cancellation. */

@@ -117,7 +117,7 @@ static void end(void *ctx, struct buf *frame)
 
 bool listener_session_intercept(void *ctx, struct conn_request *request)
 {
-    static const struct intercept_events events = {forward, end};
+    static const struct intercept_events events = {.forward = forward, .end = end};
     struct frontend *frontend = ctx;
     struct conn *conn = request->conn;
     enum route_action action = routes_at_listener(request->req.api_key, request->req.api_version);

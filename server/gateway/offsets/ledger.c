@@ -3,11 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Java's String.hashCode() of this prefix is 0, so a ledger has the hash of its group. Kafka then
- * keeps both in the same partition of __consumer_offsets, which the client has added to its
- * transaction. */
-#define PREFIX SPAN_LITERAL("__roster-ledger-azpasza.")
-
 static struct span join(struct arena *arena, struct span head, struct span rest)
 {
     uint8_t *bytes = arena_alloc(arena, head.len + rest.len);
@@ -32,12 +27,7 @@ static struct span tag_of(char text[static LEDGER_TAG_BYTES + 1], uint64_t serie
 
 struct span ledger_name(struct arena *arena, struct span group)
 {
-    return join(arena, PREFIX, group);
-}
-
-bool ledger_is_name(struct span name)
-{
-    return begins_with(name, PREFIX);
+    return join(arena, LEDGER_PREFIX, group);
 }
 
 struct span ledger_tag(struct arena *arena, uint64_t series, struct span metadata)

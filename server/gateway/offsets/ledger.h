@@ -10,6 +10,7 @@
 
 #include "rpc/base/arena.h"
 #include "rpc/kafka/limits.h"
+#include "server/core/gateway/ledger_prefix.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/records/record.h"
 
@@ -20,8 +21,6 @@ enum {
 };
 
 struct span ledger_name(struct arena *arena, struct span group);
-/* Such a group must not be taken over, since the mirror would write to a ledger. */
-bool ledger_is_name(struct span name);
 
 /* Returns [metadata] prefixed with the tag of [series], allocated in [arena]. */
 struct span ledger_tag(struct arena *arena, uint64_t series, struct span metadata);

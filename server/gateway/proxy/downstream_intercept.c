@@ -21,6 +21,13 @@ static void on_forward(void *ctx, struct buf *frame)
     send_frame(ctx, MESSAGE_FORWARD, frame);
 }
 
+static void on_pass(void *ctx)
+{
+    struct downstream *downstream = ctx;
+    downstream->intercept = NULL;
+    send_frame(downstream, MESSAGE_PASS, &downstream->request);
+}
+
 static void on_end(void *ctx, struct buf *frame)
 {
     struct downstream *downstream = ctx;
@@ -35,7 +42,8 @@ static void on_end(void *ctx, struct buf *frame)
 
 static void intercept(struct downstream *downstream, struct buf *request)
 {
-    static const struct intercept_events events = {.forward = on_forward, .end = on_end};
+    static const struct intercept_events events = {
+        .forward = on_forward, .end = on_end, .pass = on_pass};
     struct intercept_client client = {.listener = downstream->listener,
                                       .principal = downstream->principal};
     downstream->request = *request;

@@ -15,6 +15,7 @@ enum message_kind {
     MESSAGE_OPEN,
     MESSAGE_FORWARD, /* send this frame to the broker, and return its response */
     MESSAGE_RESPOND, /* send this frame to the client; ends the interception */
+    MESSAGE_PASS,    /* proxy this frame like any other; ends the interception */
     MESSAGE_DRAIN,   /* stop reading requests, and close after the last response */
     MESSAGE_CLOSE,
     MESSAGE_FREE, /* acknowledges MESSAGE_ENDED; the last message to a session */

@@ -391,6 +391,10 @@ void proxy_session_on_message(struct message *message)
         session->is_authenticated = message->number != 0;
         session->is_unauthenticated &= !session->is_authenticated;
         proxy_socket_write(&session->client, buf_span(&message->bytes));
+    } else if (message->kind == MESSAGE_PASS) {
+        session->intercept = SESSION_INTERCEPT_NONE;
+        session->intercepted_bytes = 0;
+        request_path_pass(session, buf_span(&message->bytes));
     } else if (message->kind == MESSAGE_DRAIN && session->phase == SASL_SESSION_OPEN) {
         session->is_draining = true;
     } else {

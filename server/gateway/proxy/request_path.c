@@ -93,6 +93,15 @@ static void parse(struct proxy_session *session)
     proxy_socket_consume(&session->client, at);
 }
 
+void request_path_pass(struct proxy_session *session, struct span frame)
+{
+    struct request_head head;
+    size_t len = frame.len - FRAME_PREFIX_BYTES;
+    request_head_read(span_of(frame.data + FRAME_PREFIX_BYTES, len), len, &head);
+    response_path_expect(session, &head);
+    proxy_socket_write(&session->broker, frame);
+}
+
 bool request_path_may_read(const struct proxy_session *session)
 {
     return !session->is_stalled && !proxy_socket_has_backlog(&session->broker);

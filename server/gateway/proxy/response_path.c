@@ -58,7 +58,7 @@ static size_t rewrite(struct proxy_session *session, struct span frame)
     }
     struct buf rewritten = BUF_EMPTY;
     buf_append(&rewritten, frame.data, FRAME_PREFIX_BYTES + body);
-    bool ok = response_tail_rewrite(tail, map_broker, session, &rewritten);
+    bool ok = response_tail_rewrite(session->tail.key, tail, map_broker, session, &rewritten);
     if (ok) {
         frame_end_response(&rewritten, 0);
         proxy_socket_write(&session->client, buf_span(&rewritten));
@@ -78,7 +78,8 @@ static size_t blank(struct proxy_session *session, struct span bytes)
         return 0;
     }
     struct buf nothing = BUF_EMPTY;
-    if (!response_tail_blank(len, &nothing)) {
+    if (!response_tail_blank(session->tail.key, len, &nothing)) {
+        buf_close(&nothing);
         return fail(session, "the tagged fields of a reply are malformed");
     }
     proxy_socket_write(&session->client, buf_span(&nothing));
@@ -139,8 +140,8 @@ static size_t begin(struct proxy_session *session, struct span bytes)
     const struct request_head *head = &session->in_flight[session->in_flight_first];
     size_t frame_len = FRAME_PREFIX_BYTES + (size_t)len;
     bool has_tail = response_tail_exists(head->key, head->version);
-    bool is_held = has_tail && len <= (head->key == API_Fetch ? PROXY_FETCH_HELD_BYTES
-                                                              : PROXY_PRODUCE_HELD_BYTES);
+    bool is_held = has_tail && len <= (head->key == API_Produce ? PROXY_PRODUCE_HELD_BYTES
+                                                                : PROXY_FETCH_HELD_BYTES);
     if (bytes.len < (is_held ? frame_len : FRAME_PREFIX_BYTES + CORRELATION_BYTES)) {
         return 0;
     }

@@ -3,6 +3,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/base/reader.h"
 #include "rpc/kafka/api.h"
+#include "server/gateway/rewrite/routes.h"
 
 /* Opcodes that describe a response's layout. A smaller value n skips n bytes. */
 enum {
@@ -36,15 +37,55 @@ static const uint8_t fetch[] = {
         TAGS, NEXT,                                                              \
     TAGS, NEXT,                                                                  \
     4, STOP}                                /* throttle */
+
+static const uint8_t share_fetch[] = {
+    4, TAGS, 6, COMPACT, 4,                 /* header; throttle, error, message, lock timeout */
+    ARRAY, 16,                              /* topic */
+        ARRAY, 6, COMPACT, 2, COMPACT,      /* partition, two errors with messages */
+            8, TAGS, COMPACT,               /* leader, records */
+            ARRAY, 18, TAGS, NEXT,          /* acquired records */
+        TAGS, NEXT,
+    TAGS, NEXT,
+    STOP};
+
+#define SHARE_ACKNOWLEDGE(lock_timeout) {                                           \
+    4, TAGS, 6, COMPACT, lock_timeout,      /* header; throttle, error, message */  \
+    ARRAY, 16,                              /* topic */                             \
+        ARRAY, 6, COMPACT, 8, TAGS,         /* partition, error, message, leader */ \
+        TAGS, NEXT,                                                                 \
+    TAGS, NEXT,                                                                     \
+    STOP}
 /* clang-format on */
+static const uint8_t share_acknowledge_v1[] = SHARE_ACKNOWLEDGE(0);
+static const uint8_t share_acknowledge[] = SHARE_ACKNOWLEDGE(4);
 static const uint8_t produce_by_name[] = PRODUCE(COMPACT);
 static const uint8_t produce_by_id[] = PRODUCE(16);
 
 enum { TAG_NODE_ENDPOINTS = 0, TAG_UNKNOWN = 127, TAG_UNKNOWN_LONG = 16383 };
 
+static bool is_share(int key)
+{
+    return key == ROUTE_KEY_ShareFetch || key == ROUTE_KEY_ShareAcknowledge;
+}
+
+static const uint8_t *layout_of(int key, int version)
+{
+    switch (key) {
+        case API_Produce:
+            return version < 13 ? produce_by_name : produce_by_id;
+        case API_Fetch:
+            return fetch;
+        case ROUTE_KEY_ShareFetch:
+            return share_fetch;
+        default:
+            return version < 2 ? share_acknowledge_v1 : share_acknowledge;
+    }
+}
+
 bool response_tail_exists(int key, int version)
 {
-    return (key == API_Produce && version >= 10) || (key == API_Fetch && version >= 16);
+    return (key == API_Produce && version >= 10) || (key == API_Fetch && version >= 16) ||
+           is_share(key);
 }
 
 /* ---- Scanning ---- */
@@ -114,8 +155,7 @@ static void take_byte(struct response_tail *tail, uint8_t byte)
 
 void response_tail_begin(struct response_tail *tail, int key, int version, uint32_t len)
 {
-    const uint8_t *produce = version < 13 ? produce_by_name : produce_by_id;
-    *tail = (struct response_tail){.left = len, .step = key == API_Fetch ? fetch : produce};
+    *tail = (struct response_tail){.left = len, .key = key, .step = layout_of(key, version)};
     advance(tail);
 }
 
@@ -153,20 +193,19 @@ static struct span read_field(struct reader *reader, uint32_t *tag)
 }
 
 /* Appends the elements of the new list, and counts them. */
-static bool map_brokers(struct span field,
+static void map_brokers(struct reader *reader,
                         response_tail_mapper *mapper,
                         const void *ctx,
                         struct buf *list,
                         size_t *count)
 {
-    struct reader reader = reader_of(field);
-    for (uint32_t n = reader_uvarint32(&reader); n > 1 && !reader_is_failed(&reader); n--) {
-        int32_t id = (int32_t)reader_be32(&reader);
-        struct span host = reader_span(&reader);
-        int32_t port = (int32_t)reader_be32(&reader);
-        struct span rack = reader_span(&reader);
-        for (uint32_t tags = reader_uvarint32(&reader), tag; tags > 0 && !reader.failed; tags--) {
-            read_field(&reader, &tag);
+    for (uint32_t n = reader_uvarint32(reader); n > 1 && !reader_is_failed(reader); n--) {
+        int32_t id = (int32_t)reader_be32(reader);
+        struct span host = reader_span(reader);
+        int32_t port = (int32_t)reader_be32(reader);
+        struct span rack = reader_span(reader);
+        for (uint32_t tags = reader_uvarint32(reader), tag; tags > 0 && !reader->failed; tags--) {
+            read_field(reader, &tag);
         }
         if (mapper(ctx, id, &host, &port)) {
             buf_put_be32(list, (uint32_t)id);
@@ -177,7 +216,6 @@ static bool map_brokers(struct span field,
             ++*count;
         }
     }
-    return !reader_is_failed(&reader) && reader_left(&reader) == 0;
 }
 
 static size_t varint_bytes(size_t number)
@@ -189,7 +227,8 @@ static size_t varint_bytes(size_t number)
     return bytes;
 }
 
-bool response_tail_rewrite(struct span bytes,
+bool response_tail_rewrite(int key,
+                           struct span bytes,
                            response_tail_mapper *mapper,
                            const void *ctx,
                            struct buf *out)
@@ -197,14 +236,23 @@ bool response_tail_rewrite(struct span bytes,
     struct reader reader = reader_of(bytes);
     struct buf list = BUF_EMPTY;
     size_t count = 0;
+    if (is_share(key)) {
+        map_brokers(&reader, mapper, ctx, &list, &count);
+        buf_put_uvarint(out, count + 1);
+        buf_append(out, list.data, list.len);
+    }
     for (uint32_t n = reader_uvarint32(&reader), tag; n > 0 && !reader_is_failed(&reader); n--) {
-        struct span field = read_field(&reader, &tag);
-        if (tag == TAG_NODE_ENDPOINTS && !map_brokers(field, mapper, ctx, &list, &count)) {
-            reader_fail(&reader);
+        struct reader field = reader_of(read_field(&reader, &tag));
+        if (tag == TAG_NODE_ENDPOINTS && !is_share(key)) {
+            map_brokers(&field, mapper, ctx, &list, &count);
+            if (reader_is_failed(&field) || reader_left(&field) > 0) {
+                reader_fail(&reader);
+            }
         }
     }
-    buf_put_u8(out, count > 0);
-    if (count > 0) {
+    bool has_field = count > 0 && !is_share(key);
+    buf_put_u8(out, has_field);
+    if (has_field) {
         buf_put_uvarint(out, TAG_NODE_ENDPOINTS);
         buf_put_uvarint(out, varint_bytes(count + 1) + list.len);
         buf_put_uvarint(out, count + 1);
@@ -214,8 +262,12 @@ bool response_tail_rewrite(struct span bytes,
     return !reader_is_failed(&reader) && reader_left(&reader) == 0;
 }
 
-bool response_tail_blank(size_t len, struct buf *out)
+bool response_tail_blank(int key, size_t len, struct buf *out)
 {
+    if (is_share(key) && len > 0) {
+        buf_put_u8(out, 1); /* an empty array */
+        len--;
+    }
     if (len == 1) {
         buf_put_u8(out, 0);
         return true;

@@ -1,5 +1,6 @@
 /* Finds and rewrites the tagged fields at the end of Produce v10+ and Fetch v16+ responses (the
- * "tail"). They may include NodeEndpoints (KIP-951), which holds real broker addresses.
+ * "tail"). They may include NodeEndpoints (KIP-951), which holds real broker addresses. In
+ * ShareFetch and ShareAcknowledge that is the last ordinary field, and the tail begins with it.
  *
  * Finding the tail requires parsing the whole response. The scanner is incremental, buffers
  * nothing, and reports which bytes it can skip so that they can be spliced. No I/O. */
@@ -16,6 +17,7 @@ struct response_tail {
     enum response_tail_state state;
     uint32_t left;      /* bytes remaining; the tail's size once it is found */
     uint32_t skippable; /* upcoming bytes that the scanner does not need */
+    int key;            /* the API */
 
     const uint8_t *step;
     uint32_t number, shift; /* a partial varint */
@@ -43,13 +45,14 @@ typedef bool response_tail_mapper(const void *ctx,
 
 /* Appends the tail [bytes] with mapped addresses. Drops unmapped brokers, and unknown fields
  * because they might hold addresses. Returns false if the tail is malformed. */
-bool response_tail_rewrite(struct span bytes,
+bool response_tail_rewrite(int key,
+                           struct span bytes,
                            response_tail_mapper *mapper,
                            const void *ctx,
                            struct buf *out);
 /* Appends [len] bytes of padding: one zero-filled field with an unknown tag. Clients then get the
  * new leader's address from Metadata, as before KIP-951. Returns false if no valid tail has this
  * size. */
-bool response_tail_blank(size_t len, struct buf *out);
+bool response_tail_blank(int key, size_t len, struct buf *out);
 
 #endif

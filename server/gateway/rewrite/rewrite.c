@@ -10,10 +10,17 @@ struct handler {
     rewrite_response_fn *end;
 };
 
-/* Covers every REWRITE row of routes.def. */
-static struct handler handler_of(int16_t key)
+/* Covers every REWRITE and GROUP row of routes.def. */
+static struct handler handler_of(enum route_action action, int16_t key)
 {
+    if (action == ROUTE_GROUP) {
+        return api_find(key) != NULL
+                   ? (struct handler){rewrite_groups_begin, NULL}
+                   : (struct handler){rewrite_redirect_begin, rewrite_redirect_end};
+    }
     switch (key) {
+        case API_ListGroups:
+            return (struct handler){rewrite_message_pass_request, rewrite_groups_list_end};
         case API_ApiVersions:
             return (struct handler){rewrite_versions_begin, rewrite_versions_end};
         case API_Metadata:
@@ -83,7 +90,8 @@ enum rewrite_step rewrite_begin(struct rewrite *a, struct yield *yield)
     if (error != CODEC_OK && error != CODEC_UNKNOWN_API) {
         return refuse(a, codec_error_name(error));
     }
-    return action == ROUTE_DECLINE ? rewrite_decline(a) : handler_of(a->header.api_key).begin(a);
+    return action == ROUTE_DECLINE ? rewrite_decline(a)
+                                   : handler_of(action, a->header.api_key).begin(a);
 }
 
 enum rewrite_step rewrite_end(struct rewrite *a, struct span reply, struct yield *yield)
@@ -95,5 +103,5 @@ enum rewrite_step rewrite_end(struct rewrite *a, struct span reply, struct yield
     }
     a->req.yield = yield;
     return action_of(a) == ROUTE_PASS ? rewrite_message_pass_reply(a, reply)
-                                      : handler_of(a->header.api_key).end(a, reply);
+                                      : handler_of(action_of(a), a->header.api_key).end(a, reply);
 }

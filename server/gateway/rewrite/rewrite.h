@@ -1,4 +1,4 @@
-/* Rewrites one request and its response (ROUTE_REWRITE, ROUTE_DECLINE or ROUTE_PASS). It produces
+/* Rewrites one request and its response (any action but ROUTE_LOCAL). It produces
  * the request for the broker, if any, and the response for the client. No clock or I/O. It may
  * yield, and keeps no pointer into the replicated state when it does. */
 #ifndef SERVER_GATEWAY_REWRITE_REWRITE_H
@@ -14,6 +14,9 @@ enum rewrite_step {
     REWRITE_CLOSE,   /* close the connection without a response */
     REWRITE_FORWARD, /* send [out] to a broker, then call rewrite_end() */
     REWRITE_RESPOND, /* send [out] to the client */
+    REWRITE_PASS,    /* at an endpoint: proxy the request and its response like ROUTE_PASS */
+    REWRITE_CALL, /* submit [call] to the coordinator, set [call_response], then call rewrite_end()
+                   */
 };
 
 /* Optional callbacks for unknown topics and brokers in a response. Topic ids are zero before
@@ -42,6 +45,8 @@ struct rewrite {
     size_t expected_bytes; /* FORWARD: estimated response size, if it may be large */
     int16_t error;         /* RESPOND: the first error code, if decoded */
     const char *fault;     /* CLOSE: why the request is invalid, or NULL */
+    struct request call;   /* CALL: key, body and principal; must not point into [frame] */
+    const void *call_response;
 
     /* Private. */
     struct request_header header;
@@ -52,7 +57,7 @@ struct rewrite {
 };
 
 enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield);
-/* [reply] is the broker's frame, or null if it did not respond. Never returns REWRITE_FORWARD. */
+/* [reply] is the broker's frame, or null if it did not respond. May ask for a further step. */
 enum rewrite_step rewrite_end(struct rewrite *rewrite, struct span reply, struct yield *yield);
 
 #endif

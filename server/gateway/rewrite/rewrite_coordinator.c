@@ -1,15 +1,37 @@
-/* FindCoordinator. Roster's leader coordinates every group, so group lookups are served locally.
- * Transaction lookups go to Kafka, and the result is mapped to that broker's proxy endpoint. */
+/* FindCoordinator. Lookups of Roster's groups are served locally. Those of Kafka's groups and of
+ * transactions go to Kafka, and the result is mapped to that broker's proxy endpoint. */
 #include "server/gateway/rewrite/rewrite_message.h"
 
-enum { KEY_TRANSACTION = 1 };
+enum { KEY_GROUP = 0, KEY_TRANSACTION = 1 };
+
+static bool is_own_group(const struct rewrite *a, const void *key)
+{
+    return !rewrite_message_is_kafkas_group(a, *(const struct span *)key);
+}
+
+static enum rewrite_step begin_groups(struct rewrite *a, struct find_coordinator_request *request)
+{
+    struct rewrite_items keys =
+        rewrite_message_split(a, REWRITE_ITEMS(request->coordinator_keys),
+                              &request->coordinator_keys_count, is_own_group);
+    struct find_coordinator_request *own = a->own = codec_new(a->arena, a->api->request(), 1);
+    own->coordinator_keys = keys.at;
+    own->coordinator_keys_count = keys.count;
+    return request->coordinator_keys_count > 0
+               ? rewrite_message_forward(a)
+               : rewrite_message_respond(a, rewrite_message_local(a, own));
+}
 
 enum rewrite_step rewrite_coordinator_begin(struct rewrite *a)
 {
-    const struct find_coordinator_request *request = a->request;
-    return request->key_type == KEY_TRANSACTION
-               ? rewrite_message_pass_request(a)
-               : rewrite_message_respond(a, rewrite_message_local(a, request));
+    struct find_coordinator_request *request = a->request;
+    if (request->key_type == KEY_GROUP && a->req.api_version >= 4) {
+        return begin_groups(a, request);
+    }
+    bool is_kafkas = request->key_type == KEY_TRANSACTION ||
+                     (request->key_type == KEY_GROUP && !is_own_group(a, &request->key));
+    return is_kafkas ? rewrite_message_pass_request(a)
+                     : rewrite_message_respond(a, rewrite_message_local(a, request));
 }
 
 static void redirect(struct rewrite *a, struct find_coordinator_response_coordinator *named)
@@ -54,6 +76,12 @@ enum rewrite_step rewrite_coordinator_end(struct rewrite *a, struct span reply)
     response = response != NULL ? response : without_kafka(a);
     for (int32_t i = 0; i < response->coordinators_count; i++) {
         redirect(a, &response->coordinators[i]);
+    }
+    if (a->own != NULL) {
+        const struct find_coordinator_response *own = rewrite_message_local(a, a->own);
+        response->coordinators = rewrite_message_join(a, REWRITE_ITEMS(response->coordinators),
+                                                      REWRITE_ITEMS(own->coordinators));
+        response->coordinators_count += own->coordinators_count;
     }
     if (a->req.api_version < 4) {
         struct find_coordinator_response_coordinator one = {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/core/state/group_routes.h"
 #include "server/gateway/rewrite/routes.h"
 
 enum { PIECE_BYTES = 16384 };
@@ -107,6 +108,13 @@ bool rewrite_message_is_own(const struct rewrite *a, struct span name, const str
                                     ? state_topic_by_uuid(a->local.state, id)
                                     : state_topic(a->local.state, name);
     return topic != NULL ? !topic->is_kafkas : !a->local.has_caught_up;
+}
+
+bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id)
+{
+    enum { LOOKUP_BYTES = 16 * YIELD_STEP_BYTES };
+    yield_step(a->req.yield, LOOKUP_BYTES + id.len);
+    return a->local.has_caught_up && group_routes_is_kafkas(a->local.state, id);
 }
 
 static bool is_node(const struct rewrite *a, struct span name)

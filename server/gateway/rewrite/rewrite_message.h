@@ -26,6 +26,10 @@ rewrite_request_fn rewrite_alter_begin, rewrite_cluster_begin, rewrite_configs_b
 rewrite_response_fn rewrite_alter_end, rewrite_cluster_end, rewrite_configs_end,
     rewrite_coordinator_end, rewrite_metadata_end, rewrite_topics_end, rewrite_versions_end;
 
+/* ROUTE_GROUP, and ListGroups. */
+rewrite_request_fn rewrite_groups_begin, rewrite_redirect_begin;
+rewrite_response_fn rewrite_groups_list_end, rewrite_redirect_end;
+
 /* ROUTE_DECLINE. */
 rewrite_request_fn rewrite_decline;
 
@@ -57,6 +61,10 @@ struct wire rewrite_message_begin_response(struct rewrite *a);
 bool rewrite_message_is_own(const struct rewrite *a, struct span name, const struct uuid *id);
 /* The same for a config resource. All groups are Roster's. */
 bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struct span name);
+
+/* Whether Kafka coordinates the group. A node that has not caught up assumes that Roster does, so
+ * that the leader decides. May yield. */
+bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id);
 
 /* An array field of a message. */
 struct rewrite_items {

@@ -1,7 +1,8 @@
 /* ApiVersions. Listeners and proxy endpoints advertise the same APIs, because some clients apply
- * one broker's response to all. A listener responds from the replicated state. An endpoint forwards
- * the request, so that the broker sees the client's software name and can check the target node
- * (v5). */
+ * one broker's response to all. Only the group APIs differ: an older Kafka must get no version that
+ * it lacks, and must not limit Roster's groups. A listener responds from the replicated state. An
+ * endpoint forwards the request, so that the broker sees the client's software name and can check
+ * the target node (v5). */
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/gateway/rewrite/routes.h"
@@ -33,7 +34,7 @@ static void restrict_versions(struct rewrite *a, struct api_versions_response *r
     for (const struct route *route = NULL; (route = routes_next(route)) != NULL;) {
         struct api_versions_response_api_key key = {route->key, 0, route->max_version};
         yield_steps(a->req.yield, 1 + response->api_keys_count / 16);
-        if (route->versions == ROUTE_VERSIONS_KAFKA &&
+        if ((a->is_at_endpoint || route->versions == ROUTE_VERSIONS_KAFKA) &&
             !find_upstream_range(response, route, &key)) {
             continue;
         }
@@ -41,8 +42,9 @@ static void restrict_versions(struct rewrite *a, struct api_versions_response *r
             key.max_version = route->max_version;
         }
         const struct api *read = route->at_listener == ROUTE_PASS ? NULL : api_find(route->key);
-        if (read != NULL && key.min_version < read->min_version) {
-            key.min_version = read->min_version;
+        int16_t lowest = read != NULL ? read->min_version : routes_min_version(route);
+        if (key.min_version < lowest) {
+            key.min_version = lowest;
         }
         if (key.min_version <= key.max_version) {
             keys[count++] = key;

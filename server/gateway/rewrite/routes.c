@@ -36,10 +36,17 @@ const struct route *routes_next(const struct route *route)
     return NULL;
 }
 
+/* Version 0 of these APIs, the early access of Kafka 4.0, has another layout. */
+int16_t routes_min_version(const struct route *route)
+{
+    return route->key >= ROUTE_KEY_ShareGroupHeartbeat && route->key <= ROUTE_KEY_ShareAcknowledge;
+}
+
 static bool is_supported(const struct route *route, int version)
 {
     return route != NULL &&
-           (route->key == API_ApiVersions || (version >= 0 && version <= route->max_version));
+           (route->key == API_ApiVersions ||
+            (version >= routes_min_version(route) && version <= route->max_version));
 }
 
 enum route_action routes_at_listener(int key, int version)

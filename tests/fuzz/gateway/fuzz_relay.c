@@ -8,6 +8,7 @@
 #include "server/gateway/listener/sasl_observer.h"
 #include "server/gateway/proxy/request_head.h"
 #include "server/gateway/proxy/response_tail.h"
+#include "server/gateway/rewrite/routes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -20,17 +21,17 @@ static bool name_odd_brokers(const void *ctx, int32_t broker_id, struct span *ho
 }
 
 /* A rewritten tail is valid, and rewriting it again changes nothing. */
-static void try_tail(struct span bytes)
+static void try_tail(int key, struct span bytes)
 {
     struct buf once = BUF_EMPTY;
     struct buf twice = BUF_EMPTY;
-    if (response_tail_rewrite(bytes, name_odd_brokers, NULL, &once)) {
-        ensure(response_tail_rewrite(buf_span(&once), name_odd_brokers, NULL, &twice));
+    if (response_tail_rewrite(key, bytes, name_odd_brokers, NULL, &once)) {
+        ensure(response_tail_rewrite(key, buf_span(&once), name_odd_brokers, NULL, &twice));
         ensure(span_equal(buf_span(&once), buf_span(&twice)));
         once.len = twice.len = 0;
-        ensure(response_tail_blank(bytes.len, &once) && once.len == bytes.len);
-        ensure(response_tail_rewrite(buf_span(&once), name_odd_brokers, NULL, &twice) &&
-               twice.len == 1);
+        ensure(response_tail_blank(key, bytes.len, &once) && once.len == bytes.len);
+        ensure(response_tail_rewrite(key, buf_span(&once), name_odd_brokers, NULL, &twice) &&
+               twice.len == (key == ROUTE_KEY_ShareFetch ? 2 : 1));
     }
     buf_close(&once);
     buf_close(&twice);
@@ -55,7 +56,7 @@ static void try_reply(int key, int version, struct span reply)
     ensure(whole.state == sparing.state && whole.left == sparing.left);
     if (whole.state == RESPONSE_TAIL_FOUND) {
         ensure(whole.left > 0 && body + whole.left == reply.len);
-        try_tail(span_of(reply.data + body, whole.left));
+        try_tail(key, span_of(reply.data + body, whole.left));
     }
 }
 
@@ -96,6 +97,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_login(reader_of(rest));
     } else if (data[0] == 'h') {
         ensure(request_head_read(rest, rest.len, &head) != REQUEST_HEAD_INCOMPLETE);
+    } else if (data[0] == 's') {
+        try_reply(ROUTE_KEY_ShareFetch, 2, rest);
     } else if (data[0] == 'f') {
         try_reply(API_Fetch, 16, rest);
     } else {

@@ -131,7 +131,8 @@ static bool name_broker_1(const void *ctx, int32_t broker_id, struct span *host,
 static void check_rewrite(struct span from, struct span to)
 {
     struct buf out = BUF_EMPTY;
-    cr_assert_eq(response_tail_rewrite(from, name_broker_1, NULL, &out), !span_is_null(to));
+    cr_assert_eq(response_tail_rewrite(API_Fetch, from, name_broker_1, NULL, &out),
+                 !span_is_null(to));
     cr_assert(span_is_null(to) || span_equal(buf_span(&out), to));
     buf_close(&out);
 }
@@ -152,7 +153,7 @@ Test(response_tail, a_blank_one_has_any_length_that_a_real_one_can_have)
 {
     for (size_t len = 0; len < 17000; len++) {
         struct buf out = BUF_EMPTY;
-        cr_assert_eq(response_tail_blank(len, &out), len != 0 && len != 2);
+        cr_assert_eq(response_tail_blank(API_Fetch, len, &out), len != 0 && len != 2);
         if (len > 2) {
             struct reader reader = reader_of(buf_span(&out));
             cr_assert(reader_uvarint(&reader) == 1 && reader_uvarint(&reader) > 100);

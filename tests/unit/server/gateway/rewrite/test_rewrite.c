@@ -44,15 +44,15 @@ Test(rewrites, routes_fit_what_roster_speaks)
     cr_assert_eq(routes_at_endpoint(API_Fetch, 18), ROUTE_PASS);
     cr_assert_eq(routes_at_endpoint(API_Fetch, 19), ROUTE_CLOSE);
     cr_assert_eq(routes_at_endpoint(API_Fetch, -1), ROUTE_CLOSE);
-    cr_assert_eq(routes_at_endpoint(78, 1), ROUTE_CLOSE);
+    cr_assert_eq(routes_at_endpoint(ROUTE_KEY_ShareFetch, 0), ROUTE_CLOSE);
     cr_assert_eq(routes_at_endpoint(30000, 0), ROUTE_CLOSE);
 }
 
-Test(rewrites, an_endpoint_coordinates_no_group)
+Test(rewrites, an_endpoint_declines_rosters_groups)
 {
     s.is_at_endpoint = true;
     for (const struct api *api = api_next(NULL); api != NULL; api = api_next(api)) {
-        bool is_declined = routes_find(api->key)->at_endpoint == ROUTE_DECLINE;
+        bool is_declined = routes_find(api->key)->at_endpoint == ROUTE_GROUP;
         for (int version = api->min_version; is_declined && version <= api->max_version;
              version++) {
             rewrite_fixture_begin(&s, api->key, version, NULL);
@@ -61,8 +61,6 @@ Test(rewrites, an_endpoint_coordinates_no_group)
     }
     rewrite_fixture_begin(&s, API_Heartbeat, 4, NULL);
     cr_assert_eq(s.rewrite.error, KAFKA_NOT_COORDINATOR);
-    rewrite_fixture_begin(&s, API_ListGroups, 5, NULL);
-    cr_assert_eq(s.rewrite.error, KAFKA_NONE);
     struct txn_offset_commit_request_topic topic = {
         .partitions = &(struct txn_offset_commit_request_partition){0}, .partitions_count = 1};
     rewrite_fixture_begin(&s, API_TxnOffsetCommit, 5,

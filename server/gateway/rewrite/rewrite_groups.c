@@ -1,0 +1,89 @@
+/* The group APIs that Roster serves, when they arrive at an endpoint.
+ *
+ * An endpoint passes a request on if Kafka coordinates all its groups. Otherwise it responds with
+ * NOT_COORDINATOR, and the client looks each of them up again. Every request is checked, so a
+ * connection that stays open follows a group that moves. */
+#include "server/core/gateway/ledger_prefix.h"
+#include "server/core/handlers.h"
+#include "server/gateway/rewrite/rewrite_message.h"
+#include "server/kafka/txn_offset_commit.h"
+
+static bool are_kafkas(const struct rewrite *a, const struct span *ids, int32_t count)
+{
+    int32_t i = 0;
+    while (i < count && rewrite_message_is_kafkas_group(a, ids[i])) {
+        i++;
+    }
+    return i > 0 && i == count;
+}
+
+static bool fetches_from_kafka(const struct rewrite *a, const struct offset_fetch_request *request)
+{
+    int32_t i = 0;
+    while (i < request->groups_count && are_kafkas(a, &request->groups[i].group_id, 1)) {
+        i++;
+    }
+    return a->req.api_version < 8 ? are_kafkas(a, &request->group_id, 1)
+                                  : i > 0 && i == request->groups_count;
+}
+
+static bool is_for_kafka(const struct rewrite *a)
+{
+    const struct describe_groups_request *classic = a->request;
+    const struct consumer_group_describe_request *consumers = a->request;
+    const struct delete_groups_request *deletion = a->request;
+    const struct txn_offset_commit_request *transaction = a->request;
+    switch (a->api->key) {
+        case API_OffsetFetch:
+            return fetches_from_kafka(a, a->request);
+        case API_DescribeGroups:
+            return are_kafkas(a, classic->groups, classic->groups_count);
+        case API_ConsumerGroupDescribe:
+            return are_kafkas(a, consumers->group_ids, consumers->group_ids_count);
+        case API_DeleteGroups:
+            return are_kafkas(a, deletion->groups_names, deletion->groups_names_count);
+        case API_TxnOffsetCommit:
+            return are_kafkas(a, &transaction->group_id, 1);
+        default: {
+            size_t id_at = handlers_find(a->api->key)->permission.name_at;
+            return are_kafkas(a, (const void *)((const uint8_t *)a->request + id_at), 1);
+        }
+    }
+}
+
+enum rewrite_step rewrite_groups_begin(struct rewrite *a)
+{
+    if (is_for_kafka(a)) {
+        return REWRITE_PASS;
+    }
+    if (a->api->key == API_TxnOffsetCommit) {
+        return rewrite_message_respond(a, txn_offset_commit_error(&a->req, KAFKA_NOT_COORDINATOR));
+    }
+    a->req.handler = handlers_find(a->api->key);
+    return rewrite_message_respond(a, a->req.handler->error(&a->req, KAFKA_NOT_COORDINATOR));
+}
+
+/* ---- ListGroups. Clients merge the lists of all endpoints and nodes. ---- */
+
+/* A share or streams group that has never used the gateway is not marked as Kafka's yet. */
+static bool is_unlisted(const struct rewrite *a, const void *item)
+{
+    const struct list_groups_response_group *group = item;
+    bool is_unmarked = (span_equal(group->protocol_type, SPAN_LITERAL("share")) ||
+                        span_equal(group->protocol_type, SPAN_LITERAL("streams"))) &&
+                       state_group(a->local.state, group->group_id) == NULL;
+    return ledger_is_name(group->group_id) ||
+           !(is_unmarked || rewrite_message_is_kafkas_group(a, group->group_id));
+}
+
+enum rewrite_step rewrite_groups_list_end(struct rewrite *a, struct span reply)
+{
+    struct list_groups_response *response = rewrite_message_decode(a, reply);
+    if (response != NULL && !a->local.has_caught_up) {
+        *response = (struct list_groups_response){.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS};
+    } else if (response != NULL) {
+        rewrite_message_split(a, REWRITE_ITEMS(response->groups), &response->groups_count,
+                              is_unlisted);
+    }
+    return rewrite_message_respond(a, response);
+}
