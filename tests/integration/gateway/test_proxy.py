@@ -520,12 +520,13 @@ class FewFiles(Case):
         cls.open({"gateway.refresh.interval.ms": 3_600_000, "gateway.threads": 1})
 
     def allow_files(self, more):
-        """Lets the node open so many more files. A new one gets the lowest number that is free."""
+        """Lets the node open so many more files. A new one gets the lowest number that is free.
+        With 0, it cannot reuse the number of a file that it closes later either."""
         pid = self.node.pid(1)
         taken = set(map(int, os.listdir(f"/proc/{pid}/fd")))
         free = [fd for fd in range(len(taken) + more + 1) if fd not in taken]
         most = resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]
-        resource.prlimit(pid, resource.RLIMIT_NOFILE, (free[more], most))
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, (free[more] if more else 3, most))
 
     def test_without_open_files_newcomers_wait_and_records_are_copied(self):
         def is_refused():  # the node may just have closed a connection of its own
