@@ -65,17 +65,16 @@ class Policy(worker_api.Case):
             self.assertEqual(causes.count(cause), 1, causes)
 
     def test_limits_and_restart(self):
-        self.begin(shards=1001)
+        self.begin(shards=1001, settings={"group.consumer.assignment.interval.ms": 15_000})
         self.join()
+        for p in range(1001):
+            self.ask("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
         self.ask("POST", "pause", {"shards": [f"jobs/{p}" for p in range(1000)],
                                    "reason": "r" * 256})
         self.ask("POST", "pause", {"shards": ["jobs/1000"]}, 409)
-        for p in range(1001):
-            self.ask("PUT", f"pins/jobs/{p}", {"member": "a"}, 204 if p < 1000 else 409)
         before = self.ask("GET", "policy")
         self.cluster.kill(1)
-        self.cluster.start(1)
-        self.cluster.wait_leader()
+        self.cluster.start()
         self.assertEqual(self.ask("GET", "policy"), before)
 
     def test_rules_end_with_their_subjects(self):

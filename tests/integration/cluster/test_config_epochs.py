@@ -187,7 +187,7 @@ class ConfigEpochs(base.ClusterTest):
 
     def own_views(self):
         """What the nodes say of themselves while there is no majority."""
-        out, _ = self.cluster.ctl("-o", "json", status=3, timeout_s=1)
+        out, _ = self.cluster.ctl("status", "-o", "json", status=3, timeout_s=1)
         shown = {node["id"]: node["own"] for node in json.loads(out)["nodes"]} if out else {}
         return any(shown.values()) and shown
 
