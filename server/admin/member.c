@@ -133,7 +133,7 @@ static void copy_consumer(struct arena *arena,
 static const char *role_of(const struct group_slot *slot, const struct member *member)
 {
     if (group_policy_drain(slot->committed, member) != NULL) {
-        bool is_drained = member->consumer != NULL && consumer_partitions_of(member) == 0;
+        bool is_drained = member->consumer != NULL && placement_is_drained(slot->committed, member);
         return is_drained ? "drained" : "draining";
     }
     return placement_is_spare(slot, member) ? "spare" : "active";

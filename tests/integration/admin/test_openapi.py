@@ -164,7 +164,9 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
             self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
         dry_run = {**body_for("POST", "/offsets", "old"), "dry_run": True}
         self.assertEqual(ask("POST", "offsets", dry_run), 202)
-        consumers.settle([member], 0)
+        successor = consumers.Member(cluster, "steered", "successor", ("old",))
+        self.addCleanup(successor.close)
+        consumers.settle([member, successor], 0)
         for *request, status in (("GET", "policy", None, 200), ("POST", "drain", named, 200),
                                  ("POST", "pause", {"all": True}, 200),
                                  ("POST", "resume", {"topics": ["old"]}, 409),

@@ -1,5 +1,7 @@
 #include "server/core/group/consumer/assignable_shards.h"
 
+#include <string.h>
+
 #include <stdlib.h>
 
 #include "server/core/group/consumer/job_subscriptions.h"
@@ -110,8 +112,11 @@ static void withhold_paused(struct pass *pass,
     if (paused.count == 0) {
         return;
     }
-    uint64_t *bits = out->withheld != NULL ? pass->assignable->withheld_bits
-                                           : lineage_new_bits(topic, pass->arena);
+    size_t size = ((size_t)out->partition_count + 63) / 64 * sizeof(uint64_t);
+    uint64_t *bits = arena_alloc(pass->arena, size);
+    if (out->withheld != NULL) {
+        memcpy(bits, out->withheld, size);
+    }
     for (int32_t i = 0; i < paused.count; i++) {
         const struct range *range = &paused.ranges[i];
         for (int32_t p = range->first; p < range->first + range->count && p < out->partition_count;
@@ -144,8 +149,10 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
     bool has_pauses = group_policy_rules(group, POLICY_PAUSE).count > 0;
     size_t place = 0;
     if (assignable->topics == NULL) {
-        assignable->topics = arena_alloc_raw(
-            pass.arena, (size_t)subscriptions->topics_count * sizeof *assignable->topics);
+        size_t size = (size_t)subscriptions->topics_count * sizeof *assignable->topics;
+        bool has_drains = group_policy_rules(group, POLICY_DRAIN).count > 0;
+        assignable->topics = arena_alloc_raw(pass.arena, size);
+        assignable->resumed = has_drains ? arena_alloc_raw(pass.arena, size) : NULL;
         assignable->awaited.steps = group->consumer->steps_hash;
     }
     while (assignable->topics_count < subscriptions->topics_count && pass.cost < pass.max) {
@@ -170,6 +177,9 @@ int64_t assignable_shards_continue(struct job_subscriptions *subscriptions,
         pass.cost += starts_latest ? LOOKUP : 1;
         if (!outline.exists || is_cut || outline.is_plain ||
             scan_shards(&pass, state_topic_in_order(state, id, &place), out)) {
+            if (assignable->resumed != NULL) {
+                assignable->resumed[assignable->topics_count] = *out;
+            }
             if (has_pauses && out->partition_count > 0) {
                 withhold_paused(&pass, state_topic_in_order(state, id, &place), out);
             }

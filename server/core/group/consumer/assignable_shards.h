@@ -25,10 +25,11 @@ struct awaited_parents {
 
 /* Zero it and set partitions_left. [topics] and the bitmaps are in the subscriptions' arena. */
 struct assignable_shards {
-    struct assignor_topic *topics; /* one for each topic of the subscriptions */
-    int32_t topics_count;          /* that are complete */
-    int64_t shards_count;          /* of the topics that may withhold some */
-    bool has_weights;              /* an operator has set a shard weight */
+    struct assignor_topic *topics;  /* one for each topic of the subscriptions */
+    struct assignor_topic *resumed; /* the same without pauses and back-offs; NULL without drains */
+    int32_t topics_count;           /* that are complete */
+    int64_t shards_count;           /* of the topics that may withhold some */
+    bool has_weights;               /* an operator has set a shard weight */
     int32_t partitions_left; /* of group.consumer.max.partitions; the oldest topics get them */
     int64_t partitions_cut;  /* those beyond that limit, which count as absent */
     struct child_grants grants;

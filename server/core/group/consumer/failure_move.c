@@ -5,6 +5,7 @@
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/request/state_quota.h"
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/shard_names.h"
 
 /* A move takes at most 1/n of a worker's shards if n others can take them, up to this n. */
@@ -186,7 +187,7 @@ static struct record_member_target edit_target(struct coordinator *c,
         consumer_subscribed(c->state, group, member, consumer_target_of(member), arena);
     set = gains ? range_set_or(arena, &set, moved) : range_set_minus(arena, &set, moved);
     return (struct record_member_target){member->id, ranges_write(arena, set.ranges, set.count),
-                                         set.count};
+                                         set.count, group_policy_retains(group, member)};
 }
 
 static void on_moved(struct coordinator *c,

@@ -62,7 +62,9 @@ static struct record_member_target assignment_record(const struct job *job,
             .count = (uint64_t)range->count,
         };
     }
-    return (struct record_member_target){job->members[member], ranges, assignment->range_count};
+    return (struct record_member_target){
+        job->members[member], ranges, assignment->range_count,
+        job->plan != NULL && job->plan->members[member].is_retained};
 }
 
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
@@ -86,7 +88,9 @@ static void write_target(struct job *job, struct assignor_result result, struct 
         const struct assignor_member *member = &job->input.members[i];
         job->weight += state_size_of_ranges(result.assignments[i].range_count,
                                             result.assignments[i].partition_count);
-        if (job->is_reduced[i] || !is_same(member, &result.assignments[i])) {
+        bool changes_drain = job->plan != NULL && job->plan->members[i].is_retained !=
+                                                      job->plan->members[i].was_retained;
+        if (job->is_reduced[i] || changes_drain || !is_same(member, &result.assignments[i])) {
             job->moved += moved_to(member, &result.assignments[i]);
             record.targets[record.targets_count++] =
                 assignment_record(job, i, &result.assignments[i], scratch);

@@ -39,7 +39,8 @@ bool placement_is_spare(const struct group_slot *slot, const struct member *memb
 
 bool placement_is_drained(const struct group *group, const struct member *member)
 {
-    return consumer_partitions_of(member) == 0 && group_policy_drain(group, member) != NULL;
+    const struct policy_rule *drain = group_policy_drain(group, member);
+    return drain != NULL && !drain->is_retained && consumer_partitions_of(member) == 0;
 }
 
 int32_t placement_room(const struct group_slot *slot, const struct member *member)
@@ -97,6 +98,7 @@ static struct plan *list_members(const struct coordinator *c, const struct group
         *entry = plan_identify(group->members[i]);
         entry->is_away = group->members[i]->consumer->is_away;
         entry->joined_ms = c->now_ms;
+        entry->was_retained = group_policy_retains(group, group->members[i]);
         entry->drain_ms = drain_ms_of(c, group, group->members[i]);
     }
     return plan;
@@ -258,9 +260,12 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
     runtime->consumer->placement.proposed = NULL;
     install(c, runtime, plan);
     const struct group *group = runtime->slot->committed;
-    for (int32_t i = 0; group->consumer->pending_cause == CAUSE_WARMUP && i < group->members_count;
-         i++) {
-        if (placement_incoming(runtime, group->members[i]).count > 0) {
+    bool may_wake = group->consumer->pending_cause == CAUSE_WARMUP ||
+                    group_policy_rules(group, POLICY_DRAIN).count > 0;
+    for (int32_t i = 0; may_wake && i < group->members_count; i++) {
+        if (placement_incoming(runtime, group->members[i]).count > 0 ||
+            (consumer_is_worker(group->members[i]) &&
+             placement_is_drained(group, group->members[i]))) {
             long_poll_wake(c, session_of(runtime, group->members[i]));
         }
     }

@@ -28,7 +28,7 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
 
 /* Works on any node and for any group, but only the leader knows of spares. */
 bool placement_is_spare(const struct group_slot *slot, const struct member *member);
-/* Whether the member is draining and has no shards. It gets none while it is draining. */
+/* Whether the member is draining, has no shards and is not retained. It then gets none. */
 bool placement_is_drained(const struct group *group, const struct member *member);
 /* How many shards may be added to the member's target without running the assignor. */
 int32_t placement_room(const struct group_slot *slot, const struct member *member);

@@ -3,6 +3,7 @@
 
 #include "server/core/assignor/assign_ranges.h"
 #include "server/core/group/consumer/assignable_shards.h"
+#include "server/core/group/consumer/job_subscriptions.h"
 #include "server/core/group/consumer/placement_steps.h"
 
 int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value)
@@ -40,6 +41,7 @@ bool placement_subscribes(const struct placement_run *run, int32_t member, int32
 static void list_shards(struct placement_run *run)
 {
     const struct assignor_input *input = &run->job->input;
+    const struct assignor_topic *resumed = run->job->subscriptions->assignable.resumed;
     run->first = placement_ints(run, input->topic_count, 0);
     for (int32_t t = 0; t < input->topic_count; t++) {
         run->first[t] = run->shards_count;
@@ -53,6 +55,8 @@ static void list_shards(struct placement_run *run)
             shard->partition = p;
             shard->target = shard->current = shard->planned = NO_MEMBER;
             shard->is_withheld = assignable_shards_withheld(&input->topics[t], p, 1) > 0;
+            shard->is_suspended = shard->is_withheld && resumed != NULL &&
+                                  assignable_shards_withheld(&resumed[t], p, 1) == 0;
         }
     }
 }
@@ -232,6 +236,7 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     } while (placement_limit(&run) > 0 && activate_spares(&run));
     placement_keep_unowned(&run);
     placement_avoid_ejected(&run);
+    placement_retain(&run);
     write_plan(&run);
     result.moves = count_moves(&run, result.moves);
     if (!job->is_trial) {

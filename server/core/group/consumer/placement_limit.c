@@ -96,13 +96,19 @@ int32_t *placement_rooms(const struct placement_run *run)
     return room;
 }
 
+/* False for a member that is drained, or will be once it has released its shards. */
+static bool is_still_draining(const struct placement_run *run, int32_t at)
+{
+    return run->members[at].drain_ms != PLAN_NEVER &&
+           (run->job->input.members[at].current_count > 0 || run->members[at].was_retained);
+}
+
 void placement_keep_unowned(const struct placement_run *run)
 {
     struct allocation allocation = allocation_new(run);
     const struct assignor_member *members = run->job->input.members;
     for (int32_t i = 0; i < run->members_count; i++) {
-        bool is_draining = run->members[i].role == PLAN_EXCLUDED &&
-                           run->members[i].drain_ms != PLAN_NEVER && members[i].current_count > 0;
+        bool is_draining = run->members[i].role == PLAN_EXCLUDED && is_still_draining(run, i);
         allocation.room[i] = is_draining ? run->job->placement->max_shards : 0;
     }
     for (int32_t i = 0; i < run->shards_count; i++) {
@@ -116,6 +122,25 @@ void placement_keep_unowned(const struct placement_run *run)
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (is_unowned(&run->shards[i])) {
             give_to_any(&allocation, &run->shards[i]);
+        }
+    }
+}
+
+void placement_retain(const struct placement_run *run)
+{
+    struct allocation staying = allocation_new(run);
+    struct allocation draining = allocation_new(run);
+    const int32_t *room = placement_rooms(run);
+    for (int32_t i = 0; i < run->members_count; i++) {
+        if (room[i] > 0 && run->job->input.members[i].capacity > 0) {
+            staying.room[i] = run->members[i].drain_ms == PLAN_NEVER ? room[i] : 0;
+            draining.room[i] = is_still_draining(run, i) ? room[i] : 0;
+        }
+    }
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        struct placed_shard copy = run->shards[i];
+        if (copy.is_suspended && !give_to_any(&staying, &copy) && give_to_any(&draining, &copy)) {
+            run->members[copy.planned].is_retained = true;
         }
     }
 }

@@ -36,6 +36,7 @@ struct placed_shard {
     int32_t planned; /* in the result */
     int64_t due_ms;  /* the end of the warm-up for its move to [current]; 0: none */
     bool is_withheld;
+    bool is_suspended; /* withheld only for a pause or a back-off; false without drains */
     bool is_pinned;
 };
 
@@ -68,6 +69,8 @@ void placement_choose_roles(const struct placement_run *run);
 int32_t placement_limit(const struct placement_run *run);
 /* Plans unowned shards for the members that are still draining. */
 void placement_keep_unowned(const struct placement_run *run);
+/* Retains the draining members that the suspended shards would need if they were resumed now. */
+void placement_retain(const struct placement_run *run);
 /* How many more shards each member could have, given [planned]. In the scratch arena. */
 int32_t *placement_rooms(const struct placement_run *run);
 void placement_avoid_ejected(const struct placement_run *run);

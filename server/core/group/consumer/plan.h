@@ -26,6 +26,7 @@ struct plan_member {
     bool is_ejected;   /* see failure_move.h */
     int64_t joined_ms; /* INT64_MIN: before the first plan */
     int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
+    bool was_retained, is_retained; /* group_policy_retains(), before and with this plan */
     struct range_set shards;
 
     /* Warm-up. */

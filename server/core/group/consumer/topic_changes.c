@@ -109,7 +109,8 @@ static bool may_assign_missing(const struct state *state,
         int64_t size = member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
         bool has_room = size - pinned[i] < placement_max_shards(group) &&
                         job_capacity(member) > 0 &&
-                        (size > 0 || group_policy_drain(group, member) == NULL);
+                        (size > 0 || group_policy_drain(group, member) == NULL ||
+                         group_policy_retains(group, member));
         for (int32_t t = 0; has_room && t < subscriptions->topics_count; t++) {
             const struct topic *topic = state_topic_by_id(state, subscriptions->topics[t]);
             if (cost++ >= LIMIT_SCAN_BATCH || topic == NULL ||

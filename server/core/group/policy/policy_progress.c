@@ -1,4 +1,5 @@
 /* Reports which members a pause or a drain still waits for. */
+#include "server/core/group/consumer/placement.h"
 #include "server/core/group/policy/policy_request.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
@@ -65,7 +66,7 @@ static void add_drain(struct progress *p, const struct member *member)
 {
     const struct current_assignment *current = member->consumer->current;
     add(p, member)->shards = current == NULL ? 0 : current->partitions;
-    p->response->is_done = p->response->is_done && consumer_partitions_of(member) == 0;
+    p->response->is_done = p->response->is_done && placement_is_drained(p->group, member);
 }
 
 struct group_policy_response *policy_progress(struct coordinator *c,

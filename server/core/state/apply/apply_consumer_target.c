@@ -1,4 +1,6 @@
 /* Applies a new target assignment: R14 (computed results). */
+#include <string.h>
+
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/rebalance_tracker.h"
@@ -41,6 +43,28 @@ static void set_targets(struct apply *apply,
     }
 }
 
+static void set_retained(struct state *state, struct group *group, const struct targets *targets)
+{
+    struct policy_rules old = group_policy_all(group);
+    size_t size = (size_t)old.count * sizeof *old.at;
+    struct policy_rule *rules = NULL;
+    for (int32_t i = 0; i < targets->count; i++) {
+        const struct record_member_target *target = &targets->at[i];
+        const struct policy_rule *drain =
+            group_policy_find(group, POLICY_DRAIN, target->member, -1);
+        if (drain == NULL || drain->is_retained == target->is_retained) {
+            continue;
+        }
+        if (rules == NULL) {
+            rules = memcpy(arena_alloc_raw(&state->arena, size), old.at, size);
+        }
+        rules[drain - old.at].is_retained = target->is_retained;
+    }
+    if (rules != NULL) {
+        group_policy_set(&state->cow, group, (struct policy_rules){rules, old.count});
+    }
+}
+
 /* Whether to install a target of [epoch]. A stale epoch is an error; a duplicate is not. */
 static bool can_install(struct apply *apply, const struct group *group, int32_t epoch)
 {
@@ -65,6 +89,7 @@ void apply_consumer_target(struct apply *apply, const void *body)
     if (can_install(apply, group, record->epoch) && read_targets(apply, group, &targets)) {
         struct consumer_group *consumer = group->consumer;
         set_targets(apply, group, record->epoch, &targets);
+        set_retained(state, group, &targets);
         consumer_set_assignment_epoch(group, record->epoch);
         consumer->pending_cause = record->pending_cause;
         rebalance_tracker_progress(state, group);

@@ -28,6 +28,18 @@ static void track(struct state *state, struct group *group, const struct policy_
                             member == NULL ? NULL : &trigger);
 }
 
+/* While shards are paused or backing off, a new drain retains its member until the next target. */
+static bool is_retained(const struct group *group, const struct policy_rule *change)
+{
+    if (change->kind != POLICY_DRAIN) {
+        return false;
+    }
+    const struct policy_rule *old = group_policy_find(group, POLICY_DRAIN, change->subject, -1);
+    return old != NULL ? old->is_retained
+                       : group_policy_rules(group, POLICY_PAUSE).count > 0 ||
+                             group->consumer->pending_cause == CAUSE_BACKOFF;
+}
+
 void apply_group_policy(struct apply *apply, const void *body)
 {
     const struct record_group_policy *record = body;
@@ -47,6 +59,7 @@ void apply_group_policy(struct apply *apply, const void *body)
     }
     for (int32_t i = 0; i < record->rules_count; i++) {
         record->rules[i].epoch = record->epoch;
+        record->rules[i].is_retained = is_retained(slot->committed, &record->rules[i]);
     }
     struct policy_rules merged = group_policy_merge(state, slot->committed, changes, &state->arena);
     if (!group_policy_fits(merged)) {

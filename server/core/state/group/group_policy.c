@@ -173,6 +173,12 @@ const struct policy_rule *group_policy_drain(const struct group *group, const st
     return group_policy_find(group, POLICY_DRAIN, member->id, -1);
 }
 
+bool group_policy_retains(const struct group *group, const struct member *member)
+{
+    const struct policy_rule *drain = group_policy_drain(group, member);
+    return drain != NULL && drain->is_retained;
+}
+
 const struct member *group_policy_member(const struct group *group, struct span name)
 {
     const struct member *member = group_find_member(group, name);

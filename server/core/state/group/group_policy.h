@@ -99,6 +99,9 @@ void group_policy_paused(const struct group *group,
 /* NULL: the member is not draining. */
 const struct policy_rule *group_policy_drain(const struct group *group,
                                              const struct member *member);
+/* Whether the member is draining, but is needed for shards that are paused or backing off. Each
+ * target decides this. A retained member is not drained, even without shards. */
+bool group_policy_retains(const struct group *group, const struct member *member);
 /* The member with this name (its instance id) or member id, as in a pin. NULL: none. */
 const struct member *group_policy_member(const struct group *group, struct span name);
 

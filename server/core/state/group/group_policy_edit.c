@@ -91,7 +91,7 @@ static struct group_policy *policy_new(const struct cow *cow,
         policy->size += state_size_of_rule(&rule);
         hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
         hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
-        hash = hash_word(hash, (uint32_t)rule.epoch);
+        hash = hash_word(hash, (uint64_t)rule.is_retained << 32 | (uint32_t)rule.epoch);
         hash = hash_span(hash_span(hash, rule.text), rule.user);
     }
     policy->count = rules.count;

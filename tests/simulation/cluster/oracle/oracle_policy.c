@@ -77,7 +77,8 @@ static void check_members(struct sim *sim, const struct group *group)
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member *member = group->members[i];
         bool is_draining = group_policy_drain(group, member) != NULL;
-        bool is_drained = is_draining && consumer_partitions_of(member) == 0;
+        bool is_drained = is_draining && consumer_partitions_of(member) == 0 &&
+                          !group_policy_retains(group, member);
         if (dict_number(sim->oracle->dict, key_of(key, "drained", group, member->id, 0), 0) !=
             is_drained) {
             if (is_draining && !is_drained) {

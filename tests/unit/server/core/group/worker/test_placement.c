@@ -161,6 +161,41 @@ Test(placement, a_drain_leaves_no_shard_unowned)
     expect("13 0");
 }
 
+static void set_paused(bool is_paused)
+{
+    struct span topic = SPAN_LITERAL("t");
+    fixture_policy((struct group_policy_request){
+        .kind = POLICY_PAUSE, .removes = !is_paused, .topics = &topic, .topics_count = 1});
+}
+
+Test(placement, the_only_possible_owner_of_paused_shards_is_not_drained)
+{
+    begin(2, 0);
+    set_drained(A, true);
+    expect("0 12");
+    set_drained(B, true);
+    set_paused(true);
+    expect("0 0");
+    fail_over();
+    expect("0 0");
+    cr_assert(fixture.workers[A].is_drained && !fixture.workers[B].is_drained);
+    set_paused(false);
+    expect("0 12");
+}
+
+Test(placement, a_drain_during_a_pause_ends_when_a_successor_joins)
+{
+    begin(1, 0);
+    set_paused(true);
+    expect("0");
+    set_drained(A, true);
+    expect("0");
+    cr_assert(!fixture.workers[A].is_drained);
+    fixture_add_workers(1, 1);
+    expect("0 0");
+    cr_assert(fixture.workers[A].is_drained);
+}
+
 /* ---- Pins ---- */
 
 Test(placement, a_member_without_capacity_gets_only_its_pins)
