@@ -242,6 +242,7 @@ static void print_policy(const json_t *policy)
 
 static void init_rows(struct group_rows *rows, const json_t *group)
 {
+    group_members_add_names(json_object_get(group, "members"));
     group_rows_init(rows, json_object_get(group, "members"), json_object_get(group, "offsets"),
                     json_object_get(group, "owners"));
 }

@@ -26,7 +26,30 @@ static long long number(const json_t *object, const char *name)
     return json_integer_value(json_object_get(object, name));
 }
 
-static void add_rebalance(struct table *table, const json_t *rebalance)
+/* Returns the names of the members that have caused a rebalance, by their ids. */
+static json_t *name_members(const json_t *history)
+{
+    const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *members = json_array();
+    json_t *names = json_object();
+    for (size_t i = 0; i < json_array_size(rebalances); i++) {
+        json_array_append(members, json_object_get(json_array_get(rebalances, i), "member"));
+    }
+    group_members_add_names(members);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        json_object_set(names, ctl_text(member, "member_id"), json_object_get(member, "name"));
+    }
+    json_decref(members);
+    return names;
+}
+
+static void member_cell(struct table *table, const json_t *names, const char *member)
+{
+    table_cell(table, json_object_get(names, member) == NULL ? member : ctl_text(names, member));
+}
+
+static void add_rebalance(struct table *table, const json_t *names, const json_t *rebalance)
 {
     const json_t *member = json_object_get(rebalance, "member");
     const json_t *phase;
@@ -51,12 +74,12 @@ static void add_rebalance(struct table *table, const json_t *rebalance)
     table_cell(table, ctl_text(rebalance, "took_ms"));
     table_cell(table, phases);
     const json_t *awaited = json_object_get(rebalance, "waited_for");
-    table_cell(table, ctl_text(awaited, "member"));
+    member_cell(table, names, ctl_text(awaited, "member"));
     table_cell(table, ctl_text(awaited, "shard"));
     table_cell(table, ctl_text(rebalance, "reason"));
 }
 
-static void add_moves(struct table *table, const json_t *rebalance)
+static void add_moves(struct table *table, const json_t *names, const json_t *rebalance)
 {
     const json_t *move;
     size_t i;
@@ -73,8 +96,8 @@ static void add_moves(struct table *table, const json_t *rebalance)
         } else {
             cell(table, "%s/%lld", ctl_text(move, "topic"), first);
         }
-        table_cell(table, ctl_text(move, "from"));
-        table_cell(table, ctl_text(move, "to"));
+        member_cell(table, names, ctl_text(move, "from"));
+        member_cell(table, names, ctl_text(move, "to"));
     }
     if (json_is_true(json_object_get(rebalance, "has_more_moves"))) {
         table_cell(table, ctl_text(rebalance, "epoch"));
@@ -86,16 +109,18 @@ static void add_moves(struct table *table, const json_t *rebalance)
 
 static void print(const json_t *history,
                   const char *head,
-                  void (*add)(struct table *, const json_t *))
+                  void (*add)(struct table *, const json_t *, const json_t *))
 {
     const json_t *rebalances = json_object_get(history, "rebalances");
+    json_t *names = name_members(history);
     struct table table;
     table_open(&table, head);
     for (size_t i = json_array_size(rebalances); i > 0; i--) {
-        add(&table, json_array_get(rebalances, i - 1));
+        add(&table, names, json_array_get(rebalances, i - 1));
     }
     table_print(&table);
     table_close(&table);
+    json_decref(names);
 }
 
 enum ctl_status group_history_run(struct ctl *ctl, int argc, char **argv)

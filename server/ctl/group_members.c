@@ -6,19 +6,71 @@
 #include "server/ctl/client.h"
 #include "server/ctl/list.h"
 
+enum { ID_END_BYTES = 6 };
+
 enum ctl_status group_members_fetch(struct client *client, const char *name, json_t **group)
 {
     char *path = client_path("/v1/groups/", name, "");
     enum ctl_status status = client_pages(client, path, "members", group);
     free(path);
+    if (status == CTL_OK) {
+        group_members_add_names(json_object_get(*group, "members"));
+    }
     return status;
+}
+
+static json_t *own_name(const json_t *member)
+{
+    json_t *instance = json_object_get(member, "instance_id");
+    json_t *process = json_object_get(member, "process");
+    return json_is_string(instance) ? instance : json_is_string(process) ? process : NULL;
+}
+
+/* Returns a new reference. */
+static json_t *name_of(const json_t *member)
+{
+    const char *host = ctl_text(member, "host");
+    if (own_name(member) != NULL) {
+        return json_incref(own_name(member));
+    }
+    if (json_string_length(json_object_get(member, "client_id")) == 0 ||
+        strcmp(ctl_text(member, "protocol"), "worker") == 0) {
+        return json_incref(json_object_get(member, "member_id"));
+    }
+    return json_sprintf("%s@%s", ctl_text(member, "client_id"), host + (host[0] == '/'));
+}
+
+static const char *end_of_id(const json_t *member)
+{
+    const char *id = ctl_text(member, "member_id");
+    const char *end = strlen(id) > ID_END_BYTES ? id + strlen(id) - ID_END_BYTES : id;
+    return (*end & 0x80) == 0 ? end : id; /* a UTF-8 sequence must not be split */
+}
+
+void group_members_add_names(const json_t *members)
+{
+    json_t *ids = json_object(); /* by name; null if there are several */
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        json_t *id = json_object_get(member, "member_id");
+        json_object_set_new(member, "name", name_of(member));
+        const char *name = group_members_name(member);
+        const json_t *other = json_object_get(ids, name);
+        json_object_set(ids, name, other == NULL || json_equal(other, id) ? id : json_null());
+    }
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        const char *name = group_members_name(member);
+        if (own_name(member) == NULL && json_is_null(json_object_get(ids, name))) {
+            json_object_set_new(member, "name", json_sprintf("%s#%s", name, end_of_id(member)));
+        }
+    }
+    json_decref(ids);
 }
 
 const char *group_members_name(const json_t *member)
 {
-    return ctl_text(member, json_is_string(json_object_get(member, "instance_id")) ? "instance_id"
-                            : json_is_string(json_object_get(member, "process"))   ? "process"
-                                                                                   : "member_id");
+    return ctl_text(member, "name");
 }
 
 static const char *state_of(const json_t *member)
@@ -60,7 +112,7 @@ enum ctl_status group_members_select(struct client *client,
     }
     json_t *found = NULL;
     enum ctl_status status =
-        strchr(given, ':') == NULL ? CTL_OK : group_members_fetch(client, group, &found);
+        strpbrk(given, ":@") == NULL ? CTL_OK : group_members_fetch(client, group, &found);
     const json_t *members = json_object_get(found, "members");
     int matches = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -91,7 +143,6 @@ enum ctl_status group_members_run(struct ctl *ctl, int argc, char **argv)
     } else if (status == CTL_OK) {
         for (size_t i = 0; i < json_array_size(members); i++) {
             json_t *member = json_array_get(members, i);
-            json_object_set_new(member, "name", json_string(group_members_name(member)));
             json_object_set_new(member, "state", json_string(state_of(member)));
             json_object_set_new(member, "held",
                                 json_integer((json_int_t)group_members_held(member)));

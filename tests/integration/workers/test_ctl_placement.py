@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 
+import groups
 import http_api
 import worker_api
 from programs import OK, REFUSED, UNKNOWN, USAGE, rosterctl, rows
@@ -34,6 +35,16 @@ class Commands(worker_api.Case):
         self.assertIn("web:42", self.ctl("group plan g --without web:42"))
         worker_api.Member(self.cluster, process="web:42").send_heartbeat()
         self.assertIn("2 members are called", self.ctl("group drain g web:42", REFUSED))
+
+    def test_kafka_members_are_named_by_client_id_and_address(self):
+        members = [groups.Member(self.cluster, "k", name, session_ms=600_000) for name in "abb"]
+        for member in members:
+            self.addCleanup(member.open().close)
+        groups.rebalance(members, [("jobs", 0), ("jobs", 1)])
+        names = ["a@127.0.0.1"] + [f"b@127.0.0.1#{member.id[-6:]}" for member in members[1:]]
+        self.assertCountEqual([row[0] for row in rows(self.ctl("group members k"))[1:]], names)
+        self.assertIn(rows(self.ctl("shard owner k jobs/0"))[1][1], names)
+        self.assertIn(members[2].id, self.ctl(f"group remove-member k {names[2]}"))
 
     def test_describe_shows_the_policy(self):
         self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
