@@ -67,6 +67,7 @@ class Upstream(unittest.TestCase):
                 node.wait_logged(1, "upstream_error", f"broker={address} ", *words)
 
     def assert_served(self, kafka, settings):
+        settings = {"gateway.metadata.timeout.ms": 30_000, **settings}
         with kafka, node_before(kafka, settings) as node:
             wait(lambda: kafka.calls("Metadata"), node.tails)
             self.assertEqual(node.logged(1, "upstream_error"), [])

@@ -68,7 +68,7 @@ class Roles(https_api.Case):
 
         for line in ("acl add operator --allow alter --cluster", "acl remove monitor --execute",
                      "user add eve --generate", "user delete bob --execute",
-                     f"backup {self.files}/copy"):
+                     f"backup create {self.files}/copy"):
             self.is_denied("operator", line)
         self.run_as("operator", "group delete crawl-1 --execute")
         self.run_as("operator", "topic delete jobs --execute")

@@ -53,7 +53,7 @@ class Addresses(fixtures.WorkTest):
             self.skipTest("no namespace may be made here")
         self.serve(GOOD, 200, b'{"version": 1, "valid_ms": 9000, "topics": []}')
         subprocess.run([*WITH_HOSTS, hosts, ROSTERCTL, "-b", f"node:{self.coordinator.server_port}",
-                        "topics"], stdout=subprocess.DEVNULL, check=True)
+                        "topic", "list"], stdout=subprocess.DEVNULL, check=True)
         self.work("true", host="node", under=(*WITH_HOSTS, hosts)).wait_log("joined group=g")
 
     def test_first_address_never_responds(self):
