@@ -118,9 +118,9 @@ class Assigned(LifecycleTest):
         consumers.settle([a, b], 4)
         told = self.ctl("group", "history", "g")
         self.assertRegex(told, r"MEMBERS +MOVES +OUTCOME")
-        self.assertRegex(told, r"join +second@127.0.0.1 +second +\S+ +1->2 ")
+        self.assertRegex(told, r"join +second +second +\S+ +1->2 ")
         self.assertRegex(told, r" 2 +done +\d+ +plan=\d+,release=\d+,take=\d+")
-        self.assertRegex(told, r"jobs/\d-\d +first@127.0.0.1 +second@127.0.0.1")
+        self.assertRegex(told, r"jobs/\d-\d +first +second")
         for i in cluster.alive():
             cluster.kill(i)
         cluster.start()
