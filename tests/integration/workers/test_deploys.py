@@ -95,13 +95,13 @@ class Deploys(worker_api.Case):
         self.assert_one_move(rollout.WorkerPod, 20, 2000, "default")
 
     def test_workers_that_start_first(self):
-        self.assert_one_move(rollout.WorkerPod, 8, 200, "surge")
+        self.assert_one_move(rollout.WorkerPod, 10, 200, "surge")
 
     def test_workers_that_stop_first(self):
-        self.assert_one_move(rollout.WorkerPod, 8, 200, "unavailable")
+        self.assert_one_move(rollout.WorkerPod, 10, 200, "unavailable")
 
     def test_workers_blue_green(self):
-        self.assert_one_move(rollout.WorkerPod, 8, 200, "blue-green")
+        self.assert_one_move(rollout.WorkerPod, 10, 200, "blue-green")
 
     def test_consumers_with_the_hook(self):
         self.assert_one_move(ConsumerPod, 10, 100, "default")
