@@ -51,6 +51,8 @@ SMALL = {
     "offsets.topic.num.partitions": 3,
     "transaction.state.log.num.partitions": 3,
     "transaction.state.log.min.isr": 1,
+    "share.coordinator.state.topic.num.partitions": 1,
+    "share.coordinator.state.topic.min.isr": 1,
     "num.network.threads": 2,
     "num.io.threads": 2,
     "background.threads": 2,
@@ -124,6 +126,7 @@ class Kafka:
         self.cluster_id = "kafka-" + os.urandom(8).hex()
         self.settings = {"offsets.topic.replication.factor": min(n, 3),
                          "transaction.state.log.replication.factor": min(n, 3),
+                         "share.coordinator.state.topic.replication.factor": min(n, 3),
                          **SMALL, **(PATIENT if is_patient else {}), **(settings or {})}
         self.processes = {}
 

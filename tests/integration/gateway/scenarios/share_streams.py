@@ -20,10 +20,7 @@ KAFKA = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS;User:roster;User:sue",
         "sasl.enabled.mechanisms": "SCRAM-SHA-512",
-        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": f"{MODULE};",
-        "share.coordinator.state.topic.num.partitions": 1,
-        "share.coordinator.state.topic.replication.factor": 1,
-        "share.coordinator.state.topic.min.isr": 1}}
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config": f"{MODULE};"}}
 SETTINGS = {"gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "roster",
             "gateway.sasl.password": "roster-secret"}
 LOGIN = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512",

@@ -92,10 +92,10 @@ static void assert_cut(const struct api_versions_response *told)
 {
     cr_assert_eq(range_of(told, API_Produce), 313);
     cr_assert_eq(range_of(told, API_Metadata), 12);
-    cr_assert_eq(range_of(told, API_JoinGroup), 9);
-    cr_assert_eq(range_of(told, API_OffsetCommit), 110);
+    cr_assert_eq(range_of(told, API_JoinGroup), s.is_at_endpoint ? 205 : 9);
+    cr_assert_eq(range_of(told, API_OffsetCommit), s.is_at_endpoint ? -1 : 110);
     cr_assert_eq(range_of(told, 55), 1);
-    cr_assert_eq(range_of(told, 78), -1);
+    cr_assert_eq(range_of(told, ROUTE_KEY_ShareFetch), 102);
     cr_assert_eq(range_of(told, API_Fetch), -1);
 }
 
