@@ -40,6 +40,8 @@ def body_for(method, path, topic="jobs"):
         return {"topics": [topic]}
     if path.endswith(("/remove-member", "drain")) or ("/pins/" in path and method == "PUT"):
         return {"member": "nobody"}
+    if path.endswith("/move"):
+        return {"to": "kafka"}
     if path.endswith("/start"):
         return {"at": "latest"}
     if path.startswith("/v1/users") and method in ("POST", "PUT"):

@@ -27,8 +27,8 @@ SETTINGS = {"gateway.offsets.mirror.interval.ms": 50}
 class Kafka(FakeKafka):
     """Also has transactions, and deletes. A plain commit replaces a pending offset."""
 
-    def __init__(self, brokers=1, **more):
-        super().__init__(brokers, KAFKA_PORT, **more)
+    def __init__(self, brokers=1, port=KAFKA_PORT, **more):
+        super().__init__(brokers, port, **more)
         self.pending = {}
         self.create_topic("t", 3)
         self.create_topic("wide", 5001)
@@ -151,12 +151,13 @@ class Client:
 
 class Case(unittest.TestCase):
     NODES, KAFKA, MORE, PROTOCOL = 1, {}, {}, "PLAINTEXT"
+    NODE_PORT = NODE_PORT
 
     @classmethod
     def setUpClass(cls):
         cls.kafka = cls.enterClassContext(Kafka(**cls.KAFKA))
         cls.cluster = cls.enterClassContext(GatewayCluster(
-            cls.kafka, cls.NODES, ROSTERD, NODE_PORT,
+            cls.kafka, cls.NODES, ROSTERD, cls.NODE_PORT,
             {**SETTINGS, "group.initial.rebalance.delay.ms": 0, **cls.MORE}, cls.PROTOCOL))
 
     @classmethod

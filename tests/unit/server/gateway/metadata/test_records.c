@@ -214,6 +214,12 @@ Test(committed, routes_and_marks_have_separate_limits)
     cr_assert_eq(route("a", GROUP_ROUTE_MARKED, 0), KAFKA_NONE);
     cr_assert_eq(route("b", GROUP_ROUTE_MARKED, 0), KAFKA_POLICY_VIOLATION);
     cr_assert_eq(route("b", GROUP_ROUTE_KAFKA, 0), KAFKA_NONE);
+    void *frozen = state_freeze(t.state);
+    struct buf snapshot = BUF_EMPTY;
+    state_encode(frozen, &snapshot);
+    state_release(t.state, frozen);
+    cr_assert_eq(state_restore(t.state, buf_span(&snapshot)), 0);
+    buf_close(&snapshot);
     cr_assert_eq(route("c", GROUP_ROUTE_KAFKA, 0), KAFKA_POLICY_VIOLATION);
     cr_assert_eq(route("b", GROUP_ROUTE_MOVING_IN, 0), KAFKA_NONE);
     cr_assert_eq(forget("one"), KAFKA_NONE);

@@ -1,0 +1,177 @@
+"""gateway.groups, and moves of single groups: R32 (moves)."""
+
+import signal
+import subprocess
+import threading
+import time
+
+import http_api
+from fake_kafka import SILENCE, wait
+from programs import ROSTERCTL
+from test_offsets import DIRECT_MEMBER, Case
+
+NOT_COORDINATOR = 16
+
+
+class Moves(Case):
+    KAFKA, NODE_PORT = {"port": 31900}, 31910
+    MORE = {"gateway.groups": "exact , listed*"}
+
+    def setUp(self):
+        super().setUp()
+        self.kafka.offsets[self.group] = {("t", 0): (5, -1, "")}
+        self.client("exact").commit(1)
+
+    def post(self, path, body):
+        return http_api.post(self.cluster, self.cluster.wait_leader(), path, body)
+
+    def step(self, to, **more):
+        return self.post(f"/v1/gateway/groups/{self.group}/move", {"to": to, **more})
+
+    def move(self, to, **more):
+        wait(lambda: self.step(to, **more).status == 200, self.cluster.tails)
+
+    def assert_refused(self, to, why, **more):
+        def is_refused():
+            answer = self.step(to, **more)
+            self.assertNotEqual(answer.status, 200)
+            return answer.status == 409 and why in answer.json["message"]
+        wait(is_refused, self.cluster.tails)
+
+    def assert_kafkas(self, group=None):
+        client = self.client(group)
+        wait(lambda: client.fetch() == -NOT_COORDINATOR, self.cluster.tails)
+        errors = {client._write("OffsetCommit", 8, {0: 1}),
+                  client._write("TxnOffsetCommit", 4, {0: 1}, transactional_id="ann"),
+                  client.join(protocols=[{"name": "p"}])["error_code"],
+                  client.call("Heartbeat", 0, group_id=client.group, member_id="m")["error_code"]}
+        self.assertEqual(errors, {NOT_COORDINATOR})
+
+    def ctl(self, *words):
+        node = f"127.0.0.1:{self.cluster.admin_ports[self.cluster.wait_leader()]}"
+        return subprocess.run([ROSTERCTL, "-b", node, "--timeout", "100", *words], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+
+    def on_call(self, api, action, skip=0):
+        """Runs [action] once, before Kafka handles a request for the group."""
+        calls = []
+
+        def hook(call):
+            if repr(self.group) in repr(call.request):
+                calls.append(call)
+                return action(call) if len(calls) == skip + 1 else None
+            return None
+        self.kafka.hooks[api] = hook
+
+
+class OneNode(Moves):
+    def test_the_list_decides(self):
+        self.assert_kafkas("exactly")
+        reply = self.client().call("OffsetFetch", 8, groups=[
+            {"group_id": name, "topics": None} for name in ("liste", "exact", "exac")])
+        self.assertEqual([g["error_code"] for g in reply["groups"]],
+                         [NOT_COORDINATOR, 0, NOT_COORDINATOR])
+        self.assertIn("Kafka coordinates this group",
+                      self.ctl("group", "seek", self.group, "3", "t", "--execute"))
+
+    def test_in_and_back(self):
+        move = "gateway", "move", self.group, "--to"
+        self.assertIn("can move to Roster", self.ctl(*move, "roster"))
+        self.assert_kafkas()
+        self.assertIn("coordinated by Roster", self.ctl(*move, "roster", "--execute"))
+        self.assertRegex(self.ctl("gateway", "groups"), self.group + " +roster +moved-in +taken")
+        client = self.client()
+        self.assertEqual(client.fetched(), 5)
+        client.commit_as_member(9)
+        self.assertIn("members-in-roster", self.ctl(*move, "kafka"))
+        client.leave()
+        self.move("kafka", dry_run=True)
+        self.assertEqual(client.fetched(), 9)
+        self.move("kafka")
+        self.assert_kafkas()
+        self.assertEqual(self.kafka.offset(self.group), 9)
+        self.cluster.wait_logged(1, f"group_routed group={self.group} route=moved-out")
+
+    def test_listed_group_stays_until_its_transaction_ends(self):
+        self.assertEqual(self.client().transact({0: 8}), 0)
+        self.assert_refused("kafka", "open-transaction")
+        self.kafka.end(self.group, True)
+        self.move("kafka")
+        self.assertEqual(self.kafka.offset(self.group), 8)
+        self.assertRegex(self.ctl("gateway", "groups"), self.group + " +kafka +moved-out")
+        self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
+        self.assert_refused("roster", "open-transaction", dry_run=True)
+
+    def test_a_join_at_kafka_undoes_the_move(self):
+        self.on_call("OffsetFetch",
+                     lambda _: self.kafka.members.update({self.group: DIRECT_MEMBER}))
+        self.assert_refused("roster", "old-billing")
+        self.assert_kafkas()
+
+    def test_listed_group_takes_a_racing_commit_along(self):
+        client = self.client()
+        client.commit(6)
+        self.wait_mirrored(6)
+        self.on_call("OffsetCommit", lambda _: client.commit(7))
+        self.move("kafka")
+        self.assertEqual(self.kafka.offset(self.group), 7)
+
+    def test_listed_group_waits_for_an_unanswered_write(self):
+        client, sent = self.client(), []
+        self.on_call("OffsetCommit", lambda _: sent.append(time.monotonic()) or SILENCE)
+        client.commit(6)
+        self.wait_mirrored(6)
+        self.kafka.offsets[self.group] = {("t", 0): (2, -1, "")}  # an older write arrives
+        self.move("kafka")
+        self.assertGreater(time.monotonic() - sent[0], 4)
+        self.assertEqual(self.kafka.offset(self.group), 6)
+
+    def test_listed_streams_group_is_marked_while_kafka_has_it(self):
+        self.kafka.hooks["ListGroups"] = lambda _: {
+            "groups": [{"group_id": self.group, "group_type": "streams"}]}
+        self.assert_kafkas()
+        self.assert_refused("roster", "share-or-streams")
+        del self.kafka.hooks["ListGroups"], self.kafka.offsets[self.group]
+        self.assertEqual(self.client().fetched(), -1)
+
+
+class ThreeNodes(Moves):
+    NODES = 3
+
+    def test_a_stale_node_undoes_the_move(self):
+        stale = next(i for i in self.cluster.ids if i != self.cluster.wait_leader())
+        self.move("roster", dry_run=True)
+        self.on_call("OffsetFetch", lambda _: self.cluster.kill(stale, signal.SIGSTOP) and None)
+        self.assert_refused("roster", f"node-behind node={stale}")
+        self.cluster.kill(stale, signal.SIGCONT)
+        self.assert_kafkas()
+
+    def test_a_failover_at_each_request_to_kafka(self):
+        for offset, (to, api, skip) in enumerate((
+                ("roster", "DescribeGroups", 1), ("kafka", "OffsetFetch", 0),
+                ("roster", "OffsetFetch", 1), ("kafka", "OffsetCommit", 0)), 10):
+            if to == "roster":
+                self.kafka.offsets[self.group] = {("t", 0): (offset, -1, "")}
+            else:
+                self.client().commit(offset)
+                self.wait_mirrored(offset)
+            leader, killed = self.cluster.wait_leader(), threading.Event()
+            self.on_call(api, lambda _: (self.cluster.kill(leader), killed.set())[1], skip)
+            with self.assertRaises(OSError):
+                wait(lambda: http_api.post(self.cluster, leader,
+                                           f"/v1/gateway/groups/{self.group}/move",
+                                           {"to": to}) is None, "the leader lives")
+            wait(killed.is_set, self.cluster.tails)
+            self.cluster.restart(leader)
+            self.move(to)
+            found = self.client().fetched() if to == "roster" else self.kafka.offset(self.group)
+            self.assertEqual(found, offset)
+
+
+class EditedList(Moves):
+    def test_it_moves_no_group_back(self):
+        self.cluster.reconfigure({"gateway.groups": ""})
+        self.cluster.kill(1)
+        self.cluster.restart(1)
+        self.assert_kafkas("listed")
+        self.assertEqual(self.client("exact").fetched(), 1)
