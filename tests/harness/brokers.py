@@ -30,6 +30,8 @@ from wire import Connection
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 JARS = ROOT / ".cache/kafka/lib"
+CURRENT = "4.4"
+RELEASES = {CURRENT: "", "3.9": "kafka-3.9"}  # of brokers, with their projects for install()
 START_S = 300
 CONTROLLER = 0
 
@@ -77,24 +79,30 @@ class KafkaError(Exception):
     """Kafka or one of its programs did not do what the test has asked for."""
 
 
-def install():
-    """Installs Java and Kafka's jars, unless they are there. Several processes may call it."""
-    pom, stamp = HERE / "jars/pom.xml", JARS.with_name("installed")
-    JARS.parent.mkdir(parents=True, exist_ok=True)
-    with JARS.with_name("lock").open("w") as lock:
+def jars_of(project):
+    return ROOT / ".cache" / project / "lib" if project else JARS
+
+
+def install(project=""):
+    """Installs Java and the jars of jars/PROJECT/pom.xml, unless they are there. The default is the
+    current Kafka. Several processes may call it."""
+    jars = jars_of(project)
+    pom, stamp = HERE / "jars" / project / "pom.xml", jars.with_name("installed")
+    jars.parent.mkdir(parents=True, exist_ok=True)
+    with jars.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         needed = {"javac": "default-jdk-headless", "mvn": "maven"}
         if missing := [package for name, package in needed.items() if not shutil.which(name)]:
             subprocess.run([ROOT / "deploy/need", *missing], check=True)
         if stamp.exists() and stamp.read_text() == pom.read_text():
             return
-        shutil.rmtree(JARS, ignore_errors=True)  # it may have another release
+        shutil.rmtree(jars, ignore_errors=True)  # it may have another release
         subprocess.run(["mvn", "--batch-mode", "--quiet", "dependency:copy-dependencies",
-                        f"-DoutputDirectory={JARS}"], cwd=pom.parent, check=True)
+                        f"-DoutputDirectory={jars}"], cwd=pom.parent, check=True)
         stamp.write_text(pom.read_text())
 
 
-def java(main, *words, heap_mb=256, level="warn", classes=()):
+def java(main, *words, heap_mb=256, level="warn", classes=(), project=""):
     """The command for a class of Kafka's, or of the folders `classes`. The VM compiles quickly and
     not well, and does not verify the classes: most of these programs live for a few seconds."""
     return ["java", "-XX:-PrintWarnings", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
@@ -102,13 +110,14 @@ def java(main, *words, heap_mb=256, level="warn", classes=()):
             f"-Dorg.slf4j.simpleLogger.defaultLogLevel={level}",
             "-Dorg.slf4j.simpleLogger.showDateTime=true",
             "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
-            "-cp", ":".join([f"{JARS}/*", *map(str, classes)]), main, *map(str, words)]
+            "-cp", ":".join([f"{jars_of(project)}/*", *map(str, classes)]), main,
+            *map(str, words)]
 
 
-def tool(name, *words, text=""):
+def tool(name, *words, text="", project=""):
     """Runs kafka-NAME.sh with `text` as its input, and returns its output."""
-    done = subprocess.run(java(TOOLS[name], *words), input=text, text=True, capture_output=True,
-                          timeout=START_S, check=False)
+    done = subprocess.run(java(TOOLS[name], *words, project=project), input=text, text=True,
+                          capture_output=True, timeout=START_S, check=False)
     if done.returncode != 0:
         raise KafkaError(f"kafka-{name} has failed:\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
     return done.stdout
@@ -116,7 +125,9 @@ def tool(name, *words, text=""):
 
 class Kafka:
     def __init__(self, n, base_port, directory=None, settings=None, listeners=None,
-                 scram_users=None, host="127.0.0.1", has_own_controller=False, is_patient=True):
+                 scram_users=None, host="127.0.0.1", has_own_controller=False, is_patient=True,
+                 release=CURRENT):
+        self.project = RELEASES[release]
         self.ids, self.base_port, self.host = list(range(1, n + 1)), base_port, host
         self.listeners = {"PLAINTEXT": "PLAINTEXT", **(listeners or {})}
         self.scram_users = dict(scram_users or {})
@@ -178,14 +189,15 @@ class Kafka:
         if i == self.controller:
             users = [f"--add-scram=SCRAM-SHA-{bits}=[name={name},password={password}]"
                      for name, password in self.scram_users.items() for bits in (256, 512)]
-            tool("storage", "format", "--config", config, "--cluster-id", self.cluster_id, *users)
+            tool("storage", "format", "--config", config, "--cluster-id", self.cluster_id, *users,
+                 project=self.project)
         else:  # a broker needs only this file, which saves the start of a VM
             data.mkdir()
             (data / "meta.properties").write_text(
                 f"version=1\ncluster.id={self.cluster_id}\nnode.id={i}\n")
 
     def command(self, i):
-        return java("kafka.Kafka", self._configure(i), heap_mb=768)
+        return java("kafka.Kafka", self._configure(i), heap_mb=768, project=self.project)
 
     def spawn(self, *ids):
         """Starts these brokers, or the whole cluster, without waiting. A new id adds a broker."""

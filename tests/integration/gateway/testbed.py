@@ -5,6 +5,7 @@ A scenario is a module with play(testbed), which raises Failure or returns. It m
     install(options)    installs or builds what it needs, before anything runs
     IS_SHORT = True     CI plays it; testbed.is_short tells it to be small then
     NEEDS_ROSTER = True it makes no sense with --direct
+    SINCE_RELEASE = "4.2"  it is left out with an older --release
     SETTINGS = {...}    further settings of the nodes
     KAFKA = {"n": 3}    arguments of brokers.Kafka. It gets a Kafka of its own, as testbed.kafka
 
