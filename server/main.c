@@ -210,7 +210,8 @@ static int run(struct config *config, struct throwaway *throwaway)
         _exit(EXIT_FAILURE);
     }
     workers_open(&workers, &server);
-    remote_listen(server.driver.log, ports);
+    struct remote_targets targets = {&server.driver, ports};
+    remote_listen(&targets);
     if (throwaway != NULL) {
         workers.is_throwaway = true;
         throwaway_open(throwaway, &server);

@@ -1,6 +1,7 @@
 # Request and response rewriting. A separate library, so that the fuzzers can instrument it.
 add_library(rewrite STATIC
     rewrite/broker_map.c
+    rewrite/group_configs.c
     rewrite/metadata_wire.c
     rewrite/rewrite.c
     rewrite/rewrite_alter.c
@@ -12,6 +13,7 @@ add_library(rewrite STATIC
     rewrite/rewrite_message.c
     rewrite/rewrite_metadata.c
     rewrite/rewrite_redirect.c
+    rewrite/rewrite_resources.c
     rewrite/rewrite_topics.c
     rewrite/rewrite_versions.c
     rewrite/routes.c

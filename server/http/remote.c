@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "server/driver/policy_forward.h"
 #include "server/http/authn.h"
 #include "server/http/envelope.h"
 #include "server/http/exchange.h"
@@ -12,7 +13,8 @@
 
 /* A channel from a follower. */
 struct downstream {
-    struct port **ports;
+    const struct remote_targets *targets;
+    struct forwarded_policy *policy; /* or NULL */
     struct raftlog_channel *channel;
     struct buf streams; /* struct http_conn *, by id; NULL: unused */
     uint32_t streams_count;
@@ -103,7 +105,7 @@ static bool open_stream(struct downstream *downstream, uint32_t id, struct reade
     if (!envelope_decode(in, &envelope)) {
         return false;
     }
-    struct port *port = find_port(downstream->ports, envelope.port);
+    struct port *port = find_port(downstream->targets->ports, envelope.port);
     if (port == NULL) {
         envelope_signal(downstream->channel, ENVELOPE_NO_PORT, id);
         return true;
@@ -124,6 +126,11 @@ static bool on_received(void *ctx, struct span message)
     struct downstream *downstream = ctx;
     struct reader in = reader_of(message);
     uint8_t type = reader_u8(&in);
+    if (type == POLICY_FORWARD_TYPE && downstream->policy == NULL) {
+        downstream->policy =
+            policy_forward_serve(downstream->targets->driver, downstream->channel, message);
+        return downstream->policy != NULL;
+    }
     uint32_t id = reader_be32(&in);
     if (reader_is_failed(&in) || type > ENVELOPE_CANCEL || id > downstream->streams_count) {
         return false;
@@ -160,20 +167,22 @@ static void on_closed(void *ctx, bool was_connected)
             hang_up(conn);
         }
     }
+    policy_forward_release(downstream->policy);
     buf_close(&downstream->streams);
     free(downstream);
 }
 
-static void *on_accepted(void *ports, struct raftlog_channel *channel)
+static void *on_accepted(void *targets, struct raftlog_channel *channel)
 {
     struct downstream *downstream = malloc(sizeof *downstream);
     ensure(downstream != NULL);
-    *downstream = (struct downstream){.ports = ports, .channel = channel};
+    *downstream = (struct downstream){.targets = targets, .channel = channel};
     return downstream;
 }
 
-void remote_listen(struct raftlog *log, struct port **ports)
+void remote_listen(struct remote_targets *targets)
 {
     static const struct raftlog_channel_events events = {on_received, on_closed};
-    raftlog_channel_listen(log, (struct raftlog_channel_acceptor){on_accepted, &events, ports});
+    raftlog_channel_listen(targets->driver->log,
+                           (struct raftlog_channel_acceptor){on_accepted, &events, targets});
 }

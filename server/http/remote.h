@@ -11,8 +11,8 @@
 
 #include "server/http/keepalive.h"
 
+struct driver;
 struct port;
-struct raftlog;
 
 struct remote {
     struct downstream *downstream; /* NULL: the stream has ended */
@@ -20,9 +20,13 @@ struct remote {
     bool is_blocked; /* the client has not taken the last chunk yet */
 };
 
-/* Serves requests that other nodes forward. [ports] ends with NULL and must outlive the log. A
- * disabled port is zeroed. */
-void remote_listen(struct raftlog *log, struct port **ports);
+struct remote_targets {
+    struct driver *driver; /* for driver/policy_forward.h */
+    struct port **ports;   /* ends with NULL; a disabled port is zeroed */
+};
+
+/* Serves requests that other nodes forward. [targets] must outlive the log. */
+void remote_listen(struct remote_targets *targets);
 
 /* Replaces keepalive_step() for a remote connection. */
 enum keepalive_need remote_step(struct http_conn *conn);

@@ -168,6 +168,9 @@ RELAYED = (
      lambda e: resources(names(e), int32(0)) + b"\0", alterations),
     ("IncrementalAlterConfigs", "131,000 topics and a group", 0, False,
      lambda e: resources(names(e), int32(0), GROUP) + b"\0", alterations),
+    ("ListConfigResources", "a reply with 131,000 groups", 1, True, lambda e: b"\1\0",
+     lambda e: bytes(7) + compact_array(
+         [compact_string(name) + GROUP + b"\0" for name in names(e)]) + b"\0"),
     ("CreateTopics", "131,000 names, one of them Roster's", 4, False,
      lambda e: creation(names(e, "own"), 1), lambda e: results(e, int16(36) + string("exists"))),
     ("DeleteTopics", "131,000 names, one of them Roster's", 1, False,

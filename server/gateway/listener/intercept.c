@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "rpc/kafka/limits.h"
+#include "server/core/topics/shard_requests.h"
+#include "server/driver/policy_forward.h"
 #include "server/gateway/listener/frontend.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
@@ -226,7 +228,11 @@ static void call(struct intercept *c)
     c->stage = CALLING;
     c->rewrite.call.arena = &c->arena;
     c->rewrite.call.answered = on_called;
-    driver_request(&c->frontend->server->driver, &c->rewrite.call);
+    if (c->rewrite.call.api_key == SHARD_REQUEST_GroupPolicy) {
+        policy_forward_request(&c->frontend->server->driver, &c->rewrite.call);
+    } else {
+        driver_request(&c->frontend->server->driver, &c->rewrite.call);
+    }
 }
 
 static void on_rewritten(void *data, bool is_complete)

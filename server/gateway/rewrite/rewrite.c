@@ -34,6 +34,8 @@ static struct handler handler_of(enum route_action action, int16_t key)
         case REWRITE_ALTER_CONFIGS:
         case REWRITE_INCREMENTAL_ALTER_CONFIGS:
             return (struct handler){rewrite_alter_begin, rewrite_alter_end};
+        case REWRITE_LIST_CONFIG_RESOURCES:
+            return (struct handler){rewrite_message_pass_request, rewrite_resources_end};
         default:
             ensure(key == API_CreateTopics || key == API_DeleteTopics ||
                    key == API_CreatePartitions);

@@ -1,41 +1,59 @@
-/* AlterConfigs and IncrementalAlterConfigs. Kafka would accept group configs without effect, and
- * for one of Roster's topics it would alter the hidden Kafka topic of that name. A request that
- * names any Roster resource is therefore rejected entirely. */
+/* AlterConfigs and IncrementalAlterConfigs.
+ *
+ * Roster's groups are sent to Kafka without their entries (group_configs.h), and then changed one
+ * by one at the leader. Without a leader the connection is closed, so that the client retries.
+ *
+ * A request that names one of Roster's topics or nodes is rejected entirely. Kafka would alter the
+ * hidden topic of that name. */
 #include "rpc/kafka/limits.h"
-#include "server/gateway/rewrite/rewrite_message.h"
+#include "server/gateway/rewrite/group_configs.h"
 
-#define IS_OWN \
-    SPAN_LITERAL("This is Roster's, not Kafka's: its settings are in the file of Roster's nodes.")
-#define NOT_SENT SPAN_LITERAL("Nothing was changed, since the request names something of Roster's.")
+#define NAMES_OWN                                                                                 \
+    SPAN_LITERAL(                                                                                 \
+        "Nothing was changed: the request names a topic or node of Roster's, whose settings are " \
+        "in the file of Roster's nodes.")
+#define IS_MIXED                                                                        \
+    SPAN_LITERAL(                                                                       \
+        "Nothing was changed: alter Roster's groups in a request of their own, or use " \
+        "IncrementalAlterConfigs.")
 
 enum { LOOKUP_STEPS = 4 };
 
 struct resource {
     int8_t type;
     struct span name;
+    bool has_only_kafkas_keys; /* and at least one */
 };
 
-/* Returns a cursor at the resources array. */
-static struct wire read_header(const struct rewrite *a)
-{
-    struct wire wire = rewrite_message_wire(a, a->frame);
-    reader_take(&wire.reader, FRAME_PREFIX_BYTES + 2 * sizeof(int16_t) + sizeof(int32_t));
-    wire.is_flexible = false; /* client_id is never a compact string */
-    wire_read_string(&wire);
-    wire.is_flexible = rewrite_message_wire(a, a->frame).is_flexible;
-    wire_end_struct(&wire, NULL, NULL);
-    return wire;
-}
+/* In a->own. */
+struct alteration {
+    struct group_change **changes; /* an element is NULL once it has its result */
+    int32_t changes_count;
+    bool validate_only;
+    struct wire results; /* the unread part of Kafka's response */
+    int32_t results_left;
+    struct resource called; /* the group of a->call */
+};
 
-static struct resource read_resource(const struct rewrite *a, struct wire *wire)
+/* Adds the entries to [change], unless it is NULL. */
+static struct resource read_resource(struct rewrite *a,
+                                     struct wire *wire,
+                                     struct group_change *change)
 {
     struct resource resource = {.type = (int8_t)reader_u8(&wire->reader)};
     resource.name = wire_read_string(wire);
-    for (int32_t left = wire_read_count(wire, RPC_STRUCTS_MAX); left > 0; left--) {
-        wire_read_string(wire);
-        reader_take(&wire->reader, a->header.api_key == REWRITE_INCREMENTAL_ALTER_CONFIGS ? 1 : 0);
-        wire_read_string(wire);
+    int32_t left = wire_read_count(wire, RPC_STRUCTS_MAX);
+    for (resource.has_only_kafkas_keys = left > 0; left > 0; left--) {
+        struct group_config config = {.key = wire_read_string(wire)};
+        if (a->header.api_key == REWRITE_INCREMENTAL_ALTER_CONFIGS) {
+            config.operation = reader_u8(&wire->reader);
+        }
+        config.value = wire_read_string(wire);
         wire_end_struct(wire, NULL, NULL);
+        resource.has_only_kafkas_keys &= group_configs_is_kafkas_key(config.key);
+        if (change != NULL) {
+            group_configs_add(a, change, config);
+        }
         yield_steps(wire->yield, 1);
     }
     wire_end_struct(wire, NULL, NULL);
@@ -56,59 +74,149 @@ static void write_result(const struct wire *wire,
     wire_write_end(wire, out);
 }
 
-static enum rewrite_step refuse_all(struct rewrite *a)
+/* ---- The request ---- */
+
+static enum rewrite_step refuse_all(struct rewrite *a, struct span message)
 {
-    struct wire wire = read_header(a);
+    struct wire wire = rewrite_message_request_body(a);
     int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
+    a->out.len = 0;
     rewrite_message_begin_response(a);
     buf_put_be32(&a->out, 0); /* throttle_time_ms */
     wire_write_count(&wire, count, &a->out);
     for (; count > 0; count--) {
-        struct resource resource = read_resource(a, &wire);
-        bool is_own = rewrite_message_is_own_resource(a, resource.type, resource.name);
-        write_result(&wire, KAFKA_POLICY_VIOLATION, is_own ? IS_OWN : NOT_SENT, resource, &a->out);
-    }
-    wire_write_end(&wire, &a->out);
-    frame_end_response(&a->out, 0);
-    return REWRITE_RESPOND;
-}
-
-enum rewrite_step rewrite_alter_begin(struct rewrite *a)
-{
-    struct wire wire = read_header(a);
-    bool names_own = false;
-    for (int32_t left = wire_read_count(&wire, RPC_STRUCTS_MAX); left > 0; left--) {
-        struct resource resource = read_resource(a, &wire);
-        names_own = names_own || rewrite_message_is_own_resource(a, resource.type, resource.name);
-    }
-    if (reader_is_failed(&wire.reader)) {
-        a->fault = codec_error_name(CODEC_MALFORMED);
-        return REWRITE_CLOSE;
-    }
-    if (!names_own) {
-        return rewrite_message_pass_request(a);
-    }
-    return a->local.has_caught_up ? refuse_all(a) : REWRITE_CLOSE;
-}
-
-/* Error messages may quote the broker's listeners, so they are redacted. */
-enum rewrite_step rewrite_alter_end(struct rewrite *a, struct span reply)
-{
-    struct wire wire = rewrite_message_body(a, reply);
-    rewrite_message_begin_response(a);
-    buf_put_be32(&a->out, reader_be32(&wire.reader));
-    int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
-    wire_write_count(&wire, count, &a->out);
-    for (; count > 0; count--) {
-        int16_t error = (int16_t)reader_be16(&wire.reader);
-        struct span message = wire_read_string(&wire);
-        struct resource resource = {.type = (int8_t)reader_u8(&wire.reader)};
-        resource.name = wire_read_string(&wire);
-        wire_end_struct(&wire, NULL, NULL);
-        write_result(&wire, error, rewrite_message_redact(a, message), resource, &a->out);
-        yield_step(wire.yield, resource.name.len);
+        write_result(&wire, KAFKA_POLICY_VIOLATION, message, read_resource(a, &wire, NULL),
+                     &a->out);
     }
     wire_write_end(&wire, &a->out);
     frame_end_response(&a->out, 0);
     return reader_is_failed(&wire.reader) ? REWRITE_CLOSE : REWRITE_RESPOND;
+}
+
+static bool is_own_group(const struct rewrite *a, struct resource resource)
+{
+    return group_configs_is_own(a, resource.type, resource.name) &&
+           (!resource.has_only_kafkas_keys || state_group(a->local.state, resource.name) != NULL);
+}
+
+/* Keeps the change of the group at [wire], and writes the resource without entries. */
+static void take_group(struct rewrite *a, struct wire wire)
+{
+    struct alteration *own = a->own;
+    if (own->changes == NULL) {
+        own->changes = arena_alloc(a->arena, GROUP_CONFIGS_MAX * sizeof *own->changes);
+    }
+    struct group_change *change = arena_alloc(a->arena, sizeof *change);
+    change->invalid = SPAN_NULL;
+    change->name = read_resource(a, &wire, change).name;
+    own->changes[own->changes_count++] = change;
+    buf_put_u8(&a->out, REWRITE_GROUP);
+    wire_write_string(&wire, change->name, &a->out);
+    wire_write_count(&wire, 0, &a->out);
+    wire_write_end(&wire, &a->out);
+}
+
+enum rewrite_step rewrite_alter_begin(struct rewrite *a)
+{
+    struct alteration *own = a->own = arena_alloc(a->arena, sizeof *own);
+    struct wire wire = rewrite_message_request_body(a);
+    int32_t count = wire_read_count(&wire, RPC_STRUCTS_MAX);
+    wire_copy_since(&wire, a->frame.data, &a->out);
+    for (int32_t i = 0; i < count && !reader_is_failed(&wire.reader); i++) {
+        struct wire start = wire;
+        struct resource resource = read_resource(a, &wire, NULL);
+        bool is_own = rewrite_message_is_own_resource(a, resource.type, resource.name);
+        if (!a->local.has_caught_up && (is_own || resource.type == REWRITE_GROUP)) {
+            return REWRITE_CLOSE;
+        } else if (is_own) {
+            return refuse_all(a, NAMES_OWN);
+        } else if (!is_own_group(a, resource)) {
+            wire_copy_since(&wire, start.reader.at, &a->out);
+        } else if (own->changes_count < GROUP_CONFIGS_MAX) {
+            take_group(a, start);
+        } else {
+            return refuse_all(a, GROUP_CONFIGS_TOO_MANY);
+        }
+    }
+    own->validate_only = reader_u8(&wire.reader) != 0;
+    if (reader_is_failed(&wire.reader)) {
+        a->fault = codec_error_name(CODEC_MALFORMED);
+        return REWRITE_CLOSE;
+    }
+    /* In AlterConfigs, a resource without entries loses its settings. */
+    bool must_only_validate = own->changes_count > 0 && a->header.api_key == REWRITE_ALTER_CONFIGS;
+    if (must_only_validate && own->changes_count < count) {
+        return refuse_all(a, IS_MIXED);
+    }
+    buf_put_u8(&a->out, own->validate_only || must_only_validate);
+    wire_write_end(&wire, &a->out);
+    frame_end_response(&a->out, 0);
+    return REWRITE_FORWARD;
+}
+
+/* ---- The response ---- */
+
+/* NULL: the resource is Kafka's. */
+static const struct group_change *take_change(struct rewrite *a, struct resource resource)
+{
+    struct alteration *own = a->own;
+    for (int32_t i = 0; resource.type == REWRITE_GROUP && i < own->changes_count; i++) {
+        const struct group_change *change = own->changes[i];
+        yield_step(a->req.yield, resource.name.len);
+        if (change != NULL && span_equal(change->name, resource.name)) {
+            own->changes[i] = NULL;
+            return change;
+        }
+    }
+    return NULL;
+}
+
+/* Copies Kafka's next result, or returns false if a->call has to decide it. Error messages may
+ * quote the broker's listeners, so they are redacted. */
+static bool copy_result(struct rewrite *a, struct alteration *own)
+{
+    struct wire *wire = &own->results;
+    struct request_error result = {.error = (int16_t)reader_be16(&wire->reader)};
+    result.text = rewrite_message_redact(a, wire_read_string(wire));
+    struct resource resource = {.type = (int8_t)reader_u8(&wire->reader)};
+    resource.name = wire_read_string(wire);
+    wire_end_struct(wire, NULL, NULL);
+    const struct group_change *change = take_change(a, resource);
+    if (change != NULL && !group_configs_is_refused(a, result.error)) {
+        result = group_configs_prepare(a, change, own->validate_only);
+        if (result.error == KAFKA_NONE) {
+            own->called = resource;
+            return false;
+        }
+    }
+    write_result(wire, result.error, result.text, resource, &a->out);
+    yield_step(wire->yield, resource.name.len);
+    return true;
+}
+
+enum rewrite_step rewrite_alter_end(struct rewrite *a, struct span reply)
+{
+    struct alteration *own = a->own;
+    struct wire *wire = &own->results;
+    const struct group_policy_response *response = a->call_response;
+    if (a->call.body == NULL) {
+        *wire = rewrite_message_body(a, reply);
+        rewrite_message_begin_response(a);
+        buf_put_be32(&a->out, reader_be32(&wire->reader));
+        own->results_left = wire_read_count(wire, RPC_STRUCTS_MAX);
+        wire_write_count(wire, own->results_left, &a->out);
+    } else if (response == NULL || response->error_code == KAFKA_NOT_COORDINATOR) {
+        return REWRITE_CLOSE;
+    } else {
+        wire->yield = a->req.yield;
+        write_result(wire, response->error_code, response->error_message, own->called, &a->out);
+    }
+    while (own->results_left-- > 0) {
+        if (!copy_result(a, own)) {
+            return REWRITE_CALL;
+        }
+    }
+    wire_write_end(wire, &a->out);
+    frame_end_response(&a->out, 0);
+    return reader_is_failed(&wire->reader) ? REWRITE_CLOSE : REWRITE_RESPOND;
 }

@@ -1,8 +1,8 @@
-/* DescribeConfigs. Roster describes its own topics, its nodes and all groups; Kafka describes the
+/* DescribeConfigs. Roster describes its own topics, nodes and groups; Kafka describes the
  * rest. Broker configs that contain addresses are redacted as sensitive. */
 #include <string.h>
 
-#include "server/gateway/rewrite/rewrite_message.h"
+#include "server/gateway/rewrite/group_configs.h"
 
 /* Estimated response size per resource, without and with documentation. */
 enum { RESOURCE_BYTES = 2048, DOCUMENTED_BYTES = 20480 };
@@ -66,12 +66,12 @@ static void redact(const struct rewrite *a, struct describe_configs_response_con
     }
 }
 
-static bool names_broker(const struct rewrite *a)
+static bool names_type(const struct rewrite *a, int8_t type)
 {
     const struct describe_configs_request *request = a->request;
     bool names = false;
     for (int32_t i = 0; i < request->resources_count; i++) {
-        names |= request->resources[i].resource_type == REWRITE_BROKER;
+        names |= request->resources[i].resource_type == type;
         yield_steps(a->req.yield, 1);
     }
     return names;
@@ -79,11 +79,12 @@ static bool names_broker(const struct rewrite *a)
 
 enum rewrite_step rewrite_configs_end(struct rewrite *a, struct span reply)
 {
-    if (a->own == NULL && !names_broker(a)) {
+    bool names_group = names_type(a, REWRITE_GROUP);
+    if (a->own == NULL && !names_group && !names_type(a, REWRITE_BROKER)) {
         return rewrite_message_pass_reply(a, reply);
     }
     struct describe_configs_response *response = rewrite_message_decode(a, reply);
-    if (response == NULL) {
+    if (response == NULL || (names_group && !a->local.has_caught_up)) {
         return REWRITE_CLOSE;
     }
     for (int32_t i = 0; i < response->results_count; i++) {
@@ -95,6 +96,7 @@ enum rewrite_step rewrite_configs_end(struct rewrite *a, struct span reply)
             redact(a, &result->configs[k]);
         }
     }
+    group_configs_describe(a, response);
     if (a->own != NULL) {
         const struct describe_configs_response *own = rewrite_message_local(a, a->own);
         if (own == NULL) {

@@ -68,6 +68,17 @@ struct wire rewrite_message_body(const struct rewrite *a, struct span reply)
     return body;
 }
 
+struct wire rewrite_message_request_body(const struct rewrite *a)
+{
+    struct wire wire = rewrite_message_wire(a, a->frame);
+    reader_take(&wire.reader, FRAME_PREFIX_BYTES + 2 * sizeof(int16_t) + sizeof(int32_t));
+    wire.is_flexible = false; /* client_id is never a compact string */
+    wire_read_string(&wire);
+    wire.is_flexible = rewrite_message_wire(a, a->frame).is_flexible;
+    wire_end_struct(&wire, NULL, NULL);
+    return wire;
+}
+
 struct wire rewrite_message_begin_response(struct rewrite *a)
 {
     struct wire wire = rewrite_message_wire(a, SPAN_EMPTY);
@@ -117,16 +128,16 @@ bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id)
     return a->local.has_caught_up && group_routes_is_kafkas(a->local.state, id);
 }
 
-static bool is_node(const struct rewrite *a, struct span name)
+int64_t rewrite_message_number(struct span text)
 {
-    int64_t id = 0;
-    for (size_t i = 0; i < name.len; i++) {
-        if (i == 10 || name.data[i] < '0' || name.data[i] > '9') {
-            return false;
+    int64_t number = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        if (i == 10 || text.data[i] < '0' || text.data[i] > '9') {
+            return -1;
         }
-        id = 10 * id + (name.data[i] - '0');
+        number = 10 * number + (text.data[i] - '0');
     }
-    return id > a->local.id_base;
+    return text.len == 0 ? -1 : number;
 }
 
 bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struct span name)
@@ -136,9 +147,9 @@ bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struc
             return rewrite_message_is_own(a, name, NULL);
         case REWRITE_BROKER:
         case REWRITE_BROKER_LOGGER:
-            return is_node(a, name);
+            return rewrite_message_number(name) > a->local.id_base;
         default:
-            return type == REWRITE_GROUP;
+            return false;
     }
 }
 

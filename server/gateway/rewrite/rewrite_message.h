@@ -11,7 +11,8 @@
 enum {
     REWRITE_ALTER_CONFIGS = 33,
     REWRITE_DESCRIBE_LOG_DIRS = 35,
-    REWRITE_INCREMENTAL_ALTER_CONFIGS = 44
+    REWRITE_INCREMENTAL_ALTER_CONFIGS = 44,
+    REWRITE_LIST_CONFIG_RESOURCES = 74
 };
 /* Kafka's config resource types. */
 enum { REWRITE_TOPIC = 2, REWRITE_BROKER = 4, REWRITE_BROKER_LOGGER = 8, REWRITE_GROUP = 32 };
@@ -24,7 +25,8 @@ typedef enum rewrite_step rewrite_response_fn(struct rewrite *a, struct span rep
 rewrite_request_fn rewrite_alter_begin, rewrite_cluster_begin, rewrite_configs_begin,
     rewrite_coordinator_begin, rewrite_metadata_begin, rewrite_topics_begin, rewrite_versions_begin;
 rewrite_response_fn rewrite_alter_end, rewrite_cluster_end, rewrite_configs_end,
-    rewrite_coordinator_end, rewrite_metadata_end, rewrite_topics_end, rewrite_versions_end;
+    rewrite_coordinator_end, rewrite_metadata_end, rewrite_resources_end, rewrite_topics_end,
+    rewrite_versions_end;
 
 /* ROUTE_GROUP, and ListGroups. */
 rewrite_request_fn rewrite_groups_begin, rewrite_redirect_begin;
@@ -49,6 +51,10 @@ enum rewrite_step rewrite_message_respond(struct rewrite *a, const void *respons
 /* Return a cursor for the request's version: at [bytes], or at the body of [reply]. */
 struct wire rewrite_message_wire(const struct rewrite *a, struct span bytes);
 struct wire rewrite_message_body(const struct rewrite *a, struct span reply);
+/* Returns a cursor at the body of the client's request. */
+struct wire rewrite_message_request_body(const struct rewrite *a);
+/* Parses one to ten decimal digits. Returns -1 for anything else. */
+int64_t rewrite_message_number(struct span text);
 /* Returns NULL if the reply is null or cannot be decoded. Unknown tagged fields are dropped. */
 void *rewrite_message_decode(struct rewrite *a, struct span reply);
 /* Serves [request] locally. Returns a shallow copy of the response, or NULL if there is none. */
@@ -59,7 +65,7 @@ struct wire rewrite_message_begin_response(struct rewrite *a);
 /* Whether the topic (by id if given, else by name) is Roster's own. A node that has not caught up
  * assumes so for unknown topics: R20 (follower responses). */
 bool rewrite_message_is_own(const struct rewrite *a, struct span name, const struct uuid *id);
-/* The same for a config resource. All groups are Roster's. */
+/* The same for a config resource that is a topic or a node. */
 bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struct span name);
 
 /* Whether Kafka coordinates the group. A node that has not caught up assumes that Roster does, so

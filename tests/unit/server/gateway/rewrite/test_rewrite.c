@@ -204,7 +204,7 @@ Test(rewrites, settings_are_split_and_addresses_withheld)
         &s, API_DescribeConfigs, 4,
         &(struct describe_configs_request){.resources = resources, .resources_count = 5});
     const struct describe_configs_request *asked = rewrite_fixture_asked(&s);
-    cr_assert(asked->resources_count == 2 && is(asked->resources[1].resource_name, "orders"));
+    cr_assert(asked->resources_count == 3 && is(asked->resources[2].resource_name, "orders"));
 
     struct describe_configs_response_synonym synonym = {.value = ADDRESS};
     struct describe_configs_response_config configs[] = {
@@ -217,7 +217,7 @@ Test(rewrites, settings_are_split_and_addresses_withheld)
     rewrite_fixture_end(
         &s, &(struct describe_configs_response){.results = &result, .results_count = 1});
     const struct describe_configs_response *told = rewrite_fixture_response(&s);
-    cr_assert(told->results_count == 4 && s.rewrite.error == KAFKA_NONE);
+    cr_assert(told->results_count == 3 && s.rewrite.error == KAFKA_NONE);
     cr_assert(told->results[0].configs[0].is_sensitive);
     cr_assert(is(told->results[0].configs[3].value, "3"));
 }
@@ -298,13 +298,9 @@ static enum rewrite_step alter(bool is_incremental, uint8_t type)
     return rewrite_fixture_begin_frame(&s, buf_span(&s.frame));
 }
 
-Test(rewrites, settings_of_groups_are_refused_and_errors_tell_no_address)
+Test(rewrites, errors_of_altered_settings_tell_no_address)
 {
     const struct buf *out = &s.rewrite.out;
-    cr_assert_eq(alter(false, 32), REWRITE_RESPOND);
-    cr_assert_eq(out->data[17], KAFKA_POLICY_VIOLATION);
-    cr_assert_eq(alter(true, 32), REWRITE_RESPOND);
-    cr_assert_eq(out->data[15], KAFKA_POLICY_VIOLATION);
     cr_assert_eq(alter(false, 2), REWRITE_FORWARD);
     cr_assert_eq(rewrite_fixture_end_frame(&s, SPAN_NULL), REWRITE_CLOSE);
 
