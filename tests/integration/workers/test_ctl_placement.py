@@ -48,12 +48,13 @@ class Commands(worker_api.Case):
 
     def test_describe_shows_the_policy(self):
         self.ctl("group set g --rebalance-delay 2m --max-shards 7 --crash-backoff off")
-        self.ctl("group set g --max-shards default")
+        self.ctl("group set g --max-shards default --session-timeout 50s")
         self.ctl("group pin g jobs/0 big")
         http_api.send(self.cluster.admin_ports[1], "POST", "/v1/groups/g/pause",
                       {"shards": ["jobs/1"], "reason": "bad record"})
         self.assertRegex(self.ctl("group describe g"),
-                         r"VALUE\ncrash_backoff +no\nrebalance_delay_ms +120000\n\n"
+                         r"VALUE\ncrash_backoff +no\nrebalance_delay_ms +120000\n"
+                         r"session_timeout_ms +50000\n\n"
                          r"PAUSED.*\njobs/1 +20\S+Z .* bad record\n\nPINNED.*\njobs/0 +big\n")
         self.ctl("group unpin g jobs/0")
         self.assertNotIn("PINNED", self.ctl("group describe g"))
