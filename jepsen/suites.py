@@ -18,6 +18,11 @@ class Suite:
     settings: dict = dataclasses.field(default_factory=dict)  # of the nodes
     floors: dict = dataclasses.field(default_factory=dict)  # checkers/vacuity.py
     seconds: int = 180  # of the phase with faults
+    is_timed: bool = True  # whether the length of an unavailability is checked
+
+    @property
+    def has_kafka(self):
+        return "W11" in self.workloads
 
 
 REAL = ("franz-go", "sarama", "librdkafka", "java")
@@ -46,6 +51,13 @@ SUITES = {suite.name: suite for suite in (
           floors={"leader_changes": 1, "strikes": 50, "handovers": 100, "cron_runs": 100,
                   "dismissals": 20, "offsets_read": 1000, "deletions": 10, "versions_seen": 100,
                   "twins": 10, "hoarded": 5}),
+    Suite("gateway", "real records, while groups move and nodes and Kafka's brokers fail",
+          ("kafka", "kill-one", "kill-leader", "power-all", "pause-one", "pause-leader",
+           "isolate-one", "isolate-leader", "partition-with-clients"),
+          workloads=("P", "W11"), places=2, settings={"raft.election.timeout.ms": 1000},
+          floors={"ok_per_s_calm": 1, "leader_changes": 1, "output": 1000, "fetched": 100,
+                  "aborted": 5, "moved_to_kafka": 4, "moved_to_roster": 4},
+          seconds=300, is_timed=False),
     Suite("everything", "all of it, one or two at a time",
           ("partition", "flaky", "connections", "crash", "pause", "cpu", "disks", "corruption",
            "clocks", "clients", "restart"), nodes=5, seconds=600),

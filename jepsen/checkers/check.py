@@ -11,6 +11,7 @@ import sys
 import time
 
 import atomic
+import delivery
 import dumps as dumps_module
 import health
 import log as log_module
@@ -114,9 +115,9 @@ def check_registers(history, registers):
         yield from atomic.check_group(those, origin)
 
 
-def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None):
+def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, records=None):
     """Runs all checkers. [path] is history.jsonl for Porcupine; None: leave that out. [earlier]:
-    dumps.Log. [fleet]: owners.read()."""
+    dumps.Log. [fleet]: owners.read(). [records]: delivery.read()."""
     result = CheckResult(history)
     result.run("C0 form", lambda: history.problems)
     generations = Generations(history)
@@ -150,10 +151,11 @@ def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None):
     result.run("C5 replicas", lambda: replicas.check(history, dumps, logs))
     result.run("C6 health", lambda: health.check(history, logs))
     result.run("C7 owners", lambda: owners.check(fleet or {}))
+    result.run("C8 delivery", lambda: delivery.check(records))
     result.violations += list(durability(history, result.violations))
     result.violations.sort(key=lambda v: (v.begin, v.invariant))
-    result.counts = vacuity.count(history, logs, fleet)
-    result.invalid += vacuity.check(history, logs, fleet)
+    result.counts = vacuity.count(history, logs, fleet, records)
+    result.invalid += vacuity.check(history, logs, fleet, records)
     return result
 
 
@@ -209,7 +211,7 @@ def check_directory(directory, with_porcupine=True):
     history = History(form.read(path), options)
     dumps, logs = read_dumps(directory), read_logs(directory)
     result = evaluate(history, dumps, logs, path if with_porcupine else None,
-                      read_earlier(directory), owners.read(directory))
+                      read_earlier(directory), owners.read(directory), delivery.read(directory))
     (directory / "results.json").write_text(json.dumps(result.as_dict(), indent=1) + "\n")
     (directory / "report.html").write_text(report.render(history, result), encoding="utf-8")
     return result

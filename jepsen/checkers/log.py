@@ -19,6 +19,7 @@ from verdict import Violation, seconds
 
 BEGINNING = (0, 0)
 END = (1 << 60, 0)
+ROUTE_KAFKA = 3  # of enum group_route_kind; from here on a route removes the group from Roster
 
 
 class Timeline:
@@ -95,6 +96,10 @@ class Replay:
         elif kind == "group_deleted":
             self.generations.pop(group, None)
             self._clear(lambda key: key[0] == group, position)
+        elif kind == "group_released":
+            self.generations.pop(group, None)
+        elif kind == "group_routed" and body["kind"] >= ROUTE_KAFKA:
+            self.generations.pop(body["name"], None)
         elif kind == "topic_deleted":
             self._clear(lambda key: key[1] == body.get("topic_name"), position)
         elif kind == "generation":

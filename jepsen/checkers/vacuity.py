@@ -7,6 +7,7 @@ faults.
 
 import re
 
+import delivery
 import owners
 from verdict import MS, S
 
@@ -16,7 +17,7 @@ INSTALLED = re.compile(r"snapshots_installed=(\d+)")
 SETTLE = 2 * S
 
 
-def count(history, logs=None, fleet=None):
+def count(history, logs=None, fleet=None, records=None):
     leaders = [node for _, node, _ in history.leaders()]
     started = {}
     for event in history.observed:
@@ -40,6 +41,7 @@ def count(history, logs=None, fleet=None):
         "acknowledged": sum(op.kind == "ok" for op in commits),
         "final_reads": _final_reads(history),
         **owners.count(fleet or {}),
+        **delivery.count(records),
     }
 
 
@@ -49,9 +51,9 @@ def floors(options):
     return base
 
 
-def check(history, logs=None, fleet=None):
+def check(history, logs=None, fleet=None, records=None):
     """Each [text] is a reason why the run is invalid."""
-    counts = count(history, logs, fleet)
+    counts = count(history, logs, fleet, records)
     reasons = []
     for name, floor in sorted(floors(history.options).items()):
         if name not in counts:

@@ -86,6 +86,9 @@ class Programs:
 
 
 class Lab(Cluster):
+    kafka = None  # see gateway.py
+    other_places = ()  # namespaces besides those of nodes and clients
+
     def __init__(self, n, programs, out, seed, writer=None, clients=4, settings=None):
         self.programs, self.writer, self.out = programs, writer, pathlib.Path(out)
         self.scratch = sandbox.scratch()
@@ -96,7 +99,7 @@ class Lab(Cluster):
         self.ids_by_name = {name: i for i, name in self.names.items()}
         self.client_places = [f"c{i}" for i in range(1, clients + 1)]
         self.nodes = {name: (name, CLIENT_PORT) for name in self.names.values()}
-        self.net = Net(programs.chaosnet, [*self.nodes, *self.client_places],
+        self.net = Net(programs.chaosnet, [*self.nodes, *self.client_places, *self.other_places],
                        self.scratch / "net", self.scratch / "hosts", seed)
         self.disks = {i: Disk(programs.lossfs, self.scratch / name)
                       for i, name in self.names.items()}
@@ -119,9 +122,9 @@ class Lab(Cluster):
     def data(self, i):
         return self.disks[i].mount / "data"
 
-    def _configure(self, i):
-        super()._configure(i)
-        own = {
+    def settings_of(self, i):
+        return {
+            **self.settings,
             "cluster.nodes": ",".join(f"{j}@{name}:{PEER_PORT}" for j, name in self.names.items()),
             "data.dir": self.data(i),
             "listeners": f"PLAINTEXT://{address(self.names[i])}:{CLIENT_PORT}",
@@ -130,10 +133,6 @@ class Lab(Cluster):
             "workers.advertised": f"{self.names[i]}:{WORKERS_PORT}",
             "peer.listen": address(self.names[i]),
         }
-        lines = [line for line in self.config(i).read_text().splitlines()
-                 if line.split("=", 1)[0] not in own]
-        lines += [f"{name}={value}" for name, value in own.items()]
-        self.config(i).write_text("\n".join(lines) + "\n")
 
     def tails(self):
         """The end of every node's log, without the lines of metrics."""

@@ -1,8 +1,8 @@
 """The network of a lab: a namespace for each name, connected by chaosnet.
 
-The names are n1 to n9 (nodes), c1 and so on (clients), and "lab", which is this process itself.
-Rules apply to "lab" only if they name it. Each has an address in 10.77.0.0/24 and an entry in
-/etc/hosts.
+The names are n1 to n9 (nodes), k1 to k9 (brokers), c1 and so on (clients), and "lab", which is this
+process itself. Rules apply to "lab" only if they name it. Each has an address in 10.77.0.0/24 and
+an entry in /etc/hosts.
 """
 
 import ctypes
@@ -16,6 +16,7 @@ from lab import control
 
 SELF = "lab"
 NETWORK = "10.77.0"
+FIRST_HOSTS = {"n": 0, "k": 50, "c": 100}
 CLONE_NEWNET = 0x40000000
 HARMLESS = frozenset({"reorder", "reorder_us", "duplicate"})
 DELAY_US_MAX = 40_000  # delay in one direction that an election timeout does not notice
@@ -24,7 +25,7 @@ DELAY_US_MAX = 40_000  # delay in one direction that an election timeout does no
 def address(name):
     if name == SELF:
         return f"{NETWORK}.254"
-    return f"{NETWORK}.{int(name[1:]) + (100 if name[0] == 'c' else 0)}"
+    return f"{NETWORK}.{int(name[1:]) + FIRST_HOSTS[name[0]]}"
 
 
 def is_harmless(rule):

@@ -35,6 +35,7 @@ for _path in (HERE.parent, HERE.parent.parent / "tests/harness"):
 
 import clients  # noqa: E402
 import fleet  # noqa: E402
+import records  # noqa: E402
 import timing  # noqa: E402
 import wire  # noqa: E402
 
@@ -55,6 +56,7 @@ WORKLOADS = {
     "W8": None,  # real clients: clients.ClientPool
     "W9": abuse.Abuse,
     "W10": None,  # rosterctl work: fleet.Fleet, which needs the lab
+    "W11": None,  # real records: records.Records, which needs a GatewayLab
 }
 W10_GROUPS = ("shards",) * 4 + ("named", "named", "single", "cron", "cron")
 W8_TOPICS = {"w8": 6}
@@ -101,12 +103,14 @@ def start(lab, suite, seed, history, out):
         running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), W10_GROUPS,
                                     ("kill", "term", "stop", "remove", "twin", "hoard"),
                                     is_watched=True)
+    if "W11" in names:
+        running.records = records.Records(lab, seed, pathlib.Path(out))
     return running
 
 
 class Running:
     def __init__(self, world, names):
-        self.world, self.pool, self.fleet = world, None, None
+        self.world, self.pool, self.fleet, self.records = world, None, None, None
         self.workloads = [WORKLOADS[name](world) for name in names if WORKLOADS[name]]
         self.topics = {}
         for load in self.workloads:
@@ -217,6 +221,8 @@ class Running:
             self.pool.calm()
         if self.fleet is not None:
             self.fleet.calm()
+        if self.records is not None:
+            self.records.calm()
 
     def final_reads(self):
         """Reads in every place: each group's offsets from the coordinator, and from each node
@@ -250,6 +256,8 @@ class Running:
             self.pool.stop()
         if self.fleet is not None:
             self.fleet.finish()
+        if self.records is not None:
+            self.records.finish()
         self._call(self._stop())
         self.loop.call_soon_threadsafe(self.loop.stop)
         self.thread.join()

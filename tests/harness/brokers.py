@@ -152,19 +152,23 @@ class Kafka:
     def __exit__(self, *_):
         self.stop()
 
+    def host_of(self, _i):
+        """A subclass may give each broker a host of its own."""
+        return self.host
+
     def port(self, i, listener="PLAINTEXT"):
         return self.base_port + 10 * list(self.listeners).index(listener) + i
 
     def bootstrap(self, listener="PLAINTEXT"):
-        return ",".join(f"{self.host}:{self.port(i, listener)}" for i in self.ids)
+        return ",".join(f"{self.host_of(i)}:{self.port(i, listener)}" for i in self.ids)
 
     def log(self, i):
         return self.directory / f"kafka{i}.log"
 
     def _configure(self, i):
         is_broker, is_controller = i != CONTROLLER, i == self.controller
-        controller = f"{self.host}:{self.base_port}"
-        listeners = [f"{name}://{self.host}:{self.port(i, name)}" for name in self.listeners]
+        controller = f"{self.host_of(self.controller)}:{self.base_port}"
+        listeners = [f"{name}://{self.host_of(i)}:{self.port(i, name)}" for name in self.listeners]
         protocols = {**self.listeners, "CONTROLLER": "PLAINTEXT"}
         data = self.directory / f"kafka{i}"
         lines = {
@@ -224,7 +228,7 @@ class Kafka:
 
     def _names(self, i, ids):
         try:
-            with Connection(self.host, self.port(i), 2.0) as connection:
+            with Connection(self.host_of(i), self.port(i), 2.0) as connection:
                 return set(ids) <= set(connection.metadata([])["brokers"])
         except OSError:
             return False

@@ -67,6 +67,7 @@ BUGS = {
     57: Bug("a deleted shard is freed while its owner works on it", ()),
     58: Bug("the shards of a worker whose name is taken are free at once", ()),
     59: Bug("the shards of a worker whose release is late are free at once", ()),
+    80: Bug("a group that moves in resumes one record too late", ()),
     99: Bug("the raft library as it is, without the guard", LOG),
 }
 

@@ -1,0 +1,116 @@
+"""C8: real records behind the gateway (I20 to I22), from the journal of W11.
+
+A line is `TIME WHAT GROUP PARTITION OFFSET NUMBER`, with the history's clock. Offsets are those of
+the input topic. Unused fields are - or 0.
+
+    produced            Kafka has acknowledged the record with the value NUMBER
+    processed           a member has received the record
+    commit, committed   operation NUMBER begins, and succeeds. Without the second line it may take
+                        effect at any later time. For a transaction it is the request to commit
+    fetch, fetched      the same for a member that asks where to resume; 0: there is no offset
+    aborted             a transaction with offsets was aborted
+    moved_to_kafka, moved_to_roster
+    input               at the end, the input has the record with the value NUMBER
+    finished            the group has committed all input
+    output              at the end, the output has a committed copy of the record
+    done                both topics have been read
+"""
+
+import collections
+
+from ops import FOREVER, Sweep
+from verdict import Violation
+
+Line = collections.namedtuple("Line", "time what group partition offset number")
+COUNTED = ("produced", "fetched", "aborted", "output", "moved_to_kafka", "moved_to_roster")
+
+
+def parse(texts):
+    """Returns {what: its lines}."""
+    journal = collections.defaultdict(list)
+    for time, what, group, *numbers in map(str.split, texts):
+        journal[what].append(Line(int(time), what, group, *map(int, numbers)))
+    return journal
+
+
+def read(directory):
+    """The journal of a run, or None if it has none."""
+    path = directory / "records/journal"
+    return parse(path.read_text(encoding="ascii").splitlines()) if path.exists() else None
+
+
+def count(journal):
+    return {} if journal is None else {what: len(journal[what]) for what in COUNTED}
+
+
+def check(journal):
+    if journal is None:
+        return
+    yield from _offsets(journal)
+    groups = {line.group for line in journal["processed"] + journal["finished"]}
+    if not journal["done"]:
+        stuck = sorted(groups - {line.group for line in journal["finished"]})
+        yield Violation("I9", "C8", "after the last heal, not all records were read by "
+                        + (", ".join(stuck) or "the reader of the output"))
+        return
+    yield from _input(journal)
+    for group in sorted(groups):
+        yield from _records(journal, group)
+
+
+def _by_partition(lines):
+    found = collections.defaultdict(list)
+    for line in lines:
+        found[line.group, line.partition].append(line)
+    return found
+
+
+def _offsets(journal):
+    """A fetch returns the offset of a commit that no acknowledged one had replaced before."""
+    began = {(line.number, line.partition): line.time for line in journal["fetch"]}
+    ended = {(line.number, line.partition): line.time for line in journal["committed"]}
+    commits = _by_partition(journal["commit"])
+    for (group, partition), fetches in _by_partition(journal["fetched"]).items():
+        spans = collections.defaultdict(list, {0: [(0, 0)]})
+        for line in commits[group, partition]:
+            spans[line.offset].append((line.time, ended.get((line.number, partition), FOREVER)))
+        acknowledged = Sweep((end, (begin, offset)) for offset, some in spans.items()
+                             for begin, end in some)
+        for line in fetches:
+            text = f"{group} resumed partition {partition} at {line.offset}"
+            since, latest = acknowledged.before(began[line.number, partition])
+            ends = [end for begin, end in spans[line.offset] if begin < line.time]
+            if not ends:
+                yield Violation("I21", "C8", f"{text}, which nobody had committed", [],
+                                line.time, line.time)
+            elif max(ends) < since:
+                yield Violation("I21", "C8", f"{text}, after a commit of {latest} was acknowledged",
+                                [], since, line.time)
+
+
+def _input(journal):
+    """The producer is idempotent. The answer to a retry may have no offset, so values count."""
+    copies = collections.Counter(line.number for line in journal["input"])
+    for line in journal["produced"]:
+        if copies[line.number] != 1:
+            yield Violation("I22" if copies[line.number] else "I20", "C8",
+                            f"the input has the acknowledged record {line.number} "
+                            f"{copies[line.number]} times", [], line.time, line.time)
+
+
+def _records(journal, group):
+    def records(what, of):
+        return collections.Counter((line.partition, line.offset) for line in journal[what]
+                                   if line.group == of)
+
+    wanted = records("input", "-")
+    problems = [("I20", "skipped", wanted - records("processed", group))]
+    if "transactional" in group:
+        output = records("output", group)
+        problems += [("I22", "did not copy", wanted - output),
+                     ("I22", "made surplus copies of", output - wanted)]
+    for invariant, verb, wrong in problems:
+        if wrong:
+            partition, offset = min(wrong)
+            yield Violation(invariant, "C8", f"{group} {verb} {len(wrong)} records, first offset "
+                            f"{offset} of partition {partition}")

@@ -1,0 +1,102 @@
+"""W11: Java clients produce and consume real records through a GatewayLab, while their groups move
+between Kafka and Roster.
+
+Moves are requested all the time, whatever the members do, so they race with joins, commits and
+transactions. The clients (Records.java) and the moves share one journal for checkers/delivery.py.
+"""
+
+import concurrent.futures
+import contextlib
+import http.client
+import itertools
+import json
+import pathlib
+import random
+import subprocess
+import threading
+import time
+
+import brokers
+import timing
+
+HERE = pathlib.Path(__file__).resolve().parent
+CLASSES = HERE.parents[1] / ".build/jepsen-records"
+GROUPS = [f"w11-{kind}-{protocol}" for kind in ("plain", "transactional")
+          for protocol in ("classic", "consumer")]
+WAIT_S = 180 * timing.TIMEOUT_FACTOR
+RETRY_S = 0.5
+STAY_S = (1, 10)
+
+
+def prepare():
+    """Installs Kafka, which needs a network, and compiles the clients."""
+    brokers.install()
+    sources = list(HERE.glob("*.java"))
+    main = CLASSES / "Records.class"
+    if not main.exists() or main.stat().st_mtime < max(path.stat().st_mtime for path in sources):
+        subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-d", CLASSES,
+                        "-cp", f"{brokers.JARS}/*", *sources], check=True)
+
+
+class Records:
+    """The constructor returns when every group has committed."""
+
+    def __init__(self, lab, seed, out):
+        self.lab, self.seed, self.is_calm = lab, seed, threading.Event()
+        folder = out / "records"
+        folder.mkdir()
+        self.journal, settings = folder / "journal", folder / "client.properties"
+        self.journal.touch()
+        settings.write_text("".join(f"{key}={value}\n"
+                                    for key, value in lab.client_settings().items()))
+        command = brokers.java("Records", settings, self.journal, seed, *GROUPS, classes=[CLASSES])
+        with open(folder / "log", "wb") as log:
+            self.process = subprocess.Popen(lab.client_command(lab.client_places[0], command),
+                                            stdin=subprocess.PIPE, stdout=log, stderr=log)
+        deadline = time.monotonic() + WAIT_S
+        while not all(f" committed {group} " in self.journal.read_text() for group in GROUPS):
+            if self.process.poll() is not None or time.monotonic() > deadline:
+                raise RuntimeError(f"not every group commits without faults; see {folder}/log")
+            time.sleep(RETRY_S)
+        pool = concurrent.futures.ThreadPoolExecutor(len(GROUPS))
+        self.movers = [pool.submit(self.keep_moving, group) for group in GROUPS]
+
+    def keep_moving(self, group):
+        """Repeats each move until it succeeds, or the clients have exited."""
+        rng = random.Random(f"{self.seed}/{group}")
+        for to in itertools.cycle(("kafka", "roster")):
+            while not self.move(group, to):
+                time.sleep(RETRY_S)
+                if self.process.poll() is not None or not threading.main_thread().is_alive():
+                    return
+            with open(self.journal, "a", encoding="ascii") as file:
+                file.write(f"{time.monotonic_ns()} moved_to_{to} {group} 0 0 0\n")
+            if self.is_calm.wait(rng.uniform(*STAY_S)):
+                return
+
+    def move(self, group, to):
+        """Asks the node that was last seen to lead. Returns whether the group has moved."""
+        node = self.lab.admin_address(self.lab.names[self.lab.watch.led_by])
+        with contextlib.closing(http.client.HTTPConnection(*node, timeout=5)) as link:
+            try:
+                link.request("POST", f"/v1/gateway/groups/{group}/move",
+                             json.dumps({"to": to, "dry_run": False}),
+                             {"Content-Type": "application/json"})
+                return link.getresponse().status == 200
+            except (OSError, http.client.HTTPException):
+                return False
+
+    def calm(self):
+        """Ends the input. The clients consume the rest, read all topics, and exit."""
+        self.is_calm.set()
+        self.process.stdin.close()
+
+    def finish(self):
+        """Waits for the clients. If they are stuck, the journal shows it to the checker."""
+        try:
+            if self.process.wait(WAIT_S) != 0:
+                raise RuntimeError(f"the clients have failed; see {self.journal.parent}/log")
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+        for mover in self.movers:
+            mover.result()
