@@ -108,14 +108,6 @@ class OneNode(Moves):
         self.assert_refused("roster", "old-billing")
         self.assert_kafkas()
 
-    def test_listed_group_takes_a_racing_commit_along(self):
-        client = self.client()
-        client.commit(6)
-        self.wait_mirrored(6)
-        self.on_call("OffsetCommit", lambda _: client.commit(7))
-        self.move("kafka")
-        self.assertEqual(self.kafka.offset(self.group), 7)
-
     def test_listed_group_waits_for_an_unanswered_write(self):
         client, sent = self.client(), []
         self.on_call("OffsetCommit", lambda _: sent.append(time.monotonic()) or SILENCE)
@@ -135,13 +127,29 @@ class OneNode(Moves):
         self.assertEqual(self.client().fetched(), -1)
 
 
+class IdleMirror(Moves):
+    """Only a move writes to Kafka."""
+
+    MORE = {**Moves.MORE, "gateway.offsets.mirror.interval.ms": 3600000}
+
+    def test_listed_group_takes_a_racing_commit_along(self):
+        client = self.client()
+        client.commit(6)
+        self.on_call("OffsetCommit", lambda _: client.commit(7))
+        self.move("kafka")
+        self.assertEqual(self.kafka.offset(self.group), 7)
+
+
 class ThreeNodes(Moves):
     NODES = 3
 
     def test_a_stale_node_undoes_the_move(self):
         stale = next(i for i in self.cluster.ids if i != self.cluster.wait_leader())
-        self.move("roster", dry_run=True)
-        self.on_call("OffsetFetch", lambda _: self.cluster.kill(stale, signal.SIGSTOP) and None)
+
+        def stop(_):
+            time.sleep(1.5)  # Its next status report lets the move pass the check before the route.
+            self.cluster.kill(stale, signal.SIGSTOP)
+        self.on_call("OffsetFetch", stop)
         self.assert_refused("roster", f"node-behind node={stale}")
         self.cluster.kill(stale, signal.SIGCONT)
         self.assert_kafkas()
