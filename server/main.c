@@ -210,7 +210,7 @@ static int run(struct config *config, struct throwaway *throwaway)
         _exit(EXIT_FAILURE);
     }
     workers_open(&workers, &server);
-    struct remote_targets targets = {&server.driver, ports};
+    struct remote_targets targets = {&server.driver, ports, gateway_notice, &gateway};
     remote_listen(&targets);
     if (throwaway != NULL) {
         workers.is_throwaway = true;

@@ -14,6 +14,10 @@
 #include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
 
+/* How many partitions are sampled to tell whether a group has offsets in a topic. Missing them all
+ * only costs an import. */
+enum { SAMPLED_PARTITIONS = 16 };
+
 /* A request and the group of it that is being checked. */
 struct import_check {
     struct coordinator *c;
@@ -22,6 +26,7 @@ struct import_check {
     const struct group_slot *slot; /* NULL: there is no such group */
     enum cutover_stage stage;
     int32_t lookups_left; /* budget for group and topic lookups */
+    struct buf *missing;  /* for import_spec.topics */
 };
 
 /* ---- Topics ---- */
@@ -110,12 +115,44 @@ static bool has_offset(const struct import_check *check,
     return false;
 }
 
+static bool has_row(const struct import_check *check, const struct topic *topic, int32_t partition)
+{
+    return check->stage == CUTOVER_TAKEN && partition >= 0 && partition < topic->partitions_count &&
+           offsets_find(&check->slot->committed->offsets, topic->id, partition) != NULL;
+}
+
+/* Notes a topic for which the response might be "no offset" although Kafka has one. Kafka silently
+ * omits from a takeover the topics that the gateway may not describe at that time. */
+static void note_if_missing(struct import_check *check,
+                            const struct offset_fetch_request_topic *named)
+{
+    const struct state *state = check->c->state;
+    const struct topic *topic = uuid_is_zero(named->topic_id)
+                                    ? state_topic(state, named->name)
+                                    : state_topic_by_uuid(state, &named->topic_id);
+    check->lookups_left--;
+    for (int32_t i = 0; topic != NULL && i < SAMPLED_PARTITIONS; i++) {
+        if (!topic->is_kafkas || has_row(check, topic, i) ||
+            (i < named->partition_indexes_count &&
+             has_row(check, topic, named->partition_indexes[i]))) {
+            return;
+        }
+    }
+    struct span name = topic == NULL ? named->name : topic->name;
+    if (import_waits_has_observer(check->c) && topic_name_is_legal(name) &&
+        authorize_allows(check->c, check->req, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        buf_append(check->missing, name.data, name.len);
+        buf_append(check->missing, "", 1);
+    }
+}
+
 /* ---- Choosing the import ---- */
 
 static void select_group(struct import_check *check, struct span name)
 {
     check->lookups_left--;
     check->name = name;
+    check->missing->len = 0;
     check->slot = state_group(check->c->state, name);
     check->stage =
         check->slot == NULL ? CUTOVER_NONE : group_cutover_of(check->slot->committed)->stage;
@@ -136,8 +173,18 @@ static bool may_conflict(const struct import_check *check)
            runtime_phase(check->slot) == GROUP_EMPTY;
 }
 
+static bool is_restored(const struct import_check *check)
+{
+    return check->stage == CUTOVER_TAKEN && import_waits_has_observer(check->c) &&
+           group_cutover_is_restored(group_cutover_of(check->slot->committed),
+                                     state_totals(check->c->state)->index);
+}
+
 static enum import_kind import_for_write(struct import_check *check, bool joins, bool creates)
 {
+    if (is_restored(check) && !writes_native_only(check)) {
+        return IMPORT_MERGE;
+    }
     if (check->stage == CUTOVER_TAKEN) {
         return joins && may_conflict(check) && !writes_native_only(check) ? IMPORT_CONFLICT_CHECK
                                                                           : IMPORT_NONE;
@@ -174,11 +221,17 @@ static enum import_kind import_for_fetch(struct import_check *check,
     if (native == count) {
         return IMPORT_NONE;
     }
+    for (int32_t i = native; i < count && i < LIMIT_IMPORT_LOOKUPS; i++) {
+        note_if_missing(check, &topics[i]);
+    }
     if (check->stage != CUTOVER_TAKEN) {
         return count < 0 ? import_for_read(check) : IMPORT_COPY;
     }
-    if (count > 0 && may_conflict(check)) {
+    if (count > 0 && may_conflict(check) && !is_restored(check)) {
         return IMPORT_CONFLICT_CHECK;
+    }
+    if (check->missing->len > 0 || is_restored(check)) {
+        return IMPORT_MERGE;
     }
     return group_cutover_of(check->slot->committed)->transacts ? IMPORT_TXN_OUTCOME : IMPORT_NONE;
 }
@@ -233,7 +286,8 @@ static bool wait_for_import(struct import_check *check, enum import_kind kind)
         return false;
     }
     check->req->has_waited_for_kafka = true;
-    import_waits_add(check->c, check->req, kind, check->name);
+    import_waits_add(check->c, check->req, kind, check->name,
+                     check->missing->len > 0 ? buf_span(check->missing) : SPAN_EMPTY);
     return true;
 }
 
@@ -269,6 +323,22 @@ static bool intercept_write(struct import_check *check, struct span name, bool j
 {
     select_group(check, name);
     return wait_for_import(check, import_for_write(check, joins, creates));
+}
+
+/* A worker sends no fetch: it gets the offsets with its shards. */
+static bool intercept_worker(struct import_check *check,
+                             const struct worker_heartbeat_request *request)
+{
+    if (intercept_write(check, request->group_id, true, true)) {
+        return true;
+    }
+    if (check->stage != CUTOVER_TAKEN || check->req->moved > 0) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
+        note_if_missing(check, &(struct offset_fetch_request_topic){.name = request->topics[i]});
+    }
+    return check->missing->len > 0 && wait_for_import(check, IMPORT_MERGE);
 }
 
 /* Validates a heartbeat first, so that an invalid one triggers no takeover. */
@@ -324,9 +394,10 @@ static bool is_for_kafka(struct import_check check)
            !writes_native_only(&check);
 }
 
-static bool intercept(struct coordinator *c, struct request *req)
+static bool intercept(struct coordinator *c, struct request *req, struct buf *missing)
 {
-    struct import_check check = {.c = c, .req = req, .lookups_left = LIMIT_IMPORT_LOOKUPS};
+    struct import_check check = {
+        .c = c, .req = req, .lookups_left = LIMIT_IMPORT_LOOKUPS, .missing = missing};
     const struct join_group_request *join = req->body;
     const struct consumer_group_heartbeat_request *heartbeat = req->body;
     const struct worker_heartbeat_request *worker = req->body;
@@ -343,7 +414,7 @@ static bool intercept(struct coordinator *c, struct request *req)
                     heartbeat->subscribed_topic_regex.len > 0) &&
                    intercept_heartbeat(&check, heartbeat);
         case WORKER_REQUEST_WorkerHeartbeat:
-            return worker->version == 0 && intercept_write(&check, worker->group_id, true, true);
+            return worker->version == 0 && intercept_worker(&check, worker);
         case API_OffsetCommit:
             return intercept_commit(&check, commit);
         case REQUEST_OFFSET_SYNC_TXN_CHECK:
@@ -353,7 +424,7 @@ static bool intercept(struct coordinator *c, struct request *req)
             select_group(&check, deletion->group_id);
             return check.slot == NULL && req->moved == 0
                        ? wait_for_import(&check, import_for_read(&check))
-                       : wait_for_import(&check, import_for_write(&check, false, false));
+                       : wait_for_import(&check, import_for_write(&check, true, false));
         default:
             return intercept_groups(&check);
     }
@@ -363,7 +434,10 @@ void import_check_handle(struct coordinator *c, struct request *req)
 {
     /* A gateway may see Kafka's topics before the upstream cluster is in the state. */
     bool has_kafka = import_waits_has_observer(c) || kafka_cluster_of(c->state) != NULL;
-    if (!has_kafka || !intercept(c, req)) {
+    struct buf missing = BUF_EMPTY;
+    bool is_intercepted = has_kafka && intercept(c, req, &missing);
+    buf_close(&missing);
+    if (!is_intercepted) {
         req->handler->guarded(c, req);
     }
 }

@@ -88,7 +88,7 @@ add_library(gateway STATIC
     client/sasl_client.c
     client/upstream_error.c
 )
-target_link_libraries(gateway PUBLIC rewrite gateway_parsers auth tls server)
+target_link_libraries(gateway PUBLIC rewrite gateway_parsers auth http tls server)
 
 # Parsers of untrusted frames. A separate library, so that the fuzzers can instrument it.
 add_library(gateway_parsers STATIC

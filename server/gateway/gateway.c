@@ -19,6 +19,19 @@ static void report_broker(void *metadata_sync, int32_t id)
     metadata_sync_report_broker(metadata_sync, id);
 }
 
+static void report_deleted(void *metadata_sync, struct span ids)
+{
+    metadata_sync_report_deleted(metadata_sync, ids);
+}
+
+void gateway_notice(void *gateway, struct span ids)
+{
+    const struct gateway *self = gateway;
+    if (self->server != NULL && driver_is_leading(&self->server->driver)) {
+        metadata_sync_report_deleted(self->metadata_sync, ids);
+    }
+}
+
 static void cannot_serve(void *metadata_sync, int32_t broker_id, bool is_unserved)
 {
     metadata_sync_cannot_serve(metadata_sync, broker_id, is_unserved);
@@ -63,7 +76,8 @@ bool gateway_open(struct gateway *gateway, struct server *server, char *message,
     gateway->metadata_sync = metadata_sync_new(server, gateway->kafka);
     gateway->offset_sync = offset_sync_new(server, gateway->kafka);
     frontend_init(&gateway->frontend, server, gateway->kafka, gateway->offset_sync,
-                  (struct rewrite_hooks){report_topic, report_broker, gateway->metadata_sync});
+                  (struct rewrite_hooks){report_topic, report_broker, report_deleted,
+                                         gateway->metadata_sync});
     sasl_relay_install(&gateway->frontend);
     struct proxy_owner owner = {&gateway->frontend, gateway->kafka, cannot_serve,
                                 gateway->metadata_sync};

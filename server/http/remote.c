@@ -132,7 +132,11 @@ static bool on_received(void *ctx, struct span message)
         return downstream->policy != NULL;
     }
     uint32_t id = reader_be32(&in);
-    if (reader_is_failed(&in) || type > ENVELOPE_CANCEL || id > downstream->streams_count) {
+    if (reader_is_failed(&in) || type > ENVELOPE_NOTICE || id > downstream->streams_count) {
+        return false;
+    }
+    if (type == ENVELOPE_NOTICE) {
+        downstream->targets->notice(downstream->targets->ctx, span_of(in.at, reader_left(&in)));
         return false;
     }
     if (id == downstream->streams_count) {

@@ -21,8 +21,10 @@ struct remote {
 };
 
 struct remote_targets {
-    struct driver *driver; /* for driver/policy_forward.h */
-    struct port **ports;   /* ends with NULL; a disabled port is zeroed */
+    struct driver *driver;                        /* for driver/policy_forward.h */
+    struct port **ports;                          /* ends with NULL; a disabled port is zeroed */
+    void (*notice)(void *ctx, struct span bytes); /* from forward_notice() */
+    void *ctx;
 };
 
 /* Serves requests that other nodes forward. [targets] must outlive the log. */

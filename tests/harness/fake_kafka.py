@@ -22,6 +22,7 @@ import os
 import socket
 import ssl
 import struct
+import subprocess
 import threading
 import time
 import urllib.request
@@ -412,6 +413,28 @@ class GatewayCluster(Cluster):
         return {"gateway.ports": f"{first}-{first + self.SLOTS - 1}", "listeners": address,
                 "advertised.listeners": address, "admin.security.protocol": "PLAINTEXT",
                 **self.settings}
+
+    def _backup_command(self, *words):
+        nodes = ",".join(f"127.0.0.1:{port}" for port in self.admin_ports.values())
+        program = os.path.join(os.path.dirname(self.binary), "rosterctl")
+        return subprocess.check_output([program, "-b", nodes, "backup", *words])
+
+    def back_up(self):
+        """Returns the path of a new backup."""
+        path = self.node_dir(1) / f"{os.urandom(4).hex()}.backup"
+        self._backup_command("create", path)
+        return path
+
+    def restore(self, path):
+        """Kills the nodes, and restores the backup on them."""
+        about = json.loads(self._backup_command("verify", path, "-o", "json"))
+        self.reconfigure({"cluster.id": about["restore_as"]})
+        for i in self.alive():
+            self.kill(i)
+        for i in self.ids:
+            self.spawn(i)
+        self._backup_command("restore", path)
+        self.wait_agreed()
 
     def logged(self, i, *words):
         """The lines of node i's log that have all these words."""

@@ -240,7 +240,7 @@ static void run_kafka(struct command *cmd)
 
 static void run_import_waits(struct command *cmd)
 {
-    static const char *const kinds[] = {"none", "take", "learn", "visit", "erase", "copy"};
+    static const char *const kinds[] = {"none", "take", "learn", "visit", "erase", "copy", "merge"};
     struct import_spec order;
     for (enum import_queue queue = 0; queue < IMPORT_QUEUES; queue++) {
         while (import_waits_next(coordinator_of(cmd), queue, cmd->w->now_ms, &order)) {

@@ -48,7 +48,7 @@ static void begin(struct coordinator *c, struct request *req)
         response->text = span_from_cstr(refusal);
         reply_send(c, req, response);
     } else {
-        import_waits_add(c, req, kind_of(req), request->group_id);
+        import_waits_add(c, req, kind_of(req), request->group_id, SPAN_EMPTY);
     }
 }
 

@@ -33,21 +33,22 @@ struct import_waits {
 
 static uint64_t hash_of(const struct import_spec *spec)
 {
-    return key_hash(spec->group) + spec->kind;
+    return key_hash(spec->group) + 31 * key_hash(spec->topics) + spec->kind;
 }
 
 static bool is_same_import(const void *item, const void *key)
 {
     const struct import_spec *a = item;
     const struct import_spec *b = key;
-    return a->kind == b->kind && span_equal(a->group, b->group);
+    return a->kind == b->kind && span_equal(a->group, b->group) && span_equal(a->topics, b->topics);
 }
 
 static struct import_wait *find_open(const struct import_waits *w,
                                      enum import_kind kind,
-                                     struct span group)
+                                     struct span group,
+                                     struct span topics)
 {
-    struct import_spec key = {.kind = kind, .group = group};
+    struct import_spec key = {.kind = kind, .group = group, .topics = topics};
     return table_find(&w->open, hash_of(&key), is_same_import, &key);
 }
 
@@ -179,10 +180,11 @@ static struct import_wait *wait_new(struct coordinator *c,
                                     enum import_queue queue)
 {
     struct import_waits *w = c->import_waits;
-    struct import_wait *wait = memory_new(sizeof *wait + spec.group.len + spec.client_host.len);
+    struct import_wait *wait =
+        memory_new(sizeof *wait + spec.group.len + spec.client_host.len + spec.topics.len);
     uint8_t *texts = (uint8_t *)(wait + 1);
-    struct span *spans[] = {&spec.group, &spec.client_host};
-    for (size_t i = 0; i < 2; i++) {
+    struct span *spans[] = {&spec.group, &spec.client_host, &spec.topics};
+    for (size_t i = 0; i < sizeof spans / sizeof *spans; i++) {
         if (spans[i]->len > 0) {
             memcpy(texts, spans[i]->data, spans[i]->len);
         }
@@ -212,10 +214,11 @@ static void enqueue(struct coordinator *c, struct import_wait *wait)
 void import_waits_add(struct coordinator *c,
                       struct request *req,
                       enum import_kind kind,
-                      struct span group)
+                      struct span group,
+                      struct span topics)
 {
     struct import_waits *w = c->import_waits;
-    struct import_wait *wait = find_open(w, kind, group);
+    struct import_wait *wait = find_open(w, kind, group, topics);
     enum import_queue queue = wait != NULL ? wait->queue : queue_of(c, kind, group);
     if (!import_waits_has_observer(c)) {
         effects_log(&c->effects, EFFECT_WARN,
@@ -227,7 +230,7 @@ void import_waits_add(struct coordinator *c,
                c->now_ms - req->arrived_ms >= LIMIT_IMPORT_TOTAL_MS) {
         resume_request(c, req, kind, true);
     } else {
-        struct import_spec spec = {0, kind, group, req->principal, req->client_host};
+        struct import_spec spec = {0, kind, group, req->principal, req->client_host, topics};
         wait = wait != NULL ? wait : wait_new(c, spec, queue);
         if (wait->requests.count == 0) {
             enqueue(c, wait);
@@ -303,7 +306,7 @@ void import_waits_finish(struct coordinator *c,
 
 void import_waits_taken_over(struct coordinator *c, const struct group *group)
 {
-    struct import_wait *wait = find_open(c->import_waits, IMPORT_TAKEOVER, group->name);
+    struct import_wait *wait = find_open(c->import_waits, IMPORT_TAKEOVER, group->name, SPAN_EMPTY);
     if (wait != NULL) {
         end(c, wait, false);
     }

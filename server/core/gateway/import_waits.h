@@ -21,6 +21,9 @@ enum import_kind {
     IMPORT_CONFLICT_CHECK,
     IMPORT_DELETE, /* Delete it in Kafka, and release it. */
     IMPORT_COPY,   /* Copy its offsets, if Kafka has any. */
+    /* For a group that was taken over: add the offsets that only Kafka has, or that are newer there
+     * after a restore. Includes IMPORT_TXN_OUTCOME. */
+    IMPORT_MERGE,
     /* For group_move.h. The checks are dry runs. */
     IMPORT_MARK,
     IMPORT_MOVE_IN,
@@ -40,6 +43,9 @@ struct import_spec {
     struct span group;
     struct principal *principal; /* of the first request; may be NULL */
     struct span client_host;
+    /* Requested topics in which the group has no offset, each followed by a NUL. The import must
+     * fail if Kafka hides one of them from the gateway. */
+    struct span topics;
 };
 
 /* Callbacks of the offset sync. They must not reenter the coordinator. */
@@ -73,7 +79,8 @@ void import_waits_group_changed(struct coordinator *c, const struct group *group
 void import_waits_add(struct coordinator *c,
                       struct request *req,
                       enum import_kind kind,
-                      struct span group);
+                      struct span group,
+                      struct span topics);
 /* A failed move is refused with [refusal], unless that is empty. */
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,

@@ -9,6 +9,7 @@
 #include "server/gateway/metadata/log_ends.h"
 #include "server/gateway/metadata/reachability.h"
 #include "server/gateway/metadata/refresher.h"
+#include "server/http/forward.h"
 
 struct metadata_sync {
     struct server *server;
@@ -176,6 +177,17 @@ void metadata_sync_report_broker(struct metadata_sync *sync, int32_t broker_id)
         kafka_cluster_broker(kafka_cluster_of(state_of(sync)), broker_id);
     if (broker == NULL || !broker->is_listed) {
         trigger(sync);
+    }
+}
+
+void metadata_sync_report_deleted(struct metadata_sync *sync, struct span ids)
+{
+    const struct driver *driver = &sync->server->driver;
+    if (sync->refresher != NULL) {
+        buf_append(&sync->refresher->gone, ids.data, ids.len - ids.len % sizeof(struct uuid));
+        wake(sync);
+    } else if (driver->leader_id != 0 && driver->leader_id != driver->node_id) {
+        forward_notice(driver, ids);
     }
 }
 

@@ -25,6 +25,9 @@ void metadata_sync_report_topic(struct metadata_sync *sync,
                                 struct uuid uuid,
                                 int32_t partitions);
 void metadata_sync_report_broker(struct metadata_sync *sync, int32_t broker_id);
+/* Reports topics whose deletion Kafka has confirmed, as an array of struct uuid. The leader drops
+ * them at once. If the report is lost on its way there, deletion_check.h finds them later. */
+void metadata_sync_report_deleted(struct metadata_sync *sync, struct span ids);
 /* Reports that this node cannot listen on a broker's port, or has recovered. */
 void metadata_sync_cannot_serve(struct metadata_sync *sync, int32_t broker_id, bool is_unserved);
 /* Call at shutdown, so that other nodes stop advertising this node's endpoints. */

@@ -1,5 +1,7 @@
 /* Imports a group's offsets from Kafka: R28 (takeover). An import may span many log entries. Only
  * the last marks the group as taken over, so after a failover the next leader starts again. */
+#include <stdio.h>
+
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/key_hash.h"
 #include "server/core/state/kafka_cluster.h"
@@ -17,6 +19,7 @@ struct copy {
     struct table seen; /* struct key; only if the group had offsets before */
     int64_t group;     /* its id; 0: it does not exist yet */
     int32_t offsets;
+    bool merges;
 };
 
 struct key {
@@ -44,6 +47,7 @@ static bool write_batch(struct copy *copy, bool takes)
     struct offset_sync_request request = {.group_id = copy->task->group_sync->name,
                                           .known_id = copy->group,
                                           .takes = takes,
+                                          .merges = copy->merges,
                                           .topics = copy->batch.topics,
                                           .topics_count = copy->batch.topics_count};
     struct offset_sync_response response =
@@ -67,10 +71,20 @@ static bool is_up_to_date(const struct sync_task *task, const struct kafka_group
                RECENT_MS;
 }
 
+/* Whether Roster's offset stands, whatever Kafka has. */
+static bool is_authoritative(const struct sync_task *task, const struct kafka_group_offset *offset)
+{
+    return offset->row != NULL && sync_task_owned_group(task) != NULL &&
+           !sync_task_is_restored(task);
+}
+
 /* Nothing is written unless all of Kafka's offsets can be. */
 static bool are_usable(struct sync_task *task, struct kafka_group_offsets offsets)
 {
     for (struct kafka_group_offset offset; kafka_group_next_offset(task, &offsets, &offset);) {
+        if (is_authoritative(task, &offset)) {
+            continue;
+        }
         if (offset.error == KAFKA_UNSTABLE_OFFSET_COMMIT) {
             return refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
         }
@@ -163,18 +177,23 @@ static bool is_empty_in_kafka(struct sync_task *task)
     return group_sync->direct_members == 0;
 }
 
+static bool refuse_unread(struct sync_task *task)
+{
+    return refuse(task, task->group_sync->error, "check that the gateway can read its offsets");
+}
+
+static bool fetch_all(struct sync_task *task, struct kafka_group_offsets *offsets)
+{
+    return kafka_group_fetch(task, NULL, true, offsets) ? are_usable(task, *offsets)
+                                                        : refuse_unread(task);
+}
+
 static bool fetch(struct sync_task *task, struct kafka_group_offsets *offsets)
 {
     if (!task->sync->server->config->gateway.takes_over) {
         return true;
     }
-    if (!is_empty_in_kafka(task)) {
-        return false;
-    }
-    return kafka_group_fetch(task, NULL, true, offsets)
-               ? are_usable(task, *offsets)
-               : refuse(task, task->group_sync->error,
-                        "check that the gateway can read its offsets");
+    return is_empty_in_kafka(task) && fetch_all(task, offsets);
 }
 
 /* A new cluster gets Kafka's metadata shortly after its first election. */
@@ -183,7 +202,8 @@ static bool await_kafka(struct sync_task *task)
     int64_t until_ms = sync_tasks_now_ms(task->sync) + LIMIT_IMPORT_MS;
     while (kafka_cluster_of(offset_sync_state(task->sync)) == NULL) {
         if (sync_tasks_now_ms(task->sync) >= until_ms || !sync_task_sleep(task, STATE_POLL_MS)) {
-            return false;
+            return refuse(task, "no-kafka-metadata",
+                          "rosterctl gateway status shows why the refresh fails");
         }
     }
     return true;
@@ -212,8 +232,7 @@ bool import_group(struct sync_task *task, bool takes)
         return !takes || refuse(task, "reserved-name", "give the group another name");
     }
     if (!await_kafka(task)) {
-        return refuse(task, "no-kafka-metadata",
-                      "rosterctl gateway status shows why the refresh fails");
+        return false;
     }
     struct kafka_group_offsets offsets = {0};
     struct copy copy = {.task = task};
@@ -262,4 +281,80 @@ bool import_for_deletion(struct sync_task *task)
     }
     group_sync_queue(task->sync, task->group_sync, GROUP_SYNC_AUDIT);
     return false;
+}
+
+/* ---- Offsets that the takeover could not see ---- */
+
+bool import_covers(struct sync_task *task, struct span topics)
+{
+    if (topics.len == 0 || !task->sync->server->config->gateway.takes_over) {
+        return true;
+    }
+    struct kafka_group_offsets offsets = {0};
+    bool ok =
+        await_kafka(task) && (kafka_group_probe(task, topics, &offsets) || refuse_unread(task));
+    for (struct kafka_group_offset offset;
+         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+        if (offset.error == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+            struct log_text name;
+            char why[sizeof name.bytes + 32];
+            snprintf(why, sizeof why, "topic-denied topic=%s", log_text(&name, offset.topic->name));
+            ok = refuse(task, why, "give the gateway's user Describe and Read on the topic");
+        }
+    }
+    kafka_group_offsets_close(&offsets);
+    return ok;
+}
+
+/* If a backup's offset was mirrored, any other value in Kafka was written later. If not, the order
+ * is unknown and the higher one wins. A transactional offset is always replaced, because its series
+ * may have ended. */
+static bool is_newer(const struct sync_task *task, const struct kafka_group_offset *offset)
+{
+    const struct group *group = sync_task_owned_group(task);
+    const struct offset_row *row = offset->row;
+    if (group == NULL || offset->item.value.offset < 0 || is_authoritative(task, offset)) {
+        return false;
+    }
+    if (row == NULL) {
+        return sync_task_is_restored(task) || !group_cutover_needs_mirror(group, NULL);
+    }
+    return group_cutover_needs_mirror(group, row) ? offset->item.value.offset > row->offset
+                                                  : offset_row_authority(row) != AUTHORITY_ROSTER ||
+                                                        !kafka_group_offset_matches(offset);
+}
+
+bool import_merge(struct sync_task *task)
+{
+    const struct config_gateway *config = &task->sync->server->config->gateway;
+    const struct group *group = sync_task_owned_group(task);
+    if (group == NULL) {
+        return false;
+    }
+    bool is_restored = sync_task_is_restored(task);
+    struct kafka_group_offsets offsets = {0};
+    struct copy copy = {.task = task, .group = (int64_t)group->id, .merges = true};
+    offset_batch_init(&copy.batch);
+    bool ok = is_restored
+                  ? !config->mirrors || ((is_empty_in_kafka(task) || task->is_share_or_streams) &&
+                                         fetch_all(task, &offsets))
+                  : !config->takes_over || fetch_all(task, &offsets);
+    for (struct kafka_group_offset offset;
+         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+        if (is_newer(task, &offset)) {
+            copy.offsets++;
+            offset_batch_add(&copy.batch, offset.item);
+        }
+        ok = !offset_batch_is_full(&copy.batch) || write_batch(&copy, false);
+    }
+    ok = ok && ((!is_restored && copy.batch.count == 0) || write_batch(&copy, is_restored));
+    if (ok && copy.offsets > 0) {
+        struct log_text name;
+        log_event(LOG_LEVEL_INFO, "offsets_merged group=%s why=%s offsets=%d",
+                  log_text(&name, task->group_sync->name), is_restored ? "restore" : "missing",
+                  copy.offsets);
+    }
+    kafka_group_offsets_close(&offsets);
+    offset_batch_close(&copy.batch);
+    return ok;
 }

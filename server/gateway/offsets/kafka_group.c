@@ -130,24 +130,22 @@ static struct offset_fetch_request_topic *topics_to_fetch(struct sync_task *task
     return topics;
 }
 
-static bool fetch(struct sync_task *task,
-                  bool is_ledger,
-                  const struct offset_batch *batch,
-                  bool is_stable,
-                  struct kafka_group_offsets *offsets)
+/* Completes and sends a request whose topics are set. */
+static bool send_fetch(struct sync_task *task,
+                       struct kafka_request *req,
+                       bool is_ledger,
+                       struct kafka_group_offsets *offsets)
 {
-    struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
     struct offset_fetch_request *request = req->request;
     struct offset_fetch_request_group *group =
         codec_new(&req->arena, offset_fetch_request_group_schema(), 1);
     req->min_version = 7;
-    request->require_stable = is_stable;
     request->groups = group;
     request->groups_count = 1;
     request->group_id = group->group_id =
         is_ledger ? ledger_name(&req->arena, task->group_sync->name) : task->group_sync->name;
-    request->topics = group->topics = batch == NULL ? NULL : topics_to_fetch(task, req, batch);
-    request->topics_count = group->topics_count = batch == NULL ? -1 : batch->topics_count;
+    group->topics = request->topics;
+    group->topics_count = request->topics_count;
     const struct offset_fetch_response *response = sync_task_send(task, req);
     *offsets = (struct kafka_group_offsets){.is_ledger = is_ledger};
     bool has_groups = response != NULL && req->version >= 8;
@@ -162,6 +160,43 @@ static bool fetch(struct sync_task *task,
     offsets->topics = has_groups ? response->groups->topics : response->topics;
     offsets->topics_count = has_groups ? response->groups->topics_count : response->topics_count;
     return true;
+}
+
+static bool fetch(struct sync_task *task,
+                  bool is_ledger,
+                  const struct offset_batch *batch,
+                  bool is_stable,
+                  struct kafka_group_offsets *offsets)
+{
+    struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
+    struct offset_fetch_request *request = req->request;
+    request->require_stable = is_stable;
+    request->topics = batch == NULL ? NULL : topics_to_fetch(task, req, batch);
+    request->topics_count = batch == NULL ? -1 : batch->topics_count;
+    return send_fetch(task, req, is_ledger, offsets);
+}
+
+bool kafka_group_probe(struct sync_task *task,
+                       struct span topics,
+                       struct kafka_group_offsets *offsets)
+{
+    static int32_t first_partition;
+    struct kafka_request *req = kafka_request_new(task->sync->kafka, API_OffsetFetch);
+    struct offset_fetch_request *request = req->request;
+    req->max_version = 9; /* the last one with names */
+    request->topics_count = 0;
+    for (size_t at = 0; at < topics.len; at++) {
+        request->topics_count += topics.data[at] == 0;
+    }
+    request->topics =
+        codec_new(&req->arena, offset_fetch_request_topic_schema(), request->topics_count);
+    const char *name = (const char *)topics.data;
+    for (int32_t i = 0; i < request->topics_count; i++, name += strlen(name) + 1) {
+        request->topics[i].name = span_from_cstr(name);
+        request->topics[i].partition_indexes = &first_partition;
+        request->topics[i].partition_indexes_count = 1;
+    }
+    return send_fetch(task, req, false, offsets);
 }
 
 bool kafka_group_fetch(struct sync_task *task,

@@ -38,6 +38,11 @@ bool kafka_group_fetch_ledger(struct sync_task *task,
                               const struct offset_batch *batch,
                               bool is_stable,
                               struct kafka_group_offsets *offsets);
+/* The same for the first partition of topics given by name, each followed by a NUL. Unlike a
+ * fetch of all offsets, this reports an error for a topic that the gateway may not describe. */
+bool kafka_group_probe(struct sync_task *task,
+                       struct span topics,
+                       struct kafka_group_offsets *offsets);
 /* Returns false at the end or on cancellation. May yield. */
 bool kafka_group_next_offset(struct sync_task *task,
                              struct kafka_group_offsets *offsets,

@@ -10,7 +10,8 @@ static const char *const AHEAD = "kafka-is-ahead";
 /* One pass over a group's offsets. */
 struct pass {
     bool refreshes;    /* also write clean offsets */
-    bool checks_first; /* read first, and skip offsets that are higher in Kafka */
+    bool checks_first; /* read first, to find offsets that are higher in Kafka */
+    bool overwrites;   /* log and replace these, instead of skipping them */
     bool has_skipped;
 };
 
@@ -47,7 +48,18 @@ static bool is_due(const void *ctx, const struct group *group, const struct offs
            (group_cutover_needs_mirror(group, row) || (pass->refreshes && is_settled));
 }
 
-/* Removes the offsets from the batch that are higher in Kafka. */
+static void log_overwrite(const struct sync_task *task, const struct kafka_group_offset *offset)
+{
+    const struct topic *topic =
+        state_topic_by_id(offset_sync_state(task->sync), offset->item.topic);
+    struct log_text group, name;
+    log_event(LOG_LEVEL_WARN, "mirror_rewinds group=%s topic=%s partition=%d from=%lld to=%lld",
+              log_text(&group, task->group_sync->name), log_text(&name, topic->name),
+              (int)offset->item.value.partition, (long long)offset->item.value.offset,
+              (long long)offset->row->offset);
+}
+
+/* Removes the offsets from the batch that are higher in Kafka, or logs the first of them. */
 static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, struct pass *pass)
 {
     struct kafka_group_offsets offsets;
@@ -55,7 +67,12 @@ static bool skip_overtaken(struct sync_task *task, struct offset_batch *batch, s
     bool ok = kafka_group_fetch(task, batch, false, &offsets);
     for (struct kafka_group_offset offset;
          ok && kafka_group_next_offset(task, &offsets, &offset);) {
-        pass->has_skipped |= offset_batch_drop_below(batch, &offset.item);
+        if (!pass->overwrites) {
+            pass->has_skipped |= offset_batch_drop_below(batch, &offset.item);
+        } else if (offset.row != NULL && offset.row->offset < offset.item.value.offset) {
+            log_overwrite(task, &offset);
+            break;
+        }
     }
     kafka_group_offsets_close(&offsets);
     return ok && sync_task_read_barrier(task) >= 0;
@@ -89,8 +106,8 @@ static bool write_rows(struct sync_task *task, struct offset_batch *batch, struc
     }
 }
 
-/* Clients may have committed directly to Kafka while the mirror was not writing: before this term
- * (the state may come from a backup), or since a failure. Unless a reset is pending, the mirror has
+/* Clients may have committed directly to Kafka while the mirror was not writing: before this term,
+ * or since a failure. Unless a reset is pending, the mirror has
  * written nothing above the current rows, so a higher offset is another writer's. */
 static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_failed)
 {
@@ -101,10 +118,11 @@ static bool write_all(struct sync_task *task, enum mirror_scope scope, bool had_
     }
     const struct group_cutover *cutover = group_cutover_of(group);
     bool was_behind = !group_cutover_is_mirrored(cutover);
-    struct pass pass = {
-        .refreshes = scope == MIRROR_ALL,
-        .checks_first = scope != MIRROR_FORCED && !group_cutover_must_overwrite(cutover) &&
-                        (had_failed || cutover->mirrored <= task->sync->term_index)};
+    bool was_paused = had_failed || cutover->mirrored <= task->sync->term_index;
+    struct pass pass = {.refreshes = scope == MIRROR_ALL,
+                        .checks_first = was_paused || scope == MIRROR_ALL,
+                        .overwrites = !was_paused || scope == MIRROR_FORCED ||
+                                      group_cutover_must_overwrite(cutover)};
     struct offset_batch batch;
     offset_batch_init(&batch);
     bool ok = (!group_cutover_needs_mirror(group, NULL) || prune(task, &batch)) &&
@@ -146,7 +164,8 @@ bool mirror_write(struct sync_task *task, enum mirror_scope scope)
     }
     const char *error = group_sync->error;
     group_sync->error = NULL;
-    bool ok = write_all(task, scope, error != NULL);
+    bool ok = (!sync_task_is_restored(task) || import_merge(task)) &&
+              write_all(task, scope, error != NULL);
     group_sync->is_writing = false;
     if (!ok && group_sync->error != NULL) {
         report_failure(task);

@@ -20,6 +20,7 @@ static void schedule_tick(struct offset_sync *sync)
 struct import_job {
     uint64_t number;
     enum import_kind kind;
+    struct span topics;
 };
 
 static const struct {
@@ -37,8 +38,11 @@ static bool execute(struct sync_task *task, enum import_kind kind)
     switch (kind) {
         case IMPORT_TXN_OUTCOME:
             return txn_outcome_resolve(task, TXN_OUTCOME_ALL);
+        case IMPORT_MERGE:
+            return import_merge(task) && txn_outcome_resolve(task, TXN_OUTCOME_ALL);
         case IMPORT_CONFLICT_CHECK:
-            return kafka_client_pick(task->sync->kafka, &any) && conflict_check_run(task, false);
+            return kafka_client_pick(task->sync->kafka, &any) && conflict_check_run(task, false) &&
+                   import_merge(task);
         case IMPORT_DELETE:
             return import_for_deletion(task);
         case IMPORT_TAKEOVER:
@@ -62,7 +66,8 @@ static void run_import(struct sync_task *task)
     struct offset_sync_request done = {.import_id = (int64_t)import_job->number,
                                        .has_failed = true};
     if (group_sync_lock(task)) {
-        done.has_failed = !execute(task, import_job->kind);
+        done.has_failed =
+            !import_covers(task, import_job->topics) || !execute(task, import_job->kind);
         done.refusal = task->warning;
         if (task->is_share_or_streams && import_job->kind < IMPORT_MARK &&
             !sync_task_is_kafkas(task)) {
@@ -83,7 +88,8 @@ static bool begin_import(struct offset_sync *sync, enum import_queue queue)
     }
     struct sync_task *task = sync_task_new(sync, group_sync_hold(sync, spec.group), run_import);
     struct import_job *import_job = task->data = arena_alloc(&task->arena, sizeof *import_job);
-    *import_job = (struct import_job){spec.number, spec.kind};
+    *import_job =
+        (struct import_job){spec.number, spec.kind, arena_copy(&task->arena, spec.topics)};
     task->slot_count = &sync->imports[queue];
     ++*task->slot_count;
     task->req.principal = spec.principal == NULL ? NULL : principal_hold(spec.principal);

@@ -52,6 +52,14 @@ static inline bool sync_task_is_kafkas(const struct sync_task *task)
     return group_routes_is_kafkas(offset_sync_state(task->sync), task->group_sync->name);
 }
 
+static inline bool sync_task_is_restored(const struct sync_task *task)
+{
+    const struct group *group = sync_task_group(task);
+    return group != NULL &&
+           group_cutover_is_restored(group_cutover_of(group),
+                                     state_totals(offset_sync_state(task->sync))->index);
+}
+
 /* The operations below require the group's lock, and return false on failure. */
 
 /* Replaces the group's offsets for Kafka topics with Kafka's. [takes] also takes the group over. */
@@ -60,6 +68,11 @@ bool import_group(struct sync_task *task, bool takes);
 bool import_is_possible(struct sync_task *task);
 /* Deletes the group in Kafka, and leaves it CUTOVER_COPIED if either side had it. */
 bool import_for_deletion(struct sync_task *task);
+/* Adds to a group that was taken over the offsets that only Kafka has, and after a restore those
+ * that are newer there. */
+bool import_merge(struct sync_task *task);
+/* Whether an import will see the group's offsets in all of import_spec.topics. */
+bool import_covers(struct sync_task *task, struct span topics);
 
 /* Takes the group over. If it is moving in, a failure returns it to Kafka. */
 bool move_take_over(struct sync_task *task);

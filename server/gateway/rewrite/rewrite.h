@@ -24,6 +24,7 @@ enum rewrite_step {
 struct rewrite_hooks {
     void (*topic)(void *ctx, struct span name, const struct uuid *id, int32_t partitions);
     void (*broker)(void *ctx, int32_t id);
+    void (*deleted)(void *ctx, struct span ids); /* topics; an array of struct uuid */
     void *ctx;
 };
 
@@ -52,8 +53,9 @@ struct rewrite {
     struct request_header header;
     const struct api *api; /* NULL: no schema in rpc/ */
     struct request req;
-    void *request; /* decoded */
-    void *own;     /* the part of the request that Roster serves, or NULL */
+    void *request;  /* decoded */
+    void *own;      /* the part of the request that Roster serves, or NULL */
+    uint64_t index; /* of the state, when a DeleteTopics arrived */
 };
 
 enum rewrite_step rewrite_begin(struct rewrite *rewrite, struct yield *yield);

@@ -119,8 +119,28 @@ static enum rewrite_step respond_with_errors(struct rewrite *a, void *response)
     return rewrite_message_respond(a, response);
 }
 
+/* Before v6 a response has only names. A topic that is newer than the request may be a recreated
+ * one. */
+static void report_deletions(struct rewrite *a, const struct delete_topics_response *response)
+{
+    struct uuid *ids = arena_alloc(a->arena, (size_t)response->responses_count * sizeof *ids);
+    size_t count = 0;
+    for (int32_t i = 0; i < response->responses_count; i++, yield_steps(a->req.yield, 1)) {
+        const struct delete_topics_response_topic *result = &response->responses[i];
+        const struct topic *topic = state_topic(a->local.state, result->name);
+        bool by_name =
+            uuid_is_zero(result->topic_id) && topic != NULL && topic->version <= a->index;
+        ids[count] = by_name ? topic->uuid : result->topic_id;
+        count += result->error_code == KAFKA_NONE && !uuid_is_zero(ids[count]);
+    }
+    if (count > 0) {
+        a->hooks.deleted(a->hooks.ctx, span_of(ids, count * sizeof *ids));
+    }
+}
+
 enum rewrite_step rewrite_topics_begin(struct rewrite *a)
 {
+    a->index = state_totals(a->local.state)->index;
     int32_t *left;
     struct rewrite_items taken = take_own(a, &left);
     if (taken.count == 0) {
@@ -137,6 +157,10 @@ enum rewrite_step rewrite_topics_begin(struct rewrite *a)
 
 enum rewrite_step rewrite_topics_end(struct rewrite *a, struct span reply)
 {
-    return a->own == NULL ? rewrite_message_pass_reply(a, reply)
-                          : respond_with_errors(a, rewrite_message_decode(a, reply));
+    bool reports = a->api->key == API_DeleteTopics && a->hooks.deleted != NULL;
+    void *response = reports || a->own != NULL ? rewrite_message_decode(a, reply) : NULL;
+    if (reports && response != NULL) {
+        report_deletions(a, response);
+    }
+    return a->own == NULL ? rewrite_message_pass_reply(a, reply) : respond_with_errors(a, response);
 }

@@ -13,11 +13,13 @@ import apis
 import logins
 from fake_kafka import (GROUP_ID_NOT_FOUND, HANG_UP, SILENCE, UNKNOWN_TOPIC, FakeKafka,
                         GatewayCluster, wait)
+from metrics import Metrics
 from programs import ROSTERD
 
 KAFKA_PORT, NODE_PORT = 31800, 31810
 LOADING, ILLEGAL_GENERATION, TOO_LARGE, NO_TRANSACTION, UNSTABLE = 14, 22, 28, 53, 88
 LONG_METADATA, INVALID_TOPIC, INVALID_GROUP, NO_GROUP_RIGHT, NON_EMPTY = 12, 17, 24, 30, 68
+NO_TOPIC_RIGHT = 29
 LEDGER = "__roster-ledger-azpasza."
 RETRIABLE = (3, LOADING, 15, 16)
 DIRECT_MEMBER = [{"member_id": "m", "client_id": "old-billing", "client_host": "/192.0.2.7"}]
@@ -30,6 +32,7 @@ class Kafka(FakeKafka):
     def __init__(self, brokers=1, port=KAFKA_PORT, **more):
         super().__init__(brokers, port, **more)
         self.pending = {}
+        self.denied = set()  # topics that the gateway may not describe
         self.create_topic("t", 3)
         self.create_topic("wide", 5001)
 
@@ -65,7 +68,24 @@ class Kafka(FakeKafka):
             for part in topic["partitions"]:
                 if (topic["name"], part["partition_index"]) in pending:
                     part.update(error_code=UNSTABLE, committed_offset=-1)
+        for topic in [t for t in answer.get("topics", []) if t["name"] in self.denied]:
+            if asked["topics"] is None:
+                answer["topics"].remove(topic)
+            for part in topic["partitions"]:
+                part.update(error_code=NO_TOPIC_RIGHT, committed_offset=-1)
         return answer
+
+    def _delete_topics(self, call, request):
+        def delete(name):
+            if name in self.denied:
+                return {"name": name, "topic_id": self.topics[name].id,
+                        "error_code": NO_TOPIC_RIGHT}
+            for group, stored in list(self.offsets.items()):
+                self.offsets[group] = {key: row for key, row in stored.items() if key[0] != name}
+            return {"name": name, "topic_id": self.topics.pop(name).id}
+
+        return {"responses": [delete(name) for name in request["topic_names"]
+                              or [topic["name"] for topic in request["topics"]]]}
 
     def _offset_commit(self, call, request):
         for named in request["topics"]:
@@ -603,7 +623,7 @@ class EarlyMoveBack(Case):
 
 
 class RosterDowntime(Case):
-    """Groups go on at Kafka while Roster is down. A restored Roster finds the same."""
+    """Groups go on at Kafka while Roster is down."""
 
     def test_progress_at_kafka_is_not_overwritten(self):
         left, busy, reset, back = clients = [self.client(name) for name in
@@ -624,9 +644,83 @@ class RosterDowntime(Case):
         self.cluster.wait_logged(1, "group_released", "group=left")
         wait(lambda: [self.kafka.offset(c.group) for c in clients] == [900, 900, 6, 2],
              self.cluster.tails)
+        self.cluster.wait_logged(1, "mirror_rewinds", "group=reset", "from=900 to=6")
         self.assertEqual(self.client("left").fetched(), 900)
         self.client("busy").commit(901, **busy.member)
         wait(lambda: self.kafka.offset("busy") == 901, self.cluster.tails)
+
+
+class DeniedTopic(Case):
+    def test_its_offsets_are_refused_and_imported_later(self):
+        self.kafka.denied.add("t")
+        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
+        client = self.client()
+        self.client("other").commit(1, topic="wide")
+        self.assertEqual(client.fetch(), -LOADING)
+        client.commit_as_member()
+        self.assertEqual(client.fetch(), -LOADING)
+        self.cluster.wait_logged(1, "takeover_blocked", self.group, "topic-denied topic=t")
+        self.kafka.denied.clear()
+        self.assertEqual([client.fetched(0), client.fetched(1)], [5, -1])
+
+    def test_a_deleted_offset_is_not_imported_again(self):
+        client = self.client()
+        client.commit(1)
+        self.wait_mirrored(1)
+        with self.mirror_refused():
+            client.call("OffsetDelete", 0, group_id=self.group,
+                        topics=[{"name": "t", "partitions": [{"partition_index": 0}]}])
+            self.assertEqual(client.fetched(), -1)
+
+
+class Restore(Case):
+    def test_newer_offsets_in_kafka_are_kept(self):
+        names = "dirty", "commits", "transacts", "rewound", "unmirrored"
+        for name in names:
+            self.client(name).commit(3)
+            wait(lambda: self.kafka.offset(name) == 3, self.cluster.tails)
+        with self.mirror_refused():
+            self.client("dirty").commit(4)
+            self.client("unmirrored").commit(4)
+            path = self.cluster.back_up()
+            for name, offset in zip(names, (900, 900, 900, 1)):
+                self.client(name).commit(offset)
+                self.kafka.offsets[name] = {("t", p): (offset, -1, "") for p in (0, 2)}
+            self.cluster.restore(path)
+        self.client("commits").commit(7, partition=1)
+        self.assertEqual(self.client("transacts").transact({1: 7}), 0)
+        self.kafka.end("transacts", commits=True)
+        wait(lambda: self.kafka.offset("unmirrored") == 4 and self.kafka.offset("commits", 1),
+             self.cluster.tails)
+        for name, offset in zip(names, (900, 900, 900, 1, 4)):
+            self.assertEqual((self.client(name).fetched(), self.kafka.offset(name)),
+                             (offset, offset), name)
+        self.assertEqual(self.client("commits").fetched(2), 900)
+
+
+class TopicDeletion(Case):
+    NODES, MORE = 3, {"gateway.topic.drop.delay.ms": 3600000}
+
+    def test_offsets_go_with_a_deletion_at_any_node(self):
+        def applied(i):
+            return Metrics(self.cluster, i)("roster_log_applied_index")
+
+        def topics():
+            reply = client.call("OffsetFetch", 7, group_id=self.group, topics=None)
+            return [topic["name"] for topic in reply["topics"]]
+
+        client = self.client()
+        client.commit(1)
+        self.kafka.denied.add("t")
+        for i, version in [(i, version) for i in self.cluster.ids for version in (4, 6)]:
+            names = ["t", self.kafka.create_topic(f"old-{i}-{version}", 1).name]
+            client.commit(1, topic=names[1])
+            index = applied(self.cluster.wait_leader())
+            wait(lambda: applied(i) >= index, self.cluster.tails)
+            with self.cluster.connect(i) as connection:
+                apis.call(connection, "DeleteTopics", version, topic_names=names,
+                          topics=[{"name": name} for name in names])
+            wait(lambda: topics() == ["t"], self.cluster.tails)
 
 
 class Failover(Case):

@@ -101,7 +101,7 @@ enum rewrite_step rewrite_fixture_begin_frame(struct rewrite_fixture *fixture, s
                                         .config = &fixture->config,
                                         .is_at_endpoint = fixture->is_at_endpoint,
                                         .principal = fixture->committed.principal,
-                                        .hooks = {report_topic, report_broker, fixture},
+                                        .hooks = {report_topic, report_broker, NULL, fixture},
                                         .frame = frame,
                                         .arena = &fixture->committed.arena};
     return fixture->step = rewrite_begin(&fixture->rewrite, fixture->yield);
