@@ -130,7 +130,7 @@ static enum rewrite_step advance(struct rewrite *a, struct redirect *r)
 enum rewrite_step rewrite_redirect_begin(struct rewrite *a)
 {
     struct redirect *r = a->own = arena_alloc(a->arena, sizeof *r);
-    if (!share_streams_wire_read(rewrite_message_wire(a, a->frame), a->header.api_key, a->arena,
+    if (!share_streams_wire_read(rewrite_message_request_body(a), a->header.api_key, a->arena,
                                  &r->groups)) {
         a->fault = codec_error_name(CODEC_MALFORMED);
         return REWRITE_CLOSE;

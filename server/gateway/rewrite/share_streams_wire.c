@@ -1,21 +1,12 @@
 #include "server/gateway/rewrite/share_streams_wire.h"
 
 #include "rpc/kafka/errors.h"
-#include "rpc/kafka/frame.h"
 #include "server/gateway/rewrite/routes.h"
 
 static bool is_batched(int16_t key)
 {
     return key == ROUTE_KEY_ShareGroupDescribe || key == ROUTE_KEY_StreamsGroupDescribe ||
            key == ROUTE_KEY_DescribeShareGroupOffsets;
-}
-
-static void skip_header(struct wire *wire)
-{
-    reader_take(&wire->reader, FRAME_PREFIX_BYTES + 8); /* key, version, correlation id */
-    int16_t client_id_len = (int16_t)reader_be16(&wire->reader);
-    reader_take(&wire->reader, client_id_len < 0 ? 0 : (size_t)client_id_len);
-    wire_end_struct(wire, NULL, NULL);
 }
 
 /* Skips the rest of a group in DescribeShareGroupOffsets. */
@@ -36,7 +27,6 @@ bool share_streams_wire_read(struct wire request,
                              struct arena *arena,
                              struct share_streams_groups *groups)
 {
-    skip_header(&request);
     groups->count = is_batched(key) ? wire_read_count(&request, SHARE_STREAMS_GROUPS_MAX) : 1;
     groups->ids = arena_alloc(arena, (size_t)groups->count * sizeof *groups->ids);
     groups->errors = arena_alloc(arena, (size_t)groups->count * sizeof *groups->errors);

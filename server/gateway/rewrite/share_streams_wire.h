@@ -16,7 +16,7 @@ struct share_streams_groups {
     int32_t count;
 };
 
-/* [request] is at the start of a frame. Copies the ids to [arena]. Returns false if the request is
+/* [request] is at the body. Copies the ids to [arena]. Returns false if the request is
  * malformed or names too many groups. */
 bool share_streams_wire_read(struct wire request,
                              int16_t key,

@@ -182,7 +182,8 @@ Test(metadata, without_kafka_rosters_rules_deny_only_its_own_topics)
 {
     uint64_t denials = 0;
     struct access_policy policy = {.is_on = true, .super_users = ""};
-    s.committed.ctx.access = &(struct access){s.committed.state, &policy, &denials, NULL, NULL};
+    s.committed.ctx.access =
+        &(struct access){s.committed.state, &policy, &denials, NULL, NULL, false};
     ask_for(12, "orders", "jobs");
     rewrite_fixture_end(&s, NULL);
     const struct metadata_response *told = rewrite_fixture_response(&s);
