@@ -179,8 +179,8 @@ Test(catching_up, old_acls_neither_deny_nor_allow)
 
 Test(catching_up, a_topic_that_is_named_by_its_id_keeps_its_name_secret)
 {
-    struct access rules = {f.state, &(struct access_policy){.is_on = true}, &(uint64_t){0}, NULL,
-                           NULL};
+    struct access rules = {
+        f.state, &(struct access_policy){.is_on = true}, &(uint64_t){0}, NULL, NULL, false};
     f.principal = principal_new(SPAN_LITERAL("ann"), (uint8_t[PRINCIPAL_ADDRESS_BYTES]){0});
     f.ctx.access = &rules;
     struct uuid id = state_topic(f.state, SPAN_LITERAL("jobs"))->uuid;

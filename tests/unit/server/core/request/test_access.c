@@ -21,7 +21,7 @@ static void begin(void)
 {
     state_fixture_init(&fixture);
     policy = (struct access_policy){.is_on = true};
-    rules = (struct access){fixture.state, &policy, &denials, note, NULL};
+    rules = (struct access){fixture.state, &policy, &denials, note, NULL, false};
     ann = principal_new(text("ann"), (uint8_t[PRINCIPAL_ADDRESS_BYTES]){0});
 }
 
