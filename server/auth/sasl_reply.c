@@ -93,7 +93,8 @@ void sasl_reply_success(struct sasl_session *session,
 {
     struct authenticator *auth = session->auth;
     struct conn *conn = session->conn;
-    if (session->has_logged_in && !span_equal(result->name, conn->principal->name)) {
+    if (session->has_logged_in &&
+        !span_equal(result->name, principal_login_name(conn->principal))) {
         sasl_reply_log_failure(
             session, &(struct login_result){
                          .outcome = LOGIN_REFUSED, .name = result->name, .why = "other-user"});
@@ -104,7 +105,9 @@ void sasl_reply_success(struct sasl_session *session,
         TAILQ_REMOVE(&auth->sessions, session, link);
     } else {
         principal_release(conn->principal);
-        conn->principal = principal_new(result->name, conn->address.bytes);
+        conn->principal = auth->config->gateway.ports[conn->listener->index].count > 0
+                              ? principal_new_relayed(result->name, conn->address.bytes)
+                              : principal_new(result->name, conn->address.bytes);
         conn->principal->listener = span_from_cstr(conn->listener->name);
         conn->has_logged_in = session->has_logged_in = true;
         conn_user_attach(conn);

@@ -225,6 +225,61 @@ static void check_groups(const struct config *config, struct buf *errors)
     }
 }
 
+static bool is_anonymous(const struct config_listener *listener)
+{
+    return listener->name != NULL && !listener->has_sasl &&
+           !(listener->has_tls && strcasecmp(listener->ssl_client_auth, "required") == 0);
+}
+
+/* Every port leads to Kafka's groups, which the gateway's user imports and mirrors. */
+const char *config_gateway_wider_access(const struct config *config)
+{
+    const struct config_listener *kafka = &config->listener[CONFIG_LISTENER_KAFKA];
+    if (!config->gateway.is_on || !kafka->has_sasl) {
+        return config->gateway.is_on && config->gateway_ssl_keystore_location[0] != '\0'
+                   ? "in Kafka every client has the rights of the gateway's certificate; use "
+                     "SASL_SSL on both sides"
+                   : NULL;
+    }
+    if (config->authorizer[0] == '\0') {
+        return "Roster's own users may change every group, and Kafka's users may use all of "
+               "Roster's own topics; set authorizer.class.name";
+    }
+    if (strcmp(config->allow_everyone, "true") == 0) {
+        return "Roster's own users may change every group that has no ACL in Roster; set "
+               "allow.everyone.if.no.acl.found=false";
+    }
+    if (is_anonymous(&config->listener[CONFIG_LISTENER_ADMIN])) {
+        return "the admin port reaches Kafka's groups without a login; set "
+               "admin.security.protocol=SASL_SSL";
+    }
+    if (is_anonymous(&config->listener[CONFIG_LISTENER_WORKERS])) {
+        return "the workers' port reaches Kafka's groups without a login; set "
+               "workers.security.protocol=SASL_SSL";
+    }
+    for (size_t i = 0; i < config->listeners_count; i++) {
+        if (is_anonymous(&config->listener[i])) {
+            return "a listener reaches Kafka's groups without a login; require SASL or a client "
+                   "certificate on all listeners";
+        }
+    }
+    return NULL;
+}
+
+static void check_access(const struct config *config, struct buf *errors)
+{
+    bool is_allowed =
+        parse_bool("gateway.allow.wider.access", config->gateway_wider_access, errors);
+    const char *problem =
+        is_allowed || errors->len > 0 ? NULL : config_gateway_wider_access(config);
+    if (problem != NULL) {
+        config_error(errors,
+                     "the gateway would widen access: %s, or accept this with "
+                     "gateway.allow.wider.access=true",
+                     problem);
+    }
+}
+
 void config_gateway_check(struct config *config, struct buf *errors)
 {
     struct config_gateway *gateway = &config->gateway;
@@ -239,6 +294,7 @@ void config_gateway_check(struct config *config, struct buf *errors)
     check_login(config, errors);
     check_listeners(config, errors);
     check_tls(config, errors);
+    check_access(config, errors);
     gateway->takes_over = parse_bool("gateway.offsets.takeover", config->gateway_takeover, errors);
     gateway->mirrors = parse_bool("gateway.offsets.mirror", config->gateway_mirror, errors);
 }

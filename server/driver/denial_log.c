@@ -8,10 +8,11 @@
 
 enum { RULE_BYTES = 3 * sizeof(struct log_text) + 80 };
 
-static const char *print_rule(char text[RULE_BYTES], const struct acl *rule)
+static const char *print_rule(char text[RULE_BYTES], const struct access_denial *denial)
 {
+    const struct acl *rule = denial->rule;
     if (rule == NULL) {
-        return "no ACL allows it";
+        return denial->is_kafkas ? "Kafka does not allow it" : "no ACL allows it";
     }
     struct log_text principal, host, name;
     snprintf(text, RULE_BYTES, "deny %s from %s %s on %s %s %s",
@@ -38,7 +39,7 @@ void denial_log_write(struct denial_log *log, int64_t now_ms, const struct acces
             .resource_type =
                 span_from_cstr(acl_value_name(ACL_FIELD_RESOURCE, (int)denial->resource)),
             .resource = denial->name,
-            .why = span_from_cstr(print_rule(rule, denial->rule)),
+            .why = span_from_cstr(print_rule(rule, denial)),
             .error = access_error(denial->resource),
         });
     }
@@ -52,5 +53,5 @@ void denial_log_write(struct denial_log *log, int64_t now_ms, const struct acces
                 log_text(&user, denial->principal->name),
                 ip_text(address, denial->principal->address), operation,
                 acl_value_name(ACL_FIELD_RESOURCE, (int)denial->resource),
-                log_text(&name, denial->name), print_rule(rule, denial->rule));
+                log_text(&name, denial->name), print_rule(rule, denial));
 }

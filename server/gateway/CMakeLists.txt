@@ -40,9 +40,12 @@ add_library(gateway STATIC
     proxy/response_path.c
 
     # The node's listener
+    listener/acl_probe.c
     listener/frontend.c
     listener/intercept.c
+    listener/kafka_authz.c
     listener/listener_session.c
+    listener/request_permissions.c
     listener/sasl_relay.c
     listener/txn_authz.c
     listener/upstream_conn.c

@@ -16,6 +16,7 @@
 #include "server/net/conns_reaper.h"
 #include "server/system/clock.h"
 #include "server/system/entropy.h"
+#include "server/system/lazy_free.h"
 
 /* The context of one request during dispatch. */
 struct dispatch_op {
@@ -333,6 +334,12 @@ static void check_for_gateway(struct dispatch_op *op, struct yield *yield)
     }
 }
 
+static bool is_authorized_by_kafka(const struct dispatch_op *op)
+{
+    return op->req->principal->is_relayed && op->error == CODEC_OK && op->reply.response == NULL &&
+           (coordinator_serves(op->req->api_key) || is_for_gateway(op));
+}
+
 /* Decodes the request and, for a local API, builds the response. */
 static void decode_request(struct dispatch_op *op, struct yield *yield)
 {
@@ -352,6 +359,9 @@ static void decode_request(struct dispatch_op *op, struct yield *yield)
     } else if (op->error == CODEC_OK && is_for_gateway(op)) {
         check_for_gateway(op, yield);
     }
+    if (is_authorized_by_kafka(op)) {
+        op->dispatch->gateway.look_up(op->request, yield);
+    }
 }
 
 /* Whether the request can add much to the log's queue. Commits can, since they are pipelined. */
@@ -363,6 +373,9 @@ static bool is_bulk_write(const struct request *req)
 static void route_request(const struct dispatch_op *op)
 {
     struct conn_request *request = op->request;
+    if (is_authorized_by_kafka(op) && op->dispatch->gateway.awaits_kafka(request)) {
+        return;
+    }
     if (op->error != CODEC_OK) {
         reject(request, &op->header, codec_error_name(op->error));
     } else if (coordinator_serves(request->req.api_key)) {
@@ -463,6 +476,17 @@ void dispatch_request(void *ctx, struct conn_request *request)
     }
 }
 
+void dispatch_restart(struct dispatch *dispatch, struct conn_request *request)
+{
+    principal_release(request->req.principal);
+    lazy_free_arena(dispatch->driver->loop, &request->arena);
+    lazy_free_buf(dispatch->driver->loop, &request->encoded);
+    conn_memory_subtract(request->conn, request->charged);
+    request->charged = 0;
+    conn_memory_charge(request);
+    dispatch_request(dispatch, request);
+}
+
 void dispatch_disconnected(void *ctx, struct conn_request *request)
 {
     struct dispatch *dispatch = ctx;
@@ -505,14 +529,24 @@ void dispatch_make(void *ctx, struct request *req)
                &response_task);
 }
 
+static bool is_read(const struct request *req)
+{
+    return req->api_key == API_OffsetFetch || req->api_key == API_ListGroups ||
+           req->api_key == API_DescribeGroups || req->api_key == API_ConsumerGroupDescribe;
+}
+
 void dispatch_reply(void *ctx, struct request *req, const void *response)
 {
-    (void)ctx;
+    struct dispatch *dispatch = ctx;
     if (req->answered != NULL) {
         req->answered(req, response);
         return;
     }
     struct conn_request *request = conn_request_of_request(req);
+    if (req->principal->is_relayed && is_read(req) && request->conn != NULL &&
+        dispatch->gateway.awaits_kafka(request)) {
+        return;
+    }
     audit_reply_write(request->api, req, response);
     if (req->throttle_ms > 0 && req->handler->target == SENT_TO_CONTROLLER &&
         request->conn != NULL) {

@@ -127,6 +127,9 @@ int16_t local_authorize(const struct local_context *ctx,
     if (!ctx->has_caught_up) {
         return retriable;
     }
+    if (access_decide(ctx->access, req->principal, operation, resource, name) == ACCESS_UNDECIDED) {
+        return retriable;
+    }
     if (ctx->leader_id == 0) {
         return access_allows(ctx->access, req->principal, operation, resource, name) ? KAFKA_NONE
                                                                                      : retriable;

@@ -52,16 +52,9 @@ static void check_gateway(const struct config *config)
     for (size_t i = 0; i < config->listeners_count; i++) {
         has_tls |= config->gateway.ports[i].count > 0 && config->listener[i].has_tls;
     }
-    if (kafka->has_tls && !kafka->has_sasl && kafka->ssl_keystore_location[0] != '\0') {
-        warn_of_gateway("in Kafka every client has the rights of the gateway's certificate",
-                        "use SASL_SSL on both sides, or give that certificate only the rights that "
-                        "all clients may have");
-    }
-    if (kafka->has_sasl && config->authorizer[0] == '\0') {
-        warn_of_gateway(
-            "each of Kafka's users may use, reset and delete every group, since Kafka's "
-            "ACLs do not hold for Roster's groups",
-            "set authorizer.class.name, and give Roster the rules for groups");
+    const char *wider = config_gateway_wider_access(config);
+    if (wider != NULL) {
+        warn_of_gateway(wider, "change this, and remove gateway.allow.wider.access");
     }
     if (kafka->has_sasl && has_tls && !kafka->has_tls) {
         warn_of_gateway("passwords and tokens that clients send with TLS go on to Kafka without it",

@@ -28,6 +28,7 @@ import time
 import urllib.request
 import zlib
 
+import acls
 import timing
 import wire
 from apis import APIS, NO_ID, ROWS
@@ -38,6 +39,7 @@ HOST = "127.0.0.78"  # not Roster's, so that a test can look for it in replies
 SILENCE, HANG_UP = object(), object()
 UNKNOWN_TOPIC, NOT_LEADER, NOT_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED_VERSION = 3, 6, 16, 25, 35
 GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_ID = 69, 100
+TOPIC_DENIED, GROUP_DENIED = 29, 30
 
 
 def wait(probe, problem, timeout_s=20.0):
@@ -183,6 +185,7 @@ class FakeKafka:
         self.host, self.base_port, self.cluster_id = host, base_port, "stand-in-cluster-00000"
         self.users, self.lifetime_ms = users, 0
         self.mechanisms = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"]
+        self.allows = lambda user, operation, resource, name: True  # with the numbers of acls.py
         self.tls = None
         if certificate:
             self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -274,7 +277,18 @@ class FakeKafka:
     def _sasl_authenticate(self, call, request):
         return call.login.step(request["auth_bytes"])
 
+    def _operations(self, call, resource, name):
+        return sum(1 << operation for operation in (acls.READ, acls.DESCRIBE)
+                   if self.allows(call.user, operation, resource, name))
+
     def _metadata(self, call, request):
+        def authorized(topic):
+            if not request["include_topic_authorized_operations"]:
+                return topic
+            if operations := self._operations(call, acls.TOPIC, topic["name"]):
+                return {**topic, "topic_authorized_operations": operations}
+            return {"name": topic["name"], "error_code": TOPIC_DENIED}
+
         def described(named):
             topic, error = self._topic(call, named)
             if topic is None:
@@ -290,7 +304,9 @@ class FakeKafka:
         listed = list(self.listed if call.broker.listed is None else call.broker.listed)
         return {"brokers": [{**self._address(i), "rack": self.brokers[i].rack} for i in listed],
                 "cluster_id": self.cluster_id, "controller_id": listed[0] if listed else -1,
-                "topics": [described(named) for named in asked]}
+                "topics": [authorized(described(named)) for named in asked],
+                **({"cluster_authorized_operations": self._operations(call, acls.CLUSTER, "")}
+                   if request["include_cluster_authorized_operations"] else {})}
 
     def _produce(self, call, request):
         def append(named, part):
@@ -328,7 +344,16 @@ class FakeKafka:
         return {"coordinators": [{"key": key, **self._address(self.coordinator(key))}
                                  for key in request["coordinator_keys"]]}
 
-    def _group_error(self, call, group):
+    def _heartbeat(self, call, request):
+        error = self._group_error(call, request["group_id"], acls.READ)
+        return {"error_code": error or UNKNOWN_MEMBER}
+
+    def _offset_delete(self, call, request):
+        return {"error_code": self._group_error(call, request["group_id"], acls.DELETE)}
+
+    def _group_error(self, call, group, operation=acls.DESCRIBE):
+        if not self.allows(call.user, operation, acls.GROUP, group):
+            return GROUP_DENIED
         return 0 if self.coordinator(group) == call.broker.id else NOT_COORDINATOR
 
     def _offset_commit(self, call, request):
@@ -405,6 +430,7 @@ class GatewayCluster(Cluster):
         self.first_ports = {i: base_port + 3 + self.SLOTS * i for i in range(1, n + 1)}
         settings = {"gateway.bootstrap.servers": kafka.bootstrap(), "gateway.threads": 1,
                     "gateway.refresh.interval.ms": 100, "shutdown.linger.ms": 0,
+                    "gateway.allow.wider.access": "true",  # the admin port has no login
                     "raft.election.timeout.ms": timing.ELECTION_MS, **(settings or {})}
         super().__init__(n, binary, base_port, settings=settings, admin_base=base_port + 5, **more)
 

@@ -45,7 +45,7 @@ static struct request_error check(const struct coordinator *c,
         return reply_format_error(
             req, KAFKA_UNACCEPTABLE_CREDENTIAL,
             "A user's name has 1 to %d bytes of UTF-8 without control characters, "
-            "and is neither * nor ANONYMOUS.",
+            "is neither * nor ANONYMOUS, and does not begin with \"kafka:\".",
             LIMIT_USER_NAME_BYTES);
     }
     if (user_key_bytes(mechanism) == 0) {

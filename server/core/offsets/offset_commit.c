@@ -43,6 +43,11 @@ static int32_t check_partitions(struct coordinator *c, struct request *req, stru
         const struct topic *topic = req->api_version >= 10
                                         ? state_topic_by_uuid(c->state, &reply->topic_id)
                                         : state_topic(c->state, reply->name);
+        if (topic != NULL && req->api_version >= 10 &&
+            access_decide(&c->access, req->principal, ACL_READ, ACL_TOPIC, topic->name) ==
+                ACCESS_UNDECIDED) {
+            topic = NULL; /* its id was unknown when the request arrived */
+        }
         bool is_refused = is_denied(c, req, topic, reply->name);
         commit->topics[i] = topic == NULL || is_refused ? 0 : topic->id;
         for (int32_t k = 0; k < reply->partitions_count; k++) {

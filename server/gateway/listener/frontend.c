@@ -1,7 +1,9 @@
 #include "server/gateway/listener/frontend.h"
 
+#include "server/core/coordinator.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/gateway/listener/intercept.h"
+#include "server/gateway/listener/kafka_authz.h"
 #include "server/gateway/listener/listener_session.h"
 
 /* The registry may hold leaving and joining nodes at the same time. */
@@ -107,7 +109,11 @@ void frontend_init(struct frontend *frontend,
     upstream_conn_init_all(&frontend->upstreams, server, kafka);
     alarm_init(&frontend->alarm, &server->loop, tick, frontend);
     tick(frontend);
+    coordinator_access(server->driver.coordinator)->has_relayed_logins =
+        server->config->listener[CONFIG_LISTENER_KAFKA].has_sasl;
     server->dispatch.gateway = (struct dispatch_gateway){.intercept = listener_session_intercept,
+                                                         .look_up = kafka_authz_look_up,
+                                                         .awaits_kafka = kafka_authz_awaits,
                                                          .check_commit = offset_sync_check_commit,
                                                          .commit = listener_session_commit,
                                                          .ctx = frontend,

@@ -4,6 +4,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/gateway/listener/intercept.h"
+#include "server/gateway/listener/kafka_authz.h"
 #include "server/gateway/listener/txn_authz.h"
 #include "server/gateway/rewrite/routes.h"
 #include "server/kafka/txn_offset_commit.h"
@@ -12,6 +13,7 @@
 struct listener_session {
     struct conn_session base; /* must be first */
     struct frontend *frontend;
+    struct conn *conn;
     struct upstream_conn *upstream;
     struct conn_request *request; /* being intercepted, or NULL */
     struct intercept *intercept;
@@ -24,6 +26,7 @@ static void close_session(struct conn_session *base)
 {
     struct listener_session *session = (struct listener_session *)base;
     upstream_conn_free(session->upstream);
+    kafka_authz_close(session->conn);
     if (session->request != NULL) {
         intercept_cancel(session->intercept);
         conn_reply(session->request, NULL);
@@ -42,6 +45,7 @@ static struct listener_session *session_of(struct frontend *frontend, struct con
         *session =
             (struct listener_session){.base = {close_session},
                                       .frontend = frontend,
+                                      .conn = conn,
                                       .upstream = upstream_conn_new(&frontend->upstreams, conn)};
         conn->gateway = &session->base;
     }
@@ -58,6 +62,7 @@ struct upstream_conn *listener_session_renew_upstream(struct frontend *frontend,
     struct listener_session *session = session_of(frontend, conn);
     ensure(session->request == NULL);
     upstream_conn_free(session->upstream);
+    kafka_authz_expire(conn);
     return session->upstream = upstream_conn_new(&frontend->upstreams, conn);
 }
 
@@ -120,6 +125,9 @@ bool listener_session_intercept(void *ctx, struct conn_request *request)
     static const struct intercept_events events = {.forward = forward, .end = end};
     struct frontend *frontend = ctx;
     struct conn *conn = request->conn;
+    if (conn->principal->is_relayed && request->req.api_key != API_ApiVersions) {
+        kafka_authz_begin(frontend, session_of(frontend, conn)->upstream, request);
+    }
     enum route_action action = routes_at_listener(request->req.api_key, request->req.api_version);
     if (action == ROUTE_LOCAL || action == ROUTE_CLOSE) {
         return false;

@@ -27,6 +27,13 @@ struct upstream_conn {
     int tries;
     int64_t due_ms;
     size_t charged; /* bytes of the partial response */
+
+    struct queued_request {
+        upstream_conn_done *done; /* NULL: none */
+        void *ctx;
+        struct buf frame;
+        int64_t timeout_ms;
+    } next;
 };
 
 static int64_t clock_ms(const struct upstream_conn *upstream)
@@ -65,6 +72,9 @@ static void disconnect(struct upstream_conn *upstream)
 static void finish(struct upstream_conn *upstream, struct buf *reply)
 {
     upstream_conn_done *done = upstream->done;
+    void *ctx = upstream->ctx;
+    struct queued_request next = upstream->next;
+    upstream->next = (struct queued_request){0};
     upstream->done = NULL;
     charge(upstream, 0);
     lazy_free_buf(upstream->all->loop, &upstream->frame);
@@ -73,8 +83,11 @@ static void finish(struct upstream_conn *upstream, struct buf *reply)
     } else {
         deadline_clear(&upstream->all->deadlines, &upstream->deadline);
     }
+    if (next.done != NULL) {
+        upstream_conn_send(upstream, &next.frame, next.timeout_ms, next.done, next.ctx);
+    }
     if (done != NULL) {
-        done(upstream->ctx, reply);
+        done(ctx, reply);
     }
 }
 
@@ -206,7 +219,8 @@ struct upstream_conn *upstream_conn_new(struct upstream_conns *all, struct conn 
 void upstream_conn_free(struct upstream_conn *upstream)
 {
     disconnect(upstream);
-    upstream->done = NULL;
+    upstream->done = upstream->next.done = NULL;
+    lazy_free_buf(upstream->all->loop, &upstream->next.frame);
     finish(upstream, NULL);
     free(upstream);
 }
@@ -217,7 +231,14 @@ void upstream_conn_send(struct upstream_conn *upstream,
                         upstream_conn_done *done,
                         void *ctx)
 {
-    ensure(upstream->done == NULL);
+    if (upstream->done != NULL) {
+        ensure(upstream->next.done == NULL);
+        upstream->next = (struct queued_request){done, ctx, *frame, timeout_ms};
+        *frame = BUF_EMPTY;
+        int64_t due_ms = clock_ms(upstream) + timeout_ms;
+        upstream->due_ms = due_ms < upstream->due_ms ? due_ms : upstream->due_ms;
+        return;
+    }
     upstream->done = done;
     upstream->ctx = ctx;
     upstream->frame = *frame;
@@ -230,6 +251,11 @@ void upstream_conn_send(struct upstream_conn *upstream,
 void upstream_conn_bind(struct upstream_conn *upstream)
 {
     upstream->is_bound = true;
+}
+
+bool upstream_conn_is_open(const struct upstream_conn *upstream)
+{
+    return upstream->broker_conn != NULL;
 }
 
 bool upstream_conn_is_lost(struct upstream_conn *upstream)

@@ -65,8 +65,11 @@ static struct downstream *eviction_victim(struct downstream *newcomer)
 void downstream_set_principal(struct downstream *downstream, struct span name)
 {
     principal_release(downstream->principal);
-    downstream->principal = principal_new(name.len > 0 ? name : SPAN_LITERAL(PRINCIPAL_ANONYMOUS),
-                                          downstream->address.bytes);
+    downstream->principal =
+        downstream->listener->has_sasl
+            ? principal_new_relayed(name, downstream->address.bytes)
+            : principal_new(name.len > 0 ? name : SPAN_LITERAL(PRINCIPAL_ANONYMOUS),
+                            downstream->address.bytes);
     downstream->principal->listener = span_from_cstr(downstream->listener->name);
     set_unauthenticated(downstream, false);
 }

@@ -139,6 +139,11 @@ static bool inspect_topic(struct rewrite *a, const struct metadata_response_topi
     if (known != NULL && !known->is_kafkas) {
         return true;
     }
+    if (a->principal->is_relayed && known != NULL && seen->error_code == KAFKA_NONE &&
+        !requests_all_topics(a)) {
+        /* Have the decision cached for respond_from_state(). */
+        access_decide(a->local.access, a->principal, ACL_DESCRIBE, ACL_TOPIC, seen->name);
+    }
     bool has_id = !uuid_is_zero(seen->topic_id);
     if (a->hooks.topic != NULL && seen->error_code == KAFKA_NONE &&
         (known == NULL || known->partitions_count < seen->partitions_count ||

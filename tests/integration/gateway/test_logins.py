@@ -1,4 +1,4 @@
-"""Logins on a gateway's listener: Kafka verifies them, and Roster's rules then hold for groups."""
+"""Logins on a gateway's listener: Kafka verifies them."""
 
 import json
 import os
@@ -35,18 +35,19 @@ def group_error(connection):
 
 
 class Logins(unittest.TestCase):
-    """Ann and Bob are super users in Roster. Eve may do nothing there."""
+    """Eve is the name of Roster's super user. In Kafka she alone may do nothing."""
 
     @classmethod
     def setUpClass(cls):
         cls.directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.kafka = cls.enterClassContext(FakeKafka(2, KAFKA_PORT, users=USERS))
+        cls.kafka.allows = lambda user, *_: user != "eve"
         write(cls.directory / "users", "ann:of-roster\n")
         cls.node = cls.enterClassContext(GatewayCluster(
             cls.kafka, 1, ROSTERD, NODE_PORT, protocol="SASL_PLAINTEXT", settings={
                 **LOGIN, "sasl.enabled.mechanisms": ",".join(MECHANISMS),
                 "connection.failed.authentication.delay.ms": 0,
-                "authorizer.class.name": "StandardAuthorizer", "super.users": "User:ann;User:b,o=b",
+                "authorizer.class.name": "StandardAuthorizer", "super.users": "User:eve",
                 "scram.bootstrap.file": cls.directory / "users",
                 "admin.security.protocol": "PLAINTEXT", "gateway.offsets.takeover": "false",
                 "audit.log.file": cls.directory / "audit"}))
@@ -121,7 +122,8 @@ class Logins(unittest.TestCase):
 
         self.answer_clients("SaslAuthenticate", lambda _: {})
         bearer('{"sub":"ann"}')(connection := self.connect())
-        self.assertEqual(group_error(connection), 0)
+        for _ in range(2):  # without a login, the first request would end the connection
+            call(connection, "ListOffsets", 1)
         for act in (saying(PLAIN, "ann\0eve\0e"), saying(PLAIN, "\0ANONYMOUS\0x"),
                     saying(OAUTHBEARER, logins.bearer("opaque")),
                     bearer('{"sub":"eve","sub":"ann"}'), bearer('{"sub":["ann"]}'),
@@ -191,6 +193,7 @@ class Logins(unittest.TestCase):
 
     def test_groups_go_on_without_kafka_and_new_logins_wait(self):
         connection = self.logged_in()
+        self.assertEqual(group_error(connection), 0)
         try:
             for broker in self.kafka.brokers.values():
                 broker.stop()
@@ -218,6 +221,34 @@ class SetUps(unittest.TestCase):
                                   capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 78)
             self.assertIn("both need SASL, or neither", done.stderr)
+
+    def test_wider_access_needs_a_setting(self):
+        own = Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
+        sasl = "SASL_PLAINTEXT"
+        safe = {**LOGIN, "authorizer.class.name": "StandardAuthorizer",
+                "admin.security.protocol": sasl}
+        two = f"{sasl}://127.0.0.1:{NODE_PORT + 1},PLAINTEXT://127.0.0.1:{NODE_PORT + 2}"
+
+        def check(protocol, settings, allows):
+            node = self.node(protocol, {**settings, "gateway.allow.wider.access": allows})
+            return subprocess.run([*node.command(1), "--check-config"], capture_output=True,
+                                  text=True, check=False)
+
+        self.assertEqual(check(sasl, safe, "false").returncode, 0)
+        for protocol, settings, words in (
+                ("PLAINTEXT", {"gateway.security.protocol": "SSL", **own.settings("gateway.")},
+                 "certificate"),
+                (sasl, {**safe, "authorizer.class.name": ""}, "authorizer.class.name"),
+                (sasl, {**safe, "allow.everyone.if.no.acl.found": "true"}, "allow.everyone"),
+                (sasl, {**safe, "admin.security.protocol": "PLAINTEXT"}, "admin port"),
+                (sasl, {**safe, "workers.listen": f"127.0.0.1:{NODE_PORT + 2}",
+                        "workers.security.protocol": "PLAINTEXT"}, "workers' port"),
+                (sasl, {**safe, "listeners": two, "advertised.listeners": two}, "a listener")):
+            with self.subTest(words):
+                done = check(protocol, settings, "false")
+                self.assertEqual(done.returncode, 78)
+                self.assertRegex(done.stderr, f"would widen access.*{words}")
+                self.assertEqual(check(protocol, settings, "true").returncode, 0)
 
     def test_logins_take_only_the_open_files_that_are_theirs(self):
         kafka = self.enterContext(FakeKafka(1, KAFKA_PORT, users=USERS))

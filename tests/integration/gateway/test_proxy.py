@@ -617,7 +617,7 @@ class Secured(Case):
             logins.login(self.connect(), "eve", "wrong", logins.PLAIN, 0)
         Case.connect(self).socket.sendall(b"\x16\x03\x01\x00\x04\x01\x00\x00\x00")
         wanted = {(*event, "127.0.0.1") for event in (
-            ("bob", "PLAIN", "Success"), ("bob", "SCRAM-SHA-256", "Failure"),
+            ("kafka:bob", "PLAIN", "Success"), ("bob", "SCRAM-SHA-256", "Failure"),
             ("eve", "PLAIN", "Failure"), ("ANONYMOUS", "TLS", "Failure"))}
         wait(lambda: wanted <= told(), told)
 
@@ -721,7 +721,8 @@ class UserLimit(Case):
         logins.login(listener, "ann", "a")
         apis.call(listener, "Heartbeat", 4)
         self.assertFalse(self.is_served(self.connect(2), "ann"))
-        self.node.wait_logged(1, 'limit key=max.connections.per.user effect=closed user="ann"')
+        self.node.wait_logged(
+            1, 'limit key=max.connections.per.user effect=closed user="kafka:ann"')
         self.assertTrue(self.is_served(self.connect(2), "bob"))
         first.socket.close()
         wait(lambda: self.is_served(self.connect(2), "ann"), "a closed connection still counts")

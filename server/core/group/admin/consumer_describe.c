@@ -215,6 +215,19 @@ static bool may_describe(struct coordinator *c,
     return true;
 }
 
+/* A check stops at the first undecided topic. This lets Kafka be asked about all of them at once.
+ */
+static void look_up_topics(struct coordinator *c,
+                           struct request *req,
+                           const struct consumer_group_describe_response_assignment *assignment)
+{
+    for (int32_t i = 0; i < assignment->topic_partitions_count; i++) {
+        yield_steps(req->yield, ACCESS_STEPS);
+        authorize_allows(c, req, ACL_DESCRIBE, ACL_TOPIC,
+                         assignment->topic_partitions[i].topic_name);
+    }
+}
+
 static void describe_one(struct coordinator *c,
                          struct request *req,
                          int64_t *bytes,
@@ -226,7 +239,13 @@ static void describe_one(struct coordinator *c,
         return;
     }
     group_reader_run(c, req, out->group_id, bytes, fill_requested, out);
-    for (int32_t i = 0; i < out->members_count && access_is_on(&c->access); i++) {
+    for (int32_t i = 0;
+         i < out->members_count && req->principal != NULL && req->principal->is_relayed; i++) {
+        look_up_topics(c, req, &out->members[i].assignment);
+        look_up_topics(c, req, &out->members[i].target_assignment);
+    }
+    for (int32_t i = 0; i < out->members_count && !access_is_super(&c->access, req->principal);
+         i++) {
         if (!may_describe(c, req, &out->members[i].assignment) ||
             !may_describe(c, req, &out->members[i].target_assignment)) {
             clear(out);

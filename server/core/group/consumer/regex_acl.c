@@ -2,18 +2,27 @@
 
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/schema.h"
+#include "server/core/containers/ids.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 
 static bool is_same(const struct principal *a, const struct principal *b)
 {
+    if (a->is_relayed) {
+        return a == b; /* each connection has its own decisions */
+    }
     return span_equal(a->name, b->name) && memcmp(a->address, b->address, sizeof a->address) == 0;
 }
 
-static bool may_describe(const struct coordinator *c,
-                         struct principal *principal,
-                         const struct topic *topic)
+static bool is_enabled(const struct coordinator *c)
 {
-    return access_allows(&c->access, principal, ACL_DESCRIBE, ACL_TOPIC, topic->name);
+    return access_is_on(&c->access) || c->access.has_relayed_logins;
+}
+
+static enum access_decision may_describe(const struct coordinator *c,
+                                         struct principal *principal,
+                                         const struct topic *topic)
+{
+    return access_decide(&c->access, principal, ACL_DESCRIBE, ACL_TOPIC, topic->name);
 }
 
 /* ---- Heartbeats ---- */
@@ -21,7 +30,7 @@ static bool may_describe(const struct coordinator *c,
 bool regex_acl_on_heartbeat(struct coordinator *c, struct request *req, const struct member *member)
 {
     const struct consumer_group_heartbeat_request *request = req->body;
-    if (span_is_null(member->consumer->subscription->regex) || !access_is_on(&c->access) ||
+    if (span_is_null(member->consumer->subscription->regex) || !is_enabled(c) ||
         req->principal == NULL) {
         return false;
     }
@@ -35,6 +44,11 @@ bool regex_acl_on_heartbeat(struct coordinator *c, struct request *req, const st
         session_forget_principal(session);
         session->consumer->principal = principal_hold(req->principal);
         runtime->sample_changes += last == NULL || !last->has_member;
+    }
+    const struct principal_delegate *delegate = req->principal->delegate;
+    if (delegate != NULL && delegate->version != session->consumer->delegate_version) {
+        session->consumer->delegate_version = delegate->version;
+        runtime->sample_changes += session->consumer->is_sample;
     }
     if (cg->patterns_job == 0 && !deadline_is_set(&cg->patterns_due) &&
         regex_acl_is_stale(c, runtime, cg->patterns)) {
@@ -61,7 +75,7 @@ bool regex_acl_hides(struct coordinator *c,
                      struct span member_id,
                      const struct topic *topic)
 {
-    if (may_describe(c, req->principal, topic)) {
+    if (may_describe(c, req->principal, topic) != ACCESS_DENIED) {
         return false;
     }
     struct member_session *session = find_session(c, req, member_id);
@@ -82,9 +96,8 @@ bool regex_acl_is_stale(const struct coordinator *c,
                         const struct group_runtime *runtime,
                         const struct job *job)
 {
-    return access_is_on(&c->access) &&
-           (job == NULL || job->access_version != access_version(&c->access) ||
-            job->sample_changes != runtime->sample_changes);
+    return is_enabled(c) && (job == NULL || job->access_version != access_version(&c->access) ||
+                             job->sample_changes != runtime->sample_changes);
 }
 
 static void add_sample(struct job_pattern *pattern, struct principal *principal)
@@ -120,7 +133,7 @@ static void add_members(struct group_runtime *runtime, struct job *job, bool are
 
 void regex_acl_prepare(struct coordinator *c, struct group_runtime *runtime, struct job *job)
 {
-    if (!access_is_on(&c->access)) {
+    if (!is_enabled(c)) {
         return;
     }
     job->is_acl_filtered = true;
@@ -139,12 +152,24 @@ void regex_acl_prepare(struct coordinator *c, struct group_runtime *runtime, str
     }
 }
 
-static bool passes(struct coordinator *c, const struct job_pattern *pattern, uint64_t id)
+static bool is_matched(const struct group *group, struct span regex, uint64_t id)
+{
+    const struct consumer_pattern *stored = consumer_pattern(group, regex);
+    return stored != NULL && ids_find(stored->topics, stored->topics_count, id) >= 0;
+}
+
+/* While Kafka's decision is missing, a topic is neither added nor removed. */
+static bool passes(struct coordinator *c,
+                   const struct group *group,
+                   const struct job_pattern *pattern,
+                   uint64_t id)
 {
     const struct topic *topic = state_topic_by_id(c->state, id);
     bool is_allowed = topic != NULL;
     for (int32_t i = 0; i < pattern->samples_count && is_allowed; i++) {
-        is_allowed = may_describe(c, pattern->samples[i], topic);
+        enum access_decision decision = may_describe(c, pattern->samples[i], topic);
+        is_allowed = decision == ACCESS_UNDECIDED ? is_matched(group, pattern->text, id)
+                                                  : decision == ACCESS_ALLOWED;
         c->runtime.named += ACCESS_STEPS;
     }
     return is_allowed;
@@ -161,7 +186,7 @@ bool regex_acl_filter(struct coordinator *c, struct group_runtime *runtime, stru
             }
             uint64_t id = pattern->topics[pattern->filtered++];
             pattern->topics[pattern->kept] = id;
-            pattern->kept += passes(c, pattern, id);
+            pattern->kept += passes(c, runtime->slot->committed, pattern, id);
         }
         pattern->topics_count = pattern->kept;
     }

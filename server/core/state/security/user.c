@@ -24,6 +24,10 @@ bool user_name_is_legal(struct span name)
         span_equal(name, SPAN_LITERAL("ANONYMOUS"))) {
         return false;
     }
+    const struct span relayed = SPAN_LITERAL("kafka:"); /* PRINCIPAL_RELAYED */
+    if (name.len >= relayed.len && memcmp(name.data, relayed.data, relayed.len) == 0) {
+        return false;
+    }
     for (size_t i = 0; i < name.len; i++) {
         if (name.data[i] < ' ' || name.data[i] == 0x7f) {
             return false;

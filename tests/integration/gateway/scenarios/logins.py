@@ -1,4 +1,4 @@
-"""Clients log in to a Kafka with SASL_SSL and ACLs, and Roster's rules hold for their groups.
+"""Clients log in to a Kafka with SASL_SSL and ACLs, which also hold for their groups.
 
 The gateway's own user may only describe and read, which suffices unless groups are deleted
 or have transactions.
@@ -95,7 +95,7 @@ def expect_error(testbed, name, command, problem):
 
 
 def give_rights(testbed):
-    """Returns a topic that all users may use. In Kafka only the gateway may use groups."""
+    """Returns a topic that all users may use."""
     made = testbed.ask("CreateTopics", 7, {"Topics": [
         {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1} for name in ("open", "closed")]},
                      testbed.upstream)
@@ -105,11 +105,10 @@ def give_rights(testbed):
         expect(not any(acls.create(kafka, [
             *(acls.allow("roster", operation, kind, "*") for operation in (acls.DESCRIBE, acls.READ)
               for kind in (acls.TOPIC, acls.GROUP)),
+            *(acls.allow(user, acls.READ, acls.GROUP, f"{user}-*") for user in users),
+            acls.allow("sam", acls.DESCRIBE, acls.GROUP, "sue-group"),
             *(acls.allow(user, operation, acls.TOPIC, "open") for user in users
               for operation in (acls.READ, acls.WRITE))])), "Kafka refuses the ACLs.")
-    for user in users:
-        testbed.rosterctl("acl", "add", user, "--allow", "read", "--group", f"{user}-*",
-                        "--topic", "open")
     testbed.until(lambda: "open" in testbed.rosterctl("topic", "list"),
                   "the gateway sees the topic")
     return "open"
@@ -140,7 +139,7 @@ def refusals(testbed, topic):
                  "Topic authorization failed")
     expect_error(testbed, "closed-group", kcat(testbed, "PLAIN", "-G", "sam-group", topic),
                  "Group authorization failed")
-    testbed.say("a wrong password, a topic that Kafka denies and a group that Roster denies fail")
+    testbed.say("a wrong password, and a topic and a group that Kafka denies, fail")
 
 
 def connect(testbed, node=1):
@@ -169,8 +168,7 @@ def transactional_ids(testbed, topic):
     with wire.Connection(testbed.kafka_host, testbed.kafka.port(1)) as kafka:
         expect(not any(acls.create(kafka, [
             acls.allow("roster", acls.WRITE, TRANSACTIONAL_ID, "*"),
-            acls.allow("sam", acls.WRITE, TRANSACTIONAL_ID, "sams"),
-            acls.allow("sam", acls.READ, acls.GROUP, "sam-copies")])), "Kafka refuses the ACLs.")
+            acls.allow("sam", acls.WRITE, TRANSACTIONAL_ID, "sams")])), "Kafka refuses the ACLs.")
     logins.login(connection := connect(testbed, testbed.roster.wait_leader()), "sam", "sam-secret")
 
     def error_of(name):
@@ -203,7 +201,6 @@ def renewals(testbed, topic):
         return state == "Stable" and [member["member_id"] for member in found]
 
     logins.login(watcher := connect(testbed, testbed.roster.wait_leader()), "sam", "sam-secret")
-    testbed.rosterctl("acl", "add", "sam", "--allow", "describe", "--group", "sue-group")
     consumer = testbed.spawn("sue", java_consumer(testbed, "SCRAM-SHA-512", topic, 3),
                            stdout=subprocess.PIPE)
     first = testbed.until(members, "the consumer is a member")

@@ -1,0 +1,216 @@
+"""R33 (no wider access): Kafka's ACLs hold for the groups that Roster coordinates."""
+
+import json
+import time
+import unittest
+import urllib.request
+
+import logins
+from acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, RULES, TOPIC
+from apis import call, receive, send
+from fake_kafka import GROUP_DENIED, SILENCE, TOPIC_DENIED, UNKNOWN_MEMBER
+from fake_kafka import FakeKafka, GatewayCluster, wait
+from programs import ROSTERD
+
+KAFKA_PORT, NODE_PORT = 31540, 31545
+LOADING = 14
+
+
+class Case(unittest.TestCase):
+    """In Kafka, root may do everything, and admin has [rights]. Roster's admin is a super user."""
+
+    CACHE_MS = 3_600_000
+    MORE = RULES
+
+    @classmethod
+    def setUpClass(cls):
+        cls.kafka = cls.enterClassContext(
+            FakeKafka(2, KAFKA_PORT, users={"root": "x", "admin": "x"}))
+        cls.ids = {name: cls.kafka.create_topic(name, 1).id for name in ("open", "closed")}
+        cls.node = cls.enterClassContext(GatewayCluster(
+            cls.kafka, 1, ROSTERD, NODE_PORT, protocol="SASL_PLAINTEXT", settings={
+                "gateway.security.protocol": "SASL_PLAINTEXT", "gateway.sasl.username": "root",
+                "gateway.sasl.password": "x", "sasl.enabled.mechanisms": "PLAIN",
+                "super.users": "User:admin;User:ANONYMOUS", "gateway.offsets.mirror": "false",
+                "gateway.acl.cache.ms": cls.CACHE_MS, **cls.MORE}))
+        wait(lambda: "closed" in cls.http("topics"), cls.node.tails)
+
+    @classmethod
+    def tearDownClass(cls):
+        assert cls.node.kill(1, 15) == 0, cls.node.tails()
+
+    @classmethod
+    def http(cls, path, **body):
+        with urllib.request.urlopen(urllib.request.Request(
+                f"http://127.0.0.1:{cls.node.admin_ports[1]}/v1/{path}",
+                json.dumps(body).encode() if body else None,
+                {"Content-Type": "application/json"})) as reply:
+            return reply.read().decode()
+
+    def setUp(self):
+        self.group = self._testMethodName
+        self.rights = {(operation, *resource) for operation in (READ, DESCRIBE)
+                       for resource in ((GROUP, self.group), (TOPIC, "open"))}
+        self.kafka.hooks = {}
+        self.kafka.allows = lambda user, *right: user == "root" or right in self.rights
+        self.client = self.log_in()
+
+    def log_in(self, user="admin"):
+        def attempt():
+            try:
+                logins.login(client := self.enterContext(self.node.connect(1)), user, "x", "PLAIN")
+            except OSError:
+                return None
+            return client
+        return wait(attempt, self.node.tails)
+
+    def heartbeat(self, group=None):
+        return call(self.client, "Heartbeat", 4, group_id=group or self.group,
+                    member_id="m")["error_code"]
+
+    def offsets(self, *topics, offset=1):
+        return [{"name": name, "topic_id": self.ids.get(name, bytes(16)),
+                 "partitions": [{"committed_offset": offset}]} for name in topics]
+
+    def commit(self, *topics, version=8, group=None, client=None):
+        def attempt():
+            reply = call(client or self.client, "OffsetCommit", version,
+                         group_id=group or self.group, topics=self.offsets(*topics))
+            errors = [topic["partitions"][0]["error_code"] for topic in reply["topics"]]
+            return LOADING not in errors and errors
+        return wait(attempt, self.node.tails)
+
+    def fetch(self):
+        def attempt():
+            reply = call(self.client, "OffsetFetch", 7, group_id=self.group, topics=None)
+            return reply["error_code"] != LOADING and reply
+        return {topic["name"]: topic["partitions"][0]["committed_offset"]
+                for topic in wait(attempt, self.node.tails)["topics"]}
+
+
+class Decisions(Case):
+    def test_commits_by_name_and_by_id(self):
+        for version in (8, 10):
+            self.client = self.log_in()
+            self.assertEqual(self.commit("open", "closed", version=version), [0, TOPIC_DENIED])
+            self.assertEqual(self.commit("open", version=version, group="other"), [GROUP_DENIED])
+        self.node.wait_logged(1, 'access_denied user="kafka:admin"', "Kafka does not allow it")
+
+    def test_a_commit_that_waits_is_not_overtaken(self):
+        self.commit("open")
+        for topics in (self.offsets("open", "closed", offset=2), self.offsets("open", offset=3)):
+            send(self.client, "OffsetCommit", 8, group_id=self.group, topics=topics)
+        for _ in range(2):
+            receive(self.client, "OffsetCommit", 8)
+        self.assertEqual(self.fetch(), {"open": 3})
+
+    def test_all_offsets_of_a_group_that_is_still_in_kafka(self):
+        self.kafka.offsets[self.group] = {(name, 0): (7, -1, "") for name in self.ids}
+        self.assertEqual(self.fetch(), {"open": 7})
+
+    def test_listing_and_deleting(self):
+        def listed():
+            return {each["group_id"] for each in call(self.log_in(), "ListGroups", 4)["groups"]}
+
+        def delete():
+            reply = call(self.log_in(), "DeleteGroups", 2, groups_names=[self.group])
+            return reply["results"][0]["error_code"]
+
+        for group in (self.group, "secret"):
+            self.commit("open", group=group, client=self.log_in("root"))
+        self.assertEqual((listed(), delete()), ({self.group}, GROUP_DENIED))
+        self.rights |= {(DESCRIBE, CLUSTER, ""), (DELETE, GROUP, self.group)}
+        self.assertIn("secret", listed())
+        self.assertEqual(delete(), 0)
+
+    def test_rosters_acls_decide_on_its_topics_and_otherwise_only_deny(self):
+        self.http("topics", topic="own", partitions=1)
+        self.assertEqual(self.commit("own", client=self.log_in("root")), [TOPIC_DENIED])
+        self.assertEqual(self.commit("own"), [TOPIC_DENIED])
+        self.http("acls", user="kafka:admin", allow=["read"], topics=["own", "closed"])
+        self.assertEqual(self.commit("own", "closed"), [0, TOPIC_DENIED])
+        self.http("acls", user="kafka:admin", deny=["read"], groups=[self.group])
+        self.assertEqual(self.heartbeat(), GROUP_DENIED)
+
+    def test_heartbeats_ask_kafka_once(self):
+        before = len(self.kafka.calls("Heartbeat"))
+        self.assertEqual({self.heartbeat() for _ in range(20)}, {UNKNOWN_MEMBER})
+        self.assertEqual(len(self.kafka.calls("Heartbeat")), before + 1)
+
+    def test_a_new_login_asks_again(self):
+        self.kafka.lifetime_ms = 3_600_000
+        self.client = self.log_in()
+        self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
+        self.rights.clear()
+        logins.login(self.client, "admin", "x", "PLAIN")
+        self.assertEqual(self.heartbeat(), GROUP_DENIED)
+
+    def test_an_unclear_answer_allows_nothing(self):
+        for answer in ({"error_code": -1}, b""):
+            self.kafka.hooks["Heartbeat"] = lambda _, answer=answer: answer
+            self.client = self.log_in()
+            self.assertRaises(OSError, self.heartbeat)
+
+    def test_a_client_leaves_while_it_waits(self):
+        self.kafka.hooks["OffsetDelete"] = lambda _: self.client.socket.close() or SILENCE
+        send(self.client, "DeleteGroups", 2, groups_names=[self.group])
+        wait(lambda: self.client.socket.fileno() < 0, "Kafka is not asked")
+
+    def test_the_cache_is_bounded(self):
+        names = [f"{i:032640}" for i in range(1024)]  # each counts as 32 KiB
+        for at in range(0, len(names), 16):
+            call(self.client, "DescribeGroups", 5, groups=names[at:at + 16])
+        self.assertRaises(OSError, self.heartbeat)
+        self.node.wait_logged(1, "access_undecided", "too-many-names")
+
+
+class Expiry(Case):
+    """Kafka's ACLs hold even without an authorizer in Roster."""
+
+    CACHE_MS = 100
+    MORE = {}
+
+    def test_a_change_reaches_an_open_connection(self):
+        self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
+        self.rights.clear()
+        wait(lambda: self.heartbeat() == GROUP_DENIED, "the right stays")
+
+    def test_a_regex_follows_the_rights(self):
+        member = {"member_epoch": 0, "topic_partitions": []}
+
+        def owns(*topics):
+            first = {"subscribed_topic_regex": ".*", "rebalance_timeout_ms": 300_000}
+            reply = call(self.client, "ConsumerGroupHeartbeat", 1, group_id=self.group,
+                         member_id="m", **member, **({} if member["member_epoch"] else first))
+            self.assertIn(reply["error_code"], (0, LOADING))
+            member.update(reply["assignment"] or {}, member_epoch=reply["member_epoch"])
+            return ({topic["topic_id"] for topic in member["topic_partitions"]} ==
+                    {self.ids[name] for name in topics})
+
+        wait(lambda: owns("open"), lambda: member)
+        self.rights ^= {(READ, TOPIC, "open"), *((DESCRIBE, TOPIC, name) for name in self.ids)}
+        wait(lambda: owns("closed"), lambda: member)
+        for error in (0, TOPIC_DENIED):
+            reply = call(self.log_in(), "ConsumerGroupDescribe", 1, group_ids=[self.group])
+            self.assertEqual(reply["groups"][0]["error_code"], error)
+            self.rights.discard((DESCRIBE, TOPIC, "closed"))
+
+    def test_without_kafka_the_last_decisions_stay(self):
+        self.assertEqual(self.commit("open", "closed"), [0, TOPIC_DENIED])
+        try:
+            for broker in self.kafka.brokers.values():
+                broker.stop()
+            wait(lambda: all(self.node.logged(1, "upstream_error", "kind=connect", str(each.port))
+                             for each in self.kafka.brokers.values()), self.node.tails)
+            time.sleep(2 * self.CACHE_MS / 1000)
+            self.assertEqual(self.commit("open", "closed"), [0, TOPIC_DENIED])
+            self.assertEqual(self.heartbeat("other"), LOADING)
+        finally:
+            for broker in self.kafka.brokers.values():
+                broker.start()
+        with self.assertRaises(OSError):
+            wait(lambda: self.heartbeat() != UNKNOWN_MEMBER, "an expired decision is still used")
+
+
+if __name__ == "__main__":
+    unittest.main()
