@@ -51,7 +51,7 @@ def check(journal):
     if not journal["done"]:
         stuck = sorted(groups - {line.group for line in journal["finished"]})
         yield Violation("I9", "C8", "after the last heal, not all records were read by "
-                        + (", ".join(stuck) or "the reader of the output"))
+                        + (", ".join(stuck) or "the reader of the output") + "; see records/log")
         return
     yield from _input(journal)
     for group in sorted(groups):

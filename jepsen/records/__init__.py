@@ -92,10 +92,9 @@ class Records:
         self.process.stdin.close()
 
     def finish(self):
-        """Waits for the clients. If they are stuck, the journal shows it to the checker."""
+        """Waits for the clients. If they have failed or are stuck, the checker reports it."""
         try:
-            if self.process.wait(WAIT_S) != 0:
-                raise RuntimeError(f"the clients have failed; see {self.journal.parent}/log")
+            self.process.wait(WAIT_S)
         except subprocess.TimeoutExpired:
             self.process.kill()
         for mover in self.movers:
