@@ -89,7 +89,7 @@ add_library(server STATIC
     driver/driver.c
     driver/driver_log.c
     driver/effect_log.c
-    driver/policy_forward.c
+    driver/leader_call.c
     driver/quota_meter.c
     driver/pattern.c
     driver/pattern_syntax.c

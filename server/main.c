@@ -16,6 +16,7 @@
 #include "server/backup/restore.h"
 #include "server/config/config.h"
 #include "server/core/containers/key_hash.h"
+#include "server/driver/leader_call.h"
 #include "server/gateway/gateway.h"
 #include "server/http/remote.h"
 #include "server/http/tokens.h"
@@ -210,7 +211,8 @@ static int run(struct config *config, struct throwaway *throwaway)
         _exit(EXIT_FAILURE);
     }
     workers_open(&workers, &server);
-    struct remote_targets targets = {&server.driver, ports, gateway_notice, &gateway};
+    struct leader_call_targets calls = {&server.driver, gateway_notice, &gateway};
+    struct remote_targets targets = {&calls, ports};
     remote_listen(&targets);
     if (throwaway != NULL) {
         workers.is_throwaway = true;

@@ -30,7 +30,7 @@ bool gateway_open(struct gateway *gateway,
                   char *message,
                   size_t message_len);
 
-/* A remote_targets.notice: another node reports the ids of topics that Kafka has deleted.
+/* A leader_call_targets.notice: another node reports the ids of topics that Kafka has deleted.
  * [gateway] is zeroed if it is off. */
 void gateway_notice(void *gateway, struct span ids);
 

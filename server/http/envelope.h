@@ -18,7 +18,6 @@ enum envelope_type {
     ENVELOPE_HANG_UP, /* ends a long poll early; the response is still expected */
     ENVELOPE_MORE,    /* the client has taken the last ENVELOPE_DATA */
     ENVELOPE_CANCEL,  /* the client is gone */
-    ENVELOPE_NOTICE,  /* bytes for remote_targets.notice; the leader then closes the channel */
     /* From the leader. All but the first end the stream. */
     ENVELOPE_DATA,   /* the status (u16), and the next bytes of the HTTP/1.1 response */
     ENVELOPE_END,    /* the same, with its last bytes */

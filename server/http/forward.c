@@ -259,30 +259,3 @@ struct span forward_next(struct exchange *exchange)
     }
     return SPAN_EMPTY;
 }
-
-/* ---- Notices ---- */
-
-static bool on_notice_answered(void *ctx, struct span message)
-{
-    (void)ctx;
-    (void)message;
-    return false;
-}
-
-static void on_notice_closed(void *ctx, bool was_connected)
-{
-    (void)ctx;
-    (void)was_connected;
-}
-
-void forward_notice(const struct driver *driver, struct span bytes)
-{
-    static const struct raftlog_channel_events events = {on_notice_answered, on_notice_closed};
-    struct raftlog_channel *channel =
-        driver->log == NULL ? NULL
-                            : raftlog_channel_dial(driver->log, driver->leader_id, &events, NULL);
-    if (channel != NULL) {
-        buf_append(envelope_begin(channel, ENVELOPE_NOTICE, 0), bytes.data, bytes.len);
-        raftlog_channel_send(channel);
-    }
-}

@@ -14,7 +14,6 @@
 
 #include "rpc/base/span.h"
 
-struct driver;
 struct exchange;
 struct port;
 
@@ -41,9 +40,5 @@ bool forward_request(struct exchange *exchange);
 struct span forward_next(struct exchange *exchange);
 /* Asks the leader to respond to the port's forwarded long polls now. */
 void forward_end_waits(struct port *port);
-
-/* Sends [bytes] to remote_targets.notice of the leader, which must be another node. Best effort,
- * on a connection of its own: for rare events. */
-void forward_notice(const struct driver *driver, struct span bytes);
 
 #endif

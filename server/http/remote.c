@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
-#include "server/driver/policy_forward.h"
+#include "server/driver/leader_call.h"
 #include "server/http/authn.h"
 #include "server/http/envelope.h"
 #include "server/http/exchange.h"
@@ -14,7 +14,7 @@
 /* A channel from a follower. */
 struct downstream {
     const struct remote_targets *targets;
-    struct forwarded_policy *policy; /* or NULL */
+    struct served_call *call; /* or NULL */
     struct raftlog_channel *channel;
     struct buf streams; /* struct http_conn *, by id; NULL: unused */
     uint32_t streams_count;
@@ -126,17 +126,13 @@ static bool on_received(void *ctx, struct span message)
     struct downstream *downstream = ctx;
     struct reader in = reader_of(message);
     uint8_t type = reader_u8(&in);
-    if (type == POLICY_FORWARD_TYPE && downstream->policy == NULL) {
-        downstream->policy =
-            policy_forward_serve(downstream->targets->driver, downstream->channel, message);
-        return downstream->policy != NULL;
+    if (type == LEADER_CALL_TYPE && downstream->call == NULL) {
+        downstream->call =
+            leader_call_serve(downstream->targets->calls, downstream->channel, message);
+        return downstream->call != NULL;
     }
     uint32_t id = reader_be32(&in);
-    if (reader_is_failed(&in) || type > ENVELOPE_NOTICE || id > downstream->streams_count) {
-        return false;
-    }
-    if (type == ENVELOPE_NOTICE) {
-        downstream->targets->notice(downstream->targets->ctx, span_of(in.at, reader_left(&in)));
+    if (reader_is_failed(&in) || type > ENVELOPE_CANCEL || id > downstream->streams_count) {
         return false;
     }
     if (id == downstream->streams_count) {
@@ -171,7 +167,7 @@ static void on_closed(void *ctx, bool was_connected)
             hang_up(conn);
         }
     }
-    policy_forward_release(downstream->policy);
+    leader_call_release(downstream->call);
     buf_close(&downstream->streams);
     free(downstream);
 }
@@ -187,6 +183,6 @@ static void *on_accepted(void *targets, struct raftlog_channel *channel)
 void remote_listen(struct remote_targets *targets)
 {
     static const struct raftlog_channel_events events = {on_received, on_closed};
-    raftlog_channel_listen(targets->driver->log,
+    raftlog_channel_listen(targets->calls->driver->log,
                            (struct raftlog_channel_acceptor){on_accepted, &events, targets});
 }

@@ -11,7 +11,7 @@
 
 #include "server/http/keepalive.h"
 
-struct driver;
+struct leader_call_targets;
 struct port;
 
 struct remote {
@@ -21,10 +21,8 @@ struct remote {
 };
 
 struct remote_targets {
-    struct driver *driver;                        /* for driver/policy_forward.h */
-    struct port **ports;                          /* ends with NULL; a disabled port is zeroed */
-    void (*notice)(void *ctx, struct span bytes); /* from forward_notice() */
-    void *ctx;
+    const struct leader_call_targets *calls;
+    struct port **ports; /* ends with NULL; a disabled port is zeroed */
 };
 
 /* Serves requests that other nodes forward. [targets] must outlive the log. */

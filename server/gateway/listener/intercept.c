@@ -4,7 +4,7 @@
 
 #include "rpc/kafka/limits.h"
 #include "server/core/topics/shard_requests.h"
-#include "server/driver/policy_forward.h"
+#include "server/driver/leader_call.h"
 #include "server/gateway/listener/frontend.h"
 #include "server/net/conn_memory.h"
 #include "server/net/conn_pipeline.h"
@@ -229,7 +229,7 @@ static void call(struct intercept *c)
     c->rewrite.call.arena = &c->arena;
     c->rewrite.call.answered = on_called;
     if (c->rewrite.call.api_key == SHARD_REQUEST_GroupPolicy) {
-        policy_forward_request(&c->frontend->server->driver, &c->rewrite.call);
+        leader_call_policy(&c->frontend->server->driver, &c->rewrite.call);
     } else {
         driver_request(&c->frontend->server->driver, &c->rewrite.call);
     }

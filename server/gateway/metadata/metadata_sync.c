@@ -5,11 +5,11 @@
 #include "rpc/base/ensure.h"
 #include "server/core/containers/cow.h"
 #include "server/core/coordinator.h"
+#include "server/driver/leader_call.h"
 #include "server/gateway/metadata/limits.h"
 #include "server/gateway/metadata/log_ends.h"
 #include "server/gateway/metadata/reachability.h"
 #include "server/gateway/metadata/refresher.h"
-#include "server/http/forward.h"
 
 struct metadata_sync {
     struct server *server;
@@ -182,12 +182,11 @@ void metadata_sync_report_broker(struct metadata_sync *sync, int32_t broker_id)
 
 void metadata_sync_report_deleted(struct metadata_sync *sync, struct span ids)
 {
-    const struct driver *driver = &sync->server->driver;
     if (sync->refresher != NULL) {
         buf_append(&sync->refresher->gone, ids.data, ids.len - ids.len % sizeof(struct uuid));
         wake(sync);
-    } else if (driver->leader_id != 0 && driver->leader_id != driver->node_id) {
-        forward_notice(driver, ids);
+    } else {
+        leader_call_notice(&sync->server->driver, ids);
     }
 }
 

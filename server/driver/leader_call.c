@@ -1,4 +1,4 @@
-#include "server/driver/policy_forward.h"
+#include "server/driver/leader_call.h"
 
 #include <stdlib.h>
 
@@ -9,6 +9,7 @@
 #include "server/core/topics/shard_requests.h"
 
 enum { TIMEOUT_MS = 2 * LIMIT_PROPOSAL_TIMEOUT_MS };
+enum call_kind { CALL_POLICY, CALL_NOTICE };
 
 /* NULL: malformed. */
 static void *decode(const struct kafka_schema *schema, struct reader *in, struct arena *arena)
@@ -21,7 +22,7 @@ static void *decode(const struct kafka_schema *schema, struct reader *in, struct
 /* ---- The follower ---- */
 
 struct call {
-    struct request *req;
+    struct request *req; /* NULL for a notice */
     const void *response;
     struct raftlog_channel *channel;
     uv_timer_t timer;
@@ -30,8 +31,10 @@ struct call {
 static bool on_received(void *ctx, struct span message)
 {
     struct call *call = ctx;
-    struct reader in = reader_of(arena_copy(call->req->arena, message));
-    call->response = decode(group_policy_response_schema(), &in, call->req->arena);
+    if (call->req != NULL) {
+        struct reader in = reader_of(arena_copy(call->req->arena, message));
+        call->response = decode(group_policy_response_schema(), &in, call->req->arena);
+    }
     return false;
 }
 
@@ -45,7 +48,9 @@ static void on_closed(void *ctx, bool was_connected)
     struct call *call = ctx;
     (void)was_connected;
     uv_close((uv_handle_t *)&call->timer, free_call);
-    call->req->answered(call->req, call->response);
+    if (call->req != NULL) {
+        call->req->answered(call->req, call->response);
+    }
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -53,7 +58,11 @@ static void on_timeout(uv_timer_t *timer)
     raftlog_channel_close(((struct call *)timer->data)->channel);
 }
 
-void policy_forward_request(struct driver *driver, struct request *req)
+/* Returns false if no other node is known to lead. */
+static bool send_call(const struct driver *driver,
+                      enum call_kind kind,
+                      struct span body,
+                      struct request *req)
 {
     static const struct raftlog_channel_events events = {on_received, on_closed};
     struct call *call = malloc(sizeof *call);
@@ -64,30 +73,46 @@ void policy_forward_request(struct driver *driver, struct request *req)
     }
     if (call->channel == NULL) {
         free(call);
-        driver_request(driver, req);
-        return;
+        return false;
     }
     ensure(uv_timer_init(driver->loop, &call->timer) == 0);
     ensure(uv_timer_start(&call->timer, on_timeout, TIMEOUT_MS, 0) == 0);
     struct buf *out = raftlog_channel_begin(call->channel);
-    buf_put_u8(out, POLICY_FORWARD_TYPE);
-    buf_append(out, req->principal->address, PRINCIPAL_ADDRESS_BYTES);
-    buf_put_span(out, req->principal->name);
-    buf_put_span(out, req->client_id);
-    codec_encode(group_policy_request_schema(), 0, req->body, out);
+    buf_put_u8(out, LEADER_CALL_TYPE);
+    buf_put_u8(out, (uint8_t)kind);
+    buf_append(out, body.data, body.len);
     raftlog_channel_send(call->channel);
+    return true;
+}
+
+void leader_call_policy(struct driver *driver, struct request *req)
+{
+    struct buf body = BUF_EMPTY;
+    buf_append(&body, req->principal->address, PRINCIPAL_ADDRESS_BYTES);
+    buf_put_span(&body, req->principal->name);
+    buf_put_span(&body, req->client_id);
+    codec_encode(group_policy_request_schema(), 0, req->body, &body);
+    if (!send_call(driver, CALL_POLICY, buf_span(&body), req)) {
+        driver_request(driver, req);
+    }
+    buf_close(&body);
+}
+
+void leader_call_notice(const struct driver *driver, struct span bytes)
+{
+    send_call(driver, CALL_NOTICE, bytes, NULL);
 }
 
 /* ---- The leader ---- */
 
 /* Lives until it has been both answered and released. */
-struct forwarded_policy {
+struct served_call {
     struct request req;
     struct arena arena;
     struct raftlog_channel *channel; /* NULL once either has happened */
 };
 
-void policy_forward_release(struct forwarded_policy *served)
+void leader_call_release(struct served_call *served)
 {
     if (served != NULL && served->channel != NULL) {
         served->channel = NULL;
@@ -100,36 +125,35 @@ void policy_forward_release(struct forwarded_policy *served)
 
 static void on_answered(struct request *req, const void *response)
 {
-    struct forwarded_policy *served = container_of(req, struct forwarded_policy, req);
+    struct served_call *served = container_of(req, struct served_call, req);
     if (served->channel != NULL) {
         codec_encode(group_policy_response_schema(), 0, response,
                      raftlog_channel_begin(served->channel));
         raftlog_channel_send(served->channel);
     }
-    policy_forward_release(served);
+    leader_call_release(served);
 }
 
-struct forwarded_policy *policy_forward_serve(struct driver *driver,
-                                              struct raftlog_channel *channel,
-                                              struct span message)
+static struct served_call *serve_policy(struct driver *driver,
+                                        struct raftlog_channel *channel,
+                                        struct span message)
 {
-    struct forwarded_policy *served = malloc(sizeof *served);
+    struct served_call *served = malloc(sizeof *served);
     ensure(served != NULL);
-    *served = (struct forwarded_policy){.req = {.api_key = SHARD_REQUEST_GroupPolicy,
-                                                .client_host = SPAN_LITERAL("-"),
-                                                .arena = &served->arena,
-                                                .answered = on_answered,
-                                                .is_authorized = true}};
+    *served = (struct served_call){.req = {.api_key = SHARD_REQUEST_GroupPolicy,
+                                           .client_host = SPAN_LITERAL("-"),
+                                           .arena = &served->arena,
+                                           .answered = on_answered,
+                                           .is_authorized = true}};
     arena_init(&served->arena, RPC_REQUEST_ARENA_BYTES);
     struct reader in = reader_of(arena_copy(&served->arena, message));
-    reader_u8(&in);
     const uint8_t *address = reader_take(&in, PRINCIPAL_ADDRESS_BYTES);
     struct span user = reader_span(&in);
     served->req.client_id = reader_span(&in);
     const struct group_policy_request *body =
         decode(group_policy_request_schema(), &in, &served->arena);
     if (body == NULL || body->kind != POLICY_SETTING) {
-        policy_forward_release(served);
+        leader_call_release(served);
         return NULL;
     }
     served->req.body = body;
@@ -137,4 +161,21 @@ struct forwarded_policy *policy_forward_serve(struct driver *driver,
     served->channel = channel;
     driver_request(driver, &served->req);
     return served;
+}
+
+struct served_call *leader_call_serve(const struct leader_call_targets *targets,
+                                      struct raftlog_channel *channel,
+                                      struct span message)
+{
+    struct reader in = reader_of(message);
+    reader_u8(&in);
+    uint8_t kind = reader_u8(&in);
+    if (reader_is_failed(&in)) {
+        return NULL;
+    }
+    struct span body = span_of(in.at, reader_left(&in));
+    if (kind == CALL_NOTICE) {
+        targets->notice(targets->ctx, body);
+    }
+    return kind == CALL_POLICY ? serve_policy(targets->driver, channel, body) : NULL;
 }
