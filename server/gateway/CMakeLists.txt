@@ -1,8 +1,10 @@
 # Request and response rewriting. A separate library, so that the fuzzers can instrument it.
 add_library(rewrite STATIC
+    rewrite/acl_probe.c
     rewrite/broker_map.c
     rewrite/group_configs.c
     rewrite/metadata_wire.c
+    rewrite/request_codec.c
     rewrite/rewrite.c
     rewrite/rewrite_alter.c
     rewrite/rewrite_cluster.c
@@ -40,7 +42,6 @@ add_library(gateway STATIC
     proxy/response_path.c
 
     # The node's listener
-    listener/acl_probe.c
     listener/frontend.c
     listener/intercept.c
     listener/kafka_authz.c
@@ -95,11 +96,10 @@ target_link_libraries(gateway PUBLIC rewrite gateway_parsers auth http tls serve
 
 # Parsers of untrusted frames. A separate library, so that the fuzzers can instrument it.
 add_library(gateway_parsers STATIC
-    client/request_codec.c
     client/response_errors.c
     client/scram_client.c
     listener/sasl_observer.c
     proxy/request_head.c
     proxy/response_tail.c
 )
-target_link_libraries(gateway_parsers PUBLIC auth_parsers server)
+target_link_libraries(gateway_parsers PUBLIC rewrite auth_parsers server)

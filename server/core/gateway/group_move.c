@@ -8,6 +8,7 @@
 #include "server/core/request/reply.h"
 #include "server/core/state/group_routes.h"
 #include "server/core/state/kafka_cluster.h"
+#include "server/core/state/ledger_prefix.h"
 
 static enum import_kind kind_of(const struct request *req)
 {
@@ -58,7 +59,8 @@ void group_move_handle(struct coordinator *c, struct request *req)
     if (req->moved > 0 || (req->api_key == REQUEST_GROUP_MARK &&
                            group_routes_is_kafkas(c->state, request->group_id))) {
         reply_ok(c, req);
-    } else if (request->group_id.len == 0 || request->group_id.len > LIMIT_GROUP_ID_BYTES) {
+    } else if (request->group_id.len == 0 || request->group_id.len > LIMIT_GROUP_ID_BYTES ||
+               ledger_is_name(request->group_id)) {
         request_reject(c, req, KAFKA_INVALID_GROUP_ID);
     } else {
         read_barrier_then(c, req, begin);

@@ -4,6 +4,7 @@
 #include "server/core/containers/key_hash.h"
 #include "server/core/limits.h"
 #include "server/core/state/kafka_cluster.h"
+#include "server/core/state/ledger_prefix.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 
@@ -61,6 +62,9 @@ bool group_routes_is_native(const struct group *group)
 
 bool group_routes_is_kafkas(const struct state *state, struct span name)
 {
+    if (ledger_is_name(name)) {
+        return false; /* no client may reach a ledger through an endpoint */
+    }
     enum group_route_kind kind = group_routes_kind(state, name);
     if (kind != GROUP_ROUTE_NONE || group_routes_is_listed(state, name)) {
         return kind >= GROUP_ROUTE_KAFKA;

@@ -4,7 +4,7 @@
 #define SERVER_GATEWAY_CLIENT_BROKER_SESSION_H
 
 #include "server/gateway/client/broker_conn.h"
-#include "server/gateway/client/request_codec.h"
+#include "server/gateway/rewrite/request_codec.h"
 
 /* By enum api_row. */
 struct broker_session_versions {

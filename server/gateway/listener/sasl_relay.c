@@ -6,9 +6,9 @@
 #include "rpc/kafka/errors.h"
 #include "server/auth/limits.h"
 #include "server/auth/sasl_session.h"
-#include "server/gateway/client/request_codec.h"
 #include "server/gateway/listener/listener_session.h"
 #include "server/gateway/listener/sasl_observer.h"
+#include "server/gateway/rewrite/request_codec.h"
 #include "server/system/clock.h"
 
 enum { SASL_VERSION = 1 };

@@ -2,7 +2,7 @@
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
-#include "server/gateway/client/request_codec.h"
+#include "server/gateway/rewrite/request_codec.h"
 
 static struct request_codec codec_of(const struct request *req)
 {

@@ -10,7 +10,7 @@
 
 #include "rpc/base/arena.h"
 #include "rpc/kafka/limits.h"
-#include "server/core/gateway/ledger_prefix.h"
+#include "server/core/state/ledger_prefix.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/records/record.h"
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "server/core/request/access.h"
 #include "server/core/state/group_routes.h"
 
 bool group_configs_is_own(const struct rewrite *a, int8_t type, struct span name)
@@ -76,8 +75,7 @@ struct request_error group_configs_prepare(struct rewrite *a,
                                            const struct group_change *change,
                                            bool validate_only)
 {
-    if (!a->principal->is_relayed &&
-        !access_check(a->local.access, a->principal, ACL_ALTER_CONFIGS, ACL_GROUP, change->name)) {
+    if (!rewrite_message_check_group(a, ACL_ALTER_CONFIGS, change->name)) {
         return (struct request_error){KAFKA_GROUP_AUTHORIZATION_FAILED, SPAN_NULL};
     }
     if (change->name.len == 0 || change->name.len > LIMIT_GROUP_ID_BYTES) {
@@ -119,12 +117,18 @@ static void describe(struct rewrite *a,
                      struct describe_configs_request_resource *resource,
                      struct describe_configs_response_result *result)
 {
+    if (!rewrite_message_check_group(a, ACL_DESCRIBE_CONFIGS, resource->resource_name)) {
+        result->error_code = KAFKA_GROUP_AUTHORIZATION_FAILED;
+        result->error_message = SPAN_NULL;
+        result->configs_count = 0;
+        return;
+    }
     struct describe_configs_request one = *(struct describe_configs_request *)a->request;
     one.resources = resource;
     one.resources_count = 1;
     struct rewrite_items kafkas = rewrite_message_split(a, REWRITE_ITEMS(result->configs),
                                                         &result->configs_count, is_kafkas_entry);
-    a->req.is_authorized = a->principal->is_relayed;
+    a->req.is_authorized = true;
     *result = ((struct describe_configs_response *)rewrite_message_local(a, &one))->results[0];
     a->req.is_authorized = false;
     if (result->error_code == KAFKA_NONE && kafkas.count > 0 &&

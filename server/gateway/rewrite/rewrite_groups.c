@@ -3,8 +3,8 @@
  * An endpoint passes a request on if Kafka coordinates all its groups. Otherwise it responds with
  * NOT_COORDINATOR, and the client looks each of them up again. Every request is checked, so a
  * connection that stays open follows a group that moves. */
-#include "server/core/gateway/ledger_prefix.h"
 #include "server/core/handlers.h"
+#include "server/core/state/ledger_prefix.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/kafka/txn_offset_commit.h"
 

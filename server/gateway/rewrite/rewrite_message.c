@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/core/request/access.h"
 #include "server/core/state/group_routes.h"
 #include "server/gateway/rewrite/routes.h"
 
@@ -126,6 +127,27 @@ bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id)
     enum { LOOKUP_BYTES = 16 * YIELD_STEP_BYTES };
     yield_step(a->req.yield, LOOKUP_BYTES + id.len);
     return a->local.has_caught_up && group_routes_is_kafkas(a->local.state, id);
+}
+
+static enum access_decision allow(struct principal_delegate *delegate,
+                                  enum acl_operation operation,
+                                  enum acl_resource resource,
+                                  struct span name)
+{
+    (void)delegate;
+    (void)operation;
+    (void)resource;
+    (void)name;
+    return ACCESS_ALLOWED;
+}
+
+bool rewrite_message_check_group(const struct rewrite *a,
+                                 enum acl_operation operation,
+                                 struct span id)
+{
+    struct principal confirmed = *a->principal;
+    confirmed.delegate = &(struct principal_delegate){.decide = allow};
+    return access_check(a->local.access, &confirmed, operation, ACL_GROUP, id);
 }
 
 int64_t rewrite_message_number(struct span text)

@@ -71,6 +71,11 @@ bool rewrite_message_is_own_resource(const struct rewrite *a, int8_t type, struc
 /* Whether Kafka coordinates the group. A node that has not caught up assumes that Roster does, so
  * that the leader decides. May yield. */
 bool rewrite_message_is_kafkas_group(const struct rewrite *a, struct span id);
+/* Checks Roster's ACLs for an operation on a group that Kafka has not refused, and audits a denial.
+ * For a relayed login only DENY rules count. */
+bool rewrite_message_check_group(const struct rewrite *a,
+                                 enum acl_operation operation,
+                                 struct span id);
 
 /* An array field of a message. */
 struct rewrite_items {

@@ -8,6 +8,7 @@
  *
  * An endpoint intercepts only the requests that can create a group, and passes on Kafka's. */
 #include "server/core/gateway/group_move.h"
+#include "server/gateway/rewrite/acl_probe.h"
 #include "server/gateway/rewrite/rewrite_message.h"
 #include "server/gateway/rewrite/routes.h"
 #include "server/gateway/rewrite/share_streams_wire.h"
@@ -18,7 +19,8 @@
 struct redirect {
     struct share_streams_groups groups;
     int32_t at;         /* the current group */
-    bool is_authorized; /* by Kafka, for the current group */
+    bool is_authorized; /* for the current group */
+    struct acl_probe probe;
     struct group_move_request mark;
     struct describe_groups_request lookup;
 };
@@ -33,33 +35,30 @@ static bool is_streams_member(const struct rewrite *a)
     return a->header.api_key == ROUTE_KEY_StreamsGroupHeartbeat;
 }
 
-static bool has_kafka_login(const struct rewrite *a)
+static enum acl_operation operation_of(const struct rewrite *a)
 {
-    return a->config->listener[a->listener].has_sasl;
+    return creates_group(a) ? ACL_READ : ACL_DESCRIBE;
 }
 
-/* Any broker checks Read for a Heartbeat and Describe for FindCoordinator, and neither changes
- * anything. In version 0 both responses begin with the error code. */
-static enum rewrite_step ask_kafka(struct rewrite *a, struct span id)
+static enum rewrite_step ask_kafka(struct rewrite *a, struct acl_probe *probe, struct span id)
 {
-    struct heartbeat_request heartbeat = {.group_id = id, .member_id = SPAN_EMPTY};
-    struct find_coordinator_request lookup = {.key = id};
-    const struct api *api = api_find(creates_group(a) ? API_Heartbeat : API_FindCoordinator);
-    size_t start = frame_begin_request(&a->out, api, 0, a->header.correlation_id, SPAN_EMPTY);
-    codec_encode(api->request(), 0, creates_group(a) ? (void *)&heartbeat : &lookup, &a->out);
-    frame_end_response(&a->out, start);
+    *probe = (struct acl_probe){.kind = acl_probe_kind_of(operation_of(a), ACL_GROUP),
+                                .correlation_id = a->header.correlation_id,
+                                .count = 1,
+                                .names = {id}};
+    acl_probe_write(probe, &a->out);
     return REWRITE_FORWARD;
 }
 
-static int16_t read_authorization(struct span reply)
+static int16_t authorize(const struct rewrite *a, struct acl_probe *probe, struct span reply)
 {
-    struct reader reader = reader_of(reply);
-    reader_take(&reader, FRAME_PREFIX_BYTES + sizeof(int32_t));
-    int16_t error = (int16_t)reader_be16(&reader);
-    if (reader_is_failed(&reader) || error == KAFKA_UNKNOWN_SERVER_ERROR) {
+    if (!a->local.has_caught_up || !acl_probe_read(probe, reply)) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
-    return error == KAFKA_GROUP_AUTHORIZATION_FAILED ? error : KAFKA_NONE;
+    return probe->allowed[0] != 0 &&
+                   rewrite_message_check_group(a, operation_of(a), probe->names[0])
+               ? KAFKA_NONE
+               : KAFKA_GROUP_AUTHORIZATION_FAILED;
 }
 
 /* As in Kafka, only a streams group can succeed a consumer group. */
@@ -68,8 +67,8 @@ static bool is_consumer_group(const struct rewrite *a, struct span id)
     const struct group_slot *slot = state_group(a->local.state, id);
     return slot != NULL && !is_streams_member(a) &&
            (!creates_group(a) || slot->committed->offsets.count > 0) &&
-           (has_kafka_login(a) || local_authorize(&a->local, &a->req, ACL_DESCRIBE, ACL_GROUP, id,
-                                                  KAFKA_NOT_COORDINATOR) == KAFKA_NONE);
+           (a->principal->is_relayed || local_authorize(&a->local, &a->req, ACL_DESCRIBE, ACL_GROUP,
+                                                        id, KAFKA_NOT_COORDINATOR) == KAFKA_NONE);
 }
 
 static enum rewrite_step call_coordinator(struct rewrite *a, struct redirect *r)
@@ -79,7 +78,7 @@ static enum rewrite_step call_coordinator(struct rewrite *a, struct redirect *r)
     a->call = (struct request){
         .api_key = creates_group(a) ? (int16_t)REQUEST_GROUP_MARK : (int16_t)API_DescribeGroups,
         .body = creates_group(a) ? (void *)&r->mark : &r->lookup,
-        .principal = has_kafka_login(a) ? NULL : a->principal};
+        .principal = a->principal->is_relayed ? NULL : a->principal};
     return REWRITE_CALL;
 }
 
@@ -113,8 +112,8 @@ static enum rewrite_step advance(struct rewrite *a, struct redirect *r)
         struct span id = r->groups.ids[r->at];
         if (rewrite_message_is_kafkas_group(a, id)) {
             finish_group(r, (struct request_error){.error = KAFKA_NOT_COORDINATOR});
-        } else if (has_kafka_login(a) && !r->is_authorized) {
-            return ask_kafka(a, id);
+        } else if (a->principal->is_relayed && !r->is_authorized) {
+            return ask_kafka(a, &r->probe, id);
         } else if (is_consumer_group(a, id)) {
             finish_group(r, NOT_FOUND("This is a consumer group, which Roster coordinates."));
         } else {
@@ -145,10 +144,13 @@ enum rewrite_step rewrite_redirect_begin(struct rewrite *a)
 enum rewrite_step rewrite_redirect_end(struct rewrite *a, struct span reply)
 {
     struct redirect *r = a->own;
-    if (!has_kafka_login(a) || r->is_authorized) {
+    if (!a->principal->is_relayed || r->is_authorized) {
         finish_group(r, read_call(a));
-    } else if (read_authorization(reply) != KAFKA_NONE) {
-        finish_group(r, (struct request_error){.error = read_authorization(reply)});
+        return advance(a, r);
+    }
+    int16_t error = authorize(a, &r->probe, reply);
+    if (error != KAFKA_NONE) {
+        finish_group(r, (struct request_error){.error = error});
     } else {
         r->is_authorized = true;
     }

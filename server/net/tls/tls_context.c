@@ -11,6 +11,7 @@
 
 #include "rpc/base/ensure.h"
 #include "server/config/config.h"
+#include "server/core/request/principal.h"
 #include "server/net/tls/tls_mapping.h"
 #include "server/net/tls/tls_policy.h"
 #include "server/net/tls/tls_store.h"
@@ -50,6 +51,18 @@ static int index_of_mapping(void)
     return mapping_index;
 }
 
+/* The names of relayed logins are reserved. */
+static bool map_subject(const struct user_mapping *mapping, struct span subject, struct buf *user)
+{
+    size_t prefix = strlen(PRINCIPAL_RELAYED);
+    bool is_mapped = tls_mapping_apply(mapping->rules, subject, user);
+    if (user->len >= prefix && memcmp(user->data, PRINCIPAL_RELAYED, prefix) == 0) {
+        user->len = 0;
+        return false;
+    }
+    return is_mapped;
+}
+
 bool tls_context_user(const SSL *ssl, struct buf *user)
 {
     const struct user_mapping *user_mapping =
@@ -61,7 +74,7 @@ bool tls_context_user(const SSL *ssl, struct buf *user)
     struct buf subject = BUF_EMPTY;
     bool is_good = (SSL_get_verify_result(ssl) == X509_V_OK &&
                     tls_subject_print(X509_get_subject_name(peer), &subject) &&
-                    tls_mapping_apply(user_mapping->rules, buf_span(&subject), user)) ||
+                    map_subject(user_mapping, buf_span(&subject), user)) ||
                    user_mapping->is_optional;
     if (!is_good) {
         buf_append(user, subject.data, subject.len);

@@ -3,9 +3,9 @@
  *   s          a challenge of SCRAM
  *   any other  an API's key; then come its version, and a reply with its prefix */
 #include "rpc/base/ensure.h"
-#include "server/gateway/client/request_codec.h"
 #include "server/gateway/client/response_errors.h"
 #include "server/gateway/client/scram_client.h"
+#include "server/gateway/rewrite/request_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,8 @@
 """The settings of groups in Kafka's config APIs, at every listener and endpoint."""
 
+import json
 import unittest
+import urllib.request
 
 import apis
 import logins
@@ -151,7 +153,8 @@ class GroupConfigs(unittest.TestCase):
     def test_kafka_authorizes_its_users(self):
         self.start(1, {"gateway.security.protocol": "SASL_PLAINTEXT",
                        "gateway.sasl.username": "gateway", "gateway.sasl.password": "x",
-                       "authorizer.class.name": "StandardAuthorizer", "super.users": "User:eve"},
+                       "authorizer.class.name": "StandardAuthorizer",
+                       "super.users": "User:eve;User:ANONYMOUS"},
                    "SASL_PLAINTEXT", users=dict.fromkeys(("gateway", "ann", "eve"), "x"))
         for port in (self.nodes.first_ports[1], self.nodes.ports[1]):
             ann, eve = self.connect(port), self.connect(port)
@@ -163,6 +166,12 @@ class GroupConfigs(unittest.TestCase):
                 self.assertEqual(alter(eve, {"g": {SESSION: "51000"}}), [(error, None)])
                 self.assertEqual(describe(eve, "g"), error)
             self.assertEqual(describe(ann, "g"), {SESSION: "50000"})
+            urllib.request.urlopen(urllib.request.Request(
+                f"http://127.0.0.1:{self.nodes.admin_ports[1]}/v1/acls",
+                json.dumps({"user": "kafka:ann", "deny": ["all"], "groups": ["h"]}).encode(),
+                {"Content-Type": "application/json"})).close()
+            self.assertEqual(alter(ann, {"h": {SESSION: "50000"}}), [(DENIED, None)])
+            self.assertEqual(describe(ann, "h"), DENIED)
 
     def test_roster_authorizes_other_clients(self):
         self.start(1, {"authorizer.class.name": "StandardAuthorizer", "super.users": "User:admin"})

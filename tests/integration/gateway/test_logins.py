@@ -125,7 +125,7 @@ class Logins(unittest.TestCase):
         for _ in range(2):  # without a login, the first request would end the connection
             call(connection, "ListOffsets", 1)
         for act in (saying(PLAIN, "ann\0eve\0e"), saying(PLAIN, "\0ANONYMOUS\0x"),
-                    saying(OAUTHBEARER, logins.bearer("opaque")),
+                    saying(PLAIN, "\0kafka:ann\0a"), saying(OAUTHBEARER, logins.bearer("opaque")),
                     bearer('{"sub":"eve","sub":"ann"}'), bearer('{"sub":["ann"]}'),
                     bearer('{"sub":"ann\\u0000"}'), bearer('{"sub":" eve"}'), bearer('{"sub":"*"}'),
                     bearer('{"sub":"eve"}', header="n,a=ann,"),

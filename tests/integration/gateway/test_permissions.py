@@ -8,12 +8,13 @@ import urllib.request
 import logins
 from acls import CLUSTER, DELETE, DESCRIBE, GROUP, READ, RULES, TOPIC
 from apis import call, receive, send
-from fake_kafka import GROUP_DENIED, SILENCE, TOPIC_DENIED, UNKNOWN_MEMBER
-from fake_kafka import FakeKafka, GatewayCluster, wait
+from fake_kafka import GROUP_DENIED, GROUP_ID_NOT_FOUND, NOT_COORDINATOR, SILENCE, TOPIC_DENIED
+from fake_kafka import UNKNOWN_MEMBER, FakeKafka, GatewayCluster, wait
 from programs import ROSTERD
+from test_routing import SHARE_HEARTBEAT, describe, heartbeat
 
 KAFKA_PORT, NODE_PORT = 31540, 31545
-LOADING = 14
+LOADING, NOT_AVAILABLE, UNSUPPORTED_VERSION = 14, 15, 35
 
 
 class Case(unittest.TestCase):
@@ -132,6 +133,18 @@ class Decisions(Case):
         self.http("acls", user="kafka:admin", deny=["read"], groups=[self.group])
         self.assertEqual(self.heartbeat(), GROUP_DENIED)
 
+    def test_a_share_member_needs_kafkas_permission_and_no_deny_rule(self):
+        self.http("acls", user="kafka:root", deny=["all"], groups=[self.group])
+        for client, group in ((self.client, "other"), (self.log_in("root"), self.group)):
+            self.assertEqual(heartbeat(client, SHARE_HEARTBEAT, group), GROUP_DENIED)
+            self.assertEqual(describe(client, [group]), GROUP_DENIED)
+        self.kafka.hooks["Heartbeat"] = lambda _: {"error_code": UNSUPPORTED_VERSION}
+        self.assertEqual(heartbeat(self.client, SHARE_HEARTBEAT, self.group), NOT_AVAILABLE)
+        self.kafka.hooks = {}
+        wait(lambda: describe(self.client, [self.group]) == GROUP_ID_NOT_FOUND, "it is marked")
+        wait(lambda: heartbeat(self.client, SHARE_HEARTBEAT, self.group) == NOT_COORDINATOR,
+             "no mark")
+
     def test_heartbeats_ask_kafka_once(self):
         before = len(self.kafka.calls("Heartbeat"))
         self.assertEqual({self.heartbeat() for _ in range(20)}, {UNKNOWN_MEMBER})
@@ -174,6 +187,12 @@ class Expiry(Case):
         self.assertEqual(self.heartbeat(), UNKNOWN_MEMBER)
         self.rights.clear()
         wait(lambda: self.heartbeat() == GROUP_DENIED, "the right stays")
+
+    def test_expired_decisions_make_room(self):
+        for at in range(0, 4096, 16):  # twice the cache's size
+            call(self.client, "DescribeGroups", 5, groups=[f"{at + i:016256}" for i in range(16)])
+            if at % 512 == 0:
+                time.sleep(2 * self.CACHE_MS / 1000)
 
     def test_a_regex_follows_the_rights(self):
         member = {"member_epoch": 0, "topic_partitions": []}

@@ -15,6 +15,7 @@ from wire import compact_array, compact_string, int32
 KAFKA_PORT, NODE_PORT = 31100, 31110
 SHARE_HEARTBEAT, SHARE_DESCRIBE, SHARE_FETCH, SHARE_ACKNOWLEDGE = 76, 77, 78, 79
 STREAMS_HEARTBEAT, LOADING, NODE_ID = 88, 14, 1000001
+INVALID_GROUP_ID = 24
 GROUPS_MAX = 10000  # SHARE_STREAMS_GROUPS_MAX
 
 
@@ -83,6 +84,12 @@ class Routing(unittest.TestCase):
         self.assertEqual([group["group_id"] for connection in (self.leader, self.endpoint)
                           for group in apis.call(connection, "ListGroups", 5)["groups"]],
                          ["ours", "other", "ours-share"])
+
+    def test_no_client_reaches_a_ledger(self):
+        self.open()
+        ledger = "__roster-ledger-azpasza.ours"
+        self.assertEqual(commit(self.endpoint, ledger, 1), NOT_COORDINATOR)
+        self.assertEqual(heartbeat(self.leader, STREAMS_HEARTBEAT, ledger), INVALID_GROUP_ID)
 
     def test_only_endpoints_have_the_versions_of_an_older_kafka(self):
         self.open()

@@ -208,6 +208,8 @@ class Principals(TlsTest):
         self.assert_refused(self.ca.client("old", days=-1), "CERTIFICATE_EXPIRED")
         self.assertFalse(self.manual(self.ca.context(self.ca.client("Alice"))).shake().is_served())
         self.node.wait_for('rules give no name to this subject: CN=Alice"')
+        reserved = self.ca.context(self.ca.client("/OU=workers/CN=kafka:ann"))
+        self.assertFalse(self.manual(reserved).shake().is_served())
 
     def test_a_certificate_that_nobody_has_asked_for_counts_for_nothing(self):
         self.begin()

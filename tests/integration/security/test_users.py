@@ -37,6 +37,7 @@ class Calls(sasl.SaslTest):
                                ({"salted": b""}, UNACCEPTABLE), ({"mechanism": 2}, UNACCEPTABLE)):
             self.assertEqual(alter(tool, [cheap("bob", **options)]), {"bob": error}, options)
         names = {"": UNACCEPTABLE, "*": UNACCEPTABLE, "ANONYMOUS": UNACCEPTABLE,
+                 "kafka:ann": UNACCEPTABLE,
                  "a\nb": UNACCEPTABLE, "n" * 256: UNACCEPTABLE, "n" * 255: 0}
         self.assertEqual(alter(tool, map(cheap, names)), names)
         self.assertEqual(alter(tool, [cheap("x"), cheap("x"), cheap("bob"), cheap("y")],

@@ -1,6 +1,6 @@
 /* Recognizes the Kafka groups that are ledgers (server/gateway/offsets/ledger.h). */
-#ifndef SERVER_CORE_GATEWAY_LEDGER_PREFIX_H
-#define SERVER_CORE_GATEWAY_LEDGER_PREFIX_H
+#ifndef SERVER_CORE_STATE_LEDGER_PREFIX_H
+#define SERVER_CORE_STATE_LEDGER_PREFIX_H
 
 #include "rpc/base/span.h"
 

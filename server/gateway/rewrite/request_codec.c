@@ -1,4 +1,4 @@
-#include "server/gateway/client/request_codec.h"
+#include "server/gateway/rewrite/request_codec.h"
 
 void request_codec_write(const struct request_codec *codec,
                          const void *request,

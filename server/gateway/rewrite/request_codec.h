@@ -1,6 +1,6 @@
 /* Encodes a request frame and decodes the matching response frame. No I/O. */
-#ifndef SERVER_GATEWAY_CLIENT_REQUEST_CODEC_H
-#define SERVER_GATEWAY_CLIENT_REQUEST_CODEC_H
+#ifndef SERVER_GATEWAY_REWRITE_REQUEST_CODEC_H
+#define SERVER_GATEWAY_REWRITE_REQUEST_CODEC_H
 
 #include "rpc/kafka/frame.h"
 

@@ -2,8 +2,8 @@
  * because it authorizes a request before it checks that it coordinates the group, or that the group
  * exists. A group's authorized operations (KIP-430) would come only from its coordinator. No I/O.
  */
-#ifndef SERVER_GATEWAY_LISTENER_ACL_PROBE_H
-#define SERVER_GATEWAY_LISTENER_ACL_PROBE_H
+#ifndef SERVER_GATEWAY_REWRITE_ACL_PROBE_H
+#define SERVER_GATEWAY_REWRITE_ACL_PROBE_H
 
 #include "rpc/base/buf.h"
 #include "server/core/state/security/acl.h"
@@ -21,6 +21,7 @@ enum { ACL_PROBE_NAMES = 64 };
 
 struct acl_probe {
     enum acl_probe_kind kind;
+    int32_t correlation_id;
     int32_t count; /* 1 to acl_probe_capacity() */
     struct span names[ACL_PROBE_NAMES];
     int32_t allowed[ACL_PROBE_NAMES]; /* the result: the bit 1 << operation for each allowed one */

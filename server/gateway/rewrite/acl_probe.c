@@ -1,9 +1,9 @@
-#include "server/gateway/listener/acl_probe.h"
+#include "server/gateway/rewrite/acl_probe.h"
 
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/limits.h"
-#include "server/gateway/client/request_codec.h"
+#include "server/gateway/rewrite/request_codec.h"
 
 /* Any negative result is undecided, including Kafka's value for omitted operations. */
 enum { UNDECIDED = -1 };
@@ -24,7 +24,7 @@ int32_t acl_probe_capacity(enum acl_probe_kind kind)
 }
 
 /* Every Kafka with topic ids has these versions. */
-static struct request_codec codec_of(enum acl_probe_kind kind)
+static struct request_codec codec_of(const struct acl_probe *probe)
 {
     static const struct {
         int16_t key, version;
@@ -35,7 +35,8 @@ static struct request_codec codec_of(enum acl_probe_kind kind)
         [ACL_PROBE_TOPICS] = {API_Metadata, 9},
         [ACL_PROBE_DESCRIBE_GROUPS] = {API_DescribeGroups, 5},
     };
-    return (struct request_codec){api_find(apis[kind].key), apis[kind].version, 0};
+    return (struct request_codec){api_find(apis[probe->kind].key), apis[probe->kind].version,
+                                  probe->correlation_id};
 }
 
 void acl_probe_write(struct acl_probe *probe, struct buf *frame)
@@ -58,7 +59,7 @@ void acl_probe_write(struct acl_probe *probe, struct buf *frame)
         [ACL_PROBE_DESCRIBE_GROUPS] =
             &(struct describe_groups_request){.groups = probe->names, .groups_count = probe->count},
     };
-    struct request_codec codec = codec_of(probe->kind);
+    struct request_codec codec = codec_of(probe);
     request_codec_write(&codec, requests[probe->kind], frame, NULL);
 }
 
@@ -117,7 +118,7 @@ static int32_t of_name(enum acl_probe_kind kind, const void *response, struct sp
 
 bool acl_probe_read(struct acl_probe *probe, struct span reply)
 {
-    struct request_codec codec = codec_of(probe->kind);
+    struct request_codec codec = codec_of(probe);
     struct arena arena;
     const void *response;
     arena_init(&arena, RPC_REQUEST_ARENA_BYTES);
