@@ -89,8 +89,9 @@ class Kafka(FakeKafka):
 
     def _offset_commit(self, call, request):
         for named in request["topics"]:
-            for part in named["partitions"]:
-                key = self._topic(call, named)[0].name, part["partition_index"]
+            topic, _ = self._topic(call, named)
+            for part in named["partitions"] if topic else ():
+                key = topic.name, part["partition_index"]
                 self.pending.get(request["group_id"], {}).pop(key, None)
         return super()._offset_commit(call, request)
 
