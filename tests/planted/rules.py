@@ -176,6 +176,14 @@ RULES = {
     2311: part("R31", "a seek is accepted before the target reflects the pause",
                "scenario_seek_consumers"),
     2312: part("R31", "a commit after the resume undoes a seek", "scenario_seek_classic"),
+    2321: part("R32", "a takeover does not wait until every node has the route",
+               "gateway.moves ThreeNodes.test_a_stale_node_undoes_the_move"),
+    2322: part("R32", "a move to Kafka does not wait for unanswered mirror writes",
+               "gateway.moves OneNode.test_listed_group_waits_for_an_unanswered_write"),
+    2331: part("R33", "what Kafka denies is allowed",
+               "gateway.permissions Decisions.test_commits_by_name_and_by_id"),
+    2332: part("R33", "a decision of Kafka never expires",
+               "gateway.permissions Expiry.test_a_change_reaches_an_open_connection"),
 }
 
 # One of each layer.

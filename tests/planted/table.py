@@ -2,7 +2,7 @@
 rules.json.
 
     table.py            exits with 1 if the document differs from the results, or if a bug or the
-                        absence of a rule was never noticed
+                        absence of a rule has no recorded result
     table.py --write    makes the tables anew
 
 A program that runs a suite stores its result with note() and write(); jepsen/run does so for
@@ -69,7 +69,7 @@ def made(results):
             lines.append(f"| {what[0]} | {what[1]} | {r['suite']} | {r['seeds']} | {r['seconds']} |"
                          f" {cell(r['words'])} |\n")
         if not found:
-            lines.append(f"| {bug} | {about.what} | not noticed | | | |\n")
+            lines.append(f"| {bug} | {about.what} | no recorded result | | | |\n")
     return HEAD + "".join(lines)
 
 
@@ -80,7 +80,7 @@ def made_of_rules(results):
         found = {r["suite"]: r for r in results if r["bug"] == bug}
         for i, check in enumerate(part.checks):
             head = (part.rule if part.rule != last else "", bug, part.what) if i == 0 else ("",) * 3
-            r = found.get(check, {"seconds": "", "words": "not noticed"})
+            r = found.get(check, {"seconds": "", "words": "no recorded result"})
             lines.append(f"| {head[0]} | {head[1]} | {head[2]} | {check} | {r['seconds']} |"
                          f" {cell(r['words'])} |\n")
             last = part.rule
@@ -122,7 +122,7 @@ def main(*options):
         return 0
     missing = unnoticed()
     if missing:
-        print(f"never noticed: {missing}")
+        print(f"no recorded result: {missing}")
     text = DOCUMENT.read_text(encoding="utf-8")
     is_current = all(parts(text, table)[1] == rows(load(table)) for table, rows in MADE.items())
     if not is_current:

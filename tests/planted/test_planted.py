@@ -23,7 +23,7 @@ class Planted(unittest.TestCase):
         self.assertEqual({edit.bug for edit in edits.load()}, {*bugs.BUGS, *rules.RULES})
 
     def test_each_rule_is_taken_out(self):
-        all_rules = {f"R{number}" for number in range(1, 31)}
+        all_rules = {f"R{number}" for number in range(1, 34)}
         self.assertEqual({part.rule for part in rules.RULES.values()}, all_rules)
         for bug, part in rules.RULES.items():
             self.assertEqual(part.rule, f"R{bug // 10 % 100}")
@@ -43,7 +43,7 @@ class Planted(unittest.TestCase):
                 self.assertIn(f"`{name}`", rows[part.rule], f"{part.rule}: {check}")
 
     def test_a_rule_without_a_result_is_named(self):
-        self.assertRegex(table.made_of_rules([]), r"\| R1 \| 2011 \|.* not noticed \|")
+        self.assertRegex(table.made_of_rules([]), r"\| R1 \| 2011 \|.* no recorded result \|")
         result = {"bug": 2011, "suite": rules.RULES[2011].checks[0], "seconds": 0.1, "words": "a"}
         self.assertRegex(table.made_of_rules([result]), r"\| R1 \| 2011 \|.*\| 0.1 \| a \|")
 
@@ -68,7 +68,7 @@ class Planted(unittest.TestCase):
 
     def test_a_bug_without_a_result_is_named(self):
         self.assertIn("| 7 | JoinGroup is answered before the generation is committed | "
-                      "not noticed",
+                      "no recorded result",
                       table.made([RESULT]))
 
     def test_a_row_per_suite_and_the_bug_once(self):
