@@ -121,6 +121,15 @@ static bool has_row(const struct import_check *check, const struct topic *topic,
            offsets_find(&check->slot->committed->offsets, topic->id, partition) != NULL;
 }
 
+static void note_topic(struct import_check *check, struct span name)
+{
+    if (import_waits_has_observer(check->c) && topic_name_is_legal(name) &&
+        authorize_allows(check->c, check->req, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        buf_append(check->missing, name.data, name.len);
+        buf_append(check->missing, "", 1);
+    }
+}
+
 /* Notes a topic for which the response might be "no offset" although Kafka has one. Kafka silently
  * omits from a takeover the topics that the gateway may not describe at that time. */
 static void note_if_missing(struct import_check *check,
@@ -138,12 +147,7 @@ static void note_if_missing(struct import_check *check,
             return;
         }
     }
-    struct span name = topic == NULL ? named->name : topic->name;
-    if (import_waits_has_observer(check->c) && topic_name_is_legal(name) &&
-        authorize_allows(check->c, check->req, ACL_DESCRIBE, ACL_TOPIC, name)) {
-        buf_append(check->missing, name.data, name.len);
-        buf_append(check->missing, "", 1);
-    }
+    note_topic(check, topic == NULL ? named->name : topic->name);
 }
 
 /* ---- Choosing the import ---- */
@@ -325,20 +329,51 @@ static bool intercept_write(struct import_check *check, struct span name, bool j
     return wait_for_import(check, import_for_write(check, joins, creates));
 }
 
-/* A worker sends no fetch: it gets the offsets with its shards. */
+/* A worker sends no fetch: it gets the offsets with its shards. The topics of the group's oldest
+ * worker were merged at its join, so a running group admits more workers without Kafka. */
 static bool intercept_worker(struct import_check *check,
                              const struct worker_heartbeat_request *request)
 {
-    if (intercept_write(check, request->group_id, true, true)) {
-        return true;
-    }
+    select_group(check, request->group_id);
+    enum import_kind kind = import_for_write(check, true, true);
     if (check->stage != CUTOVER_TAKEN || check->req->moved > 0) {
-        return false;
+        return wait_for_import(check, kind);
+    }
+    const struct group *group = check->slot->committed;
+    const struct member *oldest = group->members_count > 0 ? group->members[0] : NULL;
+    for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
+        struct offset_fetch_request_topic topic = {.name = request->topics[i]};
+        if (oldest == NULL || !consumer_is_worker(oldest) ||
+            !consumer_subscribes_by_name(oldest, topic.name)) {
+            note_if_missing(check, &topic);
+        }
+    }
+    return wait_for_import(check,
+                           kind == IMPORT_NONE && check->missing->len > 0 ? IMPORT_MERGE : kind);
+}
+
+/* After a deletion the mirror removes from Kafka all visible offsets that Roster lacks. So the
+ * group is merged first, and the topics must be visible, or a later merge would undo the deletion.
+ */
+static bool intercept_deletion(struct import_check *check,
+                               const struct offset_delete_request *request)
+{
+    select_group(check, request->group_id);
+    bool is_first = check->req->moved == 0;
+    if (check->slot == NULL && is_first) { /* takes over only a group that exists in Kafka */
+        return wait_for_import(check, import_for_read(check));
+    }
+    enum import_kind kind = import_for_write(check, true, false);
+    if (check->stage != CUTOVER_TAKEN || !is_first || !import_waits_has_observer(check->c)) {
+        return wait_for_import(check, kind);
     }
     for (int32_t i = 0; i < request->topics_count && i < LIMIT_IMPORT_LOOKUPS; i++) {
-        note_if_missing(check, &(struct offset_fetch_request_topic){.name = request->topics[i]});
+        const struct topic *topic = state_topic(check->c->state, request->topics[i].name);
+        if (topic != NULL && topic->is_kafkas) {
+            note_topic(check, topic->name);
+        }
     }
-    return check->missing->len > 0 && wait_for_import(check, IMPORT_MERGE);
+    return wait_for_import(check, kind == IMPORT_NONE ? IMPORT_MERGE : kind);
 }
 
 /* Validates a heartbeat first, so that an invalid one triggers no takeover. */
@@ -420,11 +455,8 @@ static bool intercept(struct coordinator *c, struct request *req, struct buf *mi
         case REQUEST_OFFSET_SYNC_TXN_CHECK:
             return intercept_write(&check, commit->group_id, false,
                                    commit->generation_id_or_member_epoch < 0);
-        case API_OffsetDelete: /* takes over only a group that exists in Kafka or Roster */
-            select_group(&check, deletion->group_id);
-            return check.slot == NULL && req->moved == 0
-                       ? wait_for_import(&check, import_for_read(&check))
-                       : wait_for_import(&check, import_for_write(&check, true, false));
+        case API_OffsetDelete:
+            return intercept_deletion(&check, deletion);
         default:
             return intercept_groups(&check);
     }

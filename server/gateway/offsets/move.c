@@ -142,6 +142,18 @@ static bool check_move_out(struct sync_task *task)
     return can_mirror_all(task);
 }
 
+/* The merge after a restore advances [since], but leaves nothing to mirror. [group] may be NULL. */
+static uint64_t mirrored_index(const struct group *group)
+{
+    if (group == NULL) {
+        return 0;
+    }
+    const struct group_cutover *cutover = group_cutover_of(group);
+    return group_cutover_is_mirrored(cutover) && cutover->since > cutover->mirrored
+               ? cutover->since
+               : cutover->mirrored;
+}
+
 bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_run)
 {
     bool is_possible = check_move_out(task);
@@ -157,8 +169,7 @@ bool move_out(struct sync_task *task, enum group_route_kind kind, bool is_dry_ru
         !conflict_check_run(task, true)) {
         return false;
     }
-    const struct group *group = sync_task_owned_group(task);
-    uint64_t index = group == NULL ? 0 : group_cutover_of(group)->mirrored;
+    uint64_t index = mirrored_index(sync_task_owned_group(task));
     return task->group_sync->direct_members == 0 && can_mirror_all(task) &&
            set_route(task, kind, index);
 }

@@ -6,7 +6,8 @@ import threading
 import time
 
 import http_api
-from fake_kafka import SILENCE, wait
+import worker_api
+from fake_kafka import HANG_UP, SILENCE, wait
 from programs import ROSTERCTL
 from test_offsets import DIRECT_MEMBER, Case
 
@@ -125,6 +126,51 @@ class OneNode(Moves):
         self.assert_refused("roster", "share-or-streams")
         del self.kafka.hooks["ListGroups"], self.kafka.offsets[self.group]
         self.assertEqual(self.client().fetched(), -1)
+
+    def test_listed_group_takes_no_rules_after_it_left(self):
+        self.client().commit(6)
+        setting = "group", "set", self.group, "--max-shards"
+        self.assertNotIn("Kafka", self.ctl(*setting, "3"))
+        self.move("kafka")
+        self.assertIn("Kafka coordinates this group", self.ctl(*setting, "4"))
+        self.assertIn("Kafka coordinates this group",
+                      self.ctl("group", "pause", self.group, "--all"))
+
+
+class Workers(Moves):
+    OPTIONS = {"workers_base": 31970}
+
+    def join(self, topic):
+        return worker_api.Member(self.cluster, self.group, topics=[topic]).send()
+
+    def test_only_own_topics_need_no_listing(self):
+        self.assertIn("Kafka coordinates this group", self.join("t").json["message"])
+        self.ctl("topic", "create", "own")
+        self.assertEqual(self.join("own").status, 200)
+
+    def test_listed_group_without_offsets_grows_without_kafka(self):
+        self.assertEqual(self.join("wide").status, 200)
+        self.kafka.hooks["OffsetFetch"] = lambda _: HANG_UP
+        self.assertEqual(self.join("wide").status, 200)
+
+
+class Restored(Moves):
+    def test_listed_group_moves_back(self):
+        self.move("roster")
+        self.cluster.restore(self.cluster.back_up())
+        self.move("kafka")
+        self.assertEqual(self.kafka.offset(self.group), 5)
+
+
+class InvalidList(Moves):
+    def test_it_is_refused(self):
+        for groups, status in (("a*b", 78), ("**", 78), ("a,,b", 78), ("a" * 4097, 78),
+                               ("a" * 4096, 0)):
+            self.cluster.reconfigure({"gateway.groups": groups})
+            done = subprocess.run([*self.cluster.command(1), "--check-config"], text=True,
+                                  capture_output=True, check=False)
+            self.assertEqual(done.returncode, status, done.stderr)
+            self.assertTrue(status == 0 or "gateway.groups" in done.stderr, done.stderr)
 
 
 class IdleMirror(Moves):

@@ -162,6 +162,13 @@ class Client:
         for offset in offsets:
             self.commit(offset, **self.member)
 
+    def try_delete(self, partition=0, topic="t"):
+        return self.call("OffsetDelete", 0, group_id=self.group, topics=[
+            {"name": topic, "partitions": [{"partition_index": partition}]}])["error_code"]
+
+    def delete(self, partition=0, topic="t"):
+        wait(lambda: self.try_delete(partition, topic) == 0, "no deletion")
+
     def leave(self):
         self.call("LeaveGroup", 0, group_id=self.group, member_id=self.member["member_id"])
 
@@ -172,14 +179,15 @@ class Client:
 
 class Case(unittest.TestCase):
     NODES, KAFKA, MORE, PROTOCOL = 1, {}, {}, "PLAINTEXT"
-    NODE_PORT = NODE_PORT
+    NODE_PORT, OPTIONS = NODE_PORT, {}
 
     @classmethod
     def setUpClass(cls):
         cls.kafka = cls.enterClassContext(Kafka(**cls.KAFKA))
         cls.cluster = cls.enterClassContext(GatewayCluster(
             cls.kafka, cls.NODES, ROSTERD, cls.NODE_PORT,
-            {**SETTINGS, "group.initial.rebalance.delay.ms": 0, **cls.MORE}, cls.PROTOCOL))
+            {**SETTINGS, "group.initial.rebalance.delay.ms": 0, **cls.MORE}, cls.PROTOCOL,
+            **cls.OPTIONS))
 
     @classmethod
     def tearDownClass(cls):
@@ -377,8 +385,7 @@ class OneNode(Case):
         client.commit(1, partition=0)
         client.commit(2, partition=1)
         self.wait_mirrored(2, partition=1)
-        client.call("OffsetDelete", 0, group_id=self.group,
-                    topics=[{"name": "t", "partitions": [{"partition_index": 1}]}])
+        client.delete(partition=1)
         self.wait_mirrored(None, partition=1)
         reply = client.call("DeleteGroups", 2, groups_names=[self.group])
         self.assertEqual(reply["results"][0]["error_code"], 0)
@@ -669,9 +676,21 @@ class DeniedTopic(Case):
         client.commit(1)
         self.wait_mirrored(1)
         with self.mirror_refused():
-            client.call("OffsetDelete", 0, group_id=self.group,
-                        topics=[{"name": "t", "partitions": [{"partition_index": 0}]}])
+            client.delete()
             self.assertEqual(client.fetched(), -1)
+
+    def test_a_deletion_spares_unmerged_offsets(self):
+        client = self.client()
+        self.kafka.offsets[self.group] = {("t", 0): (5, -1, ""), ("wide", 0): (1, -1, "")}
+        self.kafka.denied.add("t")
+        self.addCleanup(self.kafka.denied.clear)
+        with self.mirror_refused():
+            client.commit(2, topic="wide")
+            self.assertEqual(client.try_delete(), LOADING)
+            self.kafka.denied.clear()
+            client.delete(topic="wide")
+        wait(lambda: ("wide", 0) not in self.kafka.offsets[self.group], self.cluster.tails)
+        self.assertEqual((client.fetched(), self.kafka.offset(self.group)), (5, 5))
 
 
 class Restore(Case):
@@ -733,8 +752,7 @@ class Failover(Case):
         (erased := self.client("erased")).commit(1)
         wait(lambda: self.kafka.offset("erased"), self.cluster.tails)
         with self.mirror_refused():
-            erased.call("OffsetDelete", 0, group_id="erased",
-                        topics=[{"name": "t", "partitions": [{"partition_index": 0}]}])
+            erased.delete()
             self.client().commit(5)
             self.cluster.wait_logged(old, "mirror_failed", self.group)
             self.cluster.kill(old)

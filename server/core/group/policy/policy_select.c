@@ -7,6 +7,7 @@
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/topic/shard_names.h"
 
 struct selection {
@@ -287,6 +288,20 @@ static struct request_error select_drains(struct selection *s)
     return s->count == 0 ? no_member() : REQUEST_ERROR_NONE;
 }
 
+/* Whether a rule would have no effect. A name that is merely not in gateway.groups may be meant for
+ * workers on Roster's own topics. */
+static bool is_for_kafka(const struct selection *s)
+{
+    const struct state *state = s->c->state;
+    const struct group *group = s->slot == NULL ? NULL : s->slot->committed;
+    if (s->request->removes || !group_routes_is_kafkas(state, s->request->group_id)) {
+        return false;
+    }
+    return group_routes_kind(state, s->request->group_id) != GROUP_ROUTE_NONE ||
+           (group != NULL && (group_cutover_of(group)->stage != CUTOVER_NONE ||
+                              (s->request->kind != POLICY_SETTING && !group->had_workers)));
+}
+
 struct request_error policy_select(struct coordinator *c,
                                    struct request *req,
                                    const struct group_slot *slot,
@@ -295,6 +310,12 @@ struct request_error policy_select(struct coordinator *c,
     const struct group_policy_request *request = req->body;
     struct selection s = {c, req, request, slot,
                           .common = {.kind = request->kind, .is_removed = request->removes}};
+    if (is_for_kafka(&s)) {
+        return reply_format_error(req, KAFKA_INVALID_GROUP_ID,
+                                  "Kafka coordinates this group. Use Kafka's tools, or rosterctl "
+                                  "gateway move %.*s --to roster.",
+                                  REPLY_SPAN(request->group_id));
+    }
     if (slot == NULL && request->kind != POLICY_SETTING) {
         return reply_format_error(req, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\".",
                                   REPLY_SPAN(request->group_id));
