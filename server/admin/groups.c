@@ -14,6 +14,7 @@
 #include "server/core/coordinator.h"
 #include "server/core/group/admin/group_state.h"
 #include "server/core/state/consumer/consumer_group.h"
+#include "server/core/state/group_routes.h"
 #include "server/core/state/state.h"
 #include "server/http/authz.h"
 #include "server/http/exchange.h"
@@ -49,9 +50,12 @@ json_t *group_summary(struct exchange *exchange, const struct group_slot *slot)
 
 void group_summary_not_found(struct exchange *exchange)
 {
-    respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND,
-                  "There is no group \"%.*s\". rosterctl group list or GET /v1/groups lists all.",
-                  (int)exchange->parts[0].len, (const char *)exchange->parts[0].data);
+    struct span name = exchange->parts[0];
+    respond_error(exchange, 404, KAFKA_GROUP_ID_NOT_FOUND, "There is no group \"%.*s\"%s",
+                  (int)name.len, (const char *)name.data,
+                  group_routes_is_kafkas(exchange_state(exchange), name)
+                      ? " in Roster. The gateway leaves this name to Kafka: use Kafka's tools."
+                      : ". rosterctl group list or GET /v1/groups lists all.");
 }
 
 const struct group_slot *group_summary_find(struct exchange *exchange)

@@ -159,6 +159,10 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
         printf(ctl->executes ? "Group %s is now coordinated by %s.\n"
                              : "Group %s can move to %s. Nothing was changed; add --execute.\n",
                argv[0], strcmp(ctl->to, "kafka") == 0 ? "Kafka" : "Roster");
+        const char *warning = json_string_value(json_object_get(response, "message"));
+        if (warning != NULL) {
+            ctl_error("%s", warning);
+        }
     }
     free(path);
     json_decref(body);

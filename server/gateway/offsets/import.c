@@ -170,8 +170,7 @@ static bool is_empty_in_kafka(struct sync_task *task)
         task->sync->counters.takeovers_refused++;
         group_sync_warn_of_direct_members(
             task, "takeover_blocked",
-            "stop all members that use Kafka directly; the group is taken over when it "
-            "is empty there");
+            "stop the members that Kafka coordinates, or wait until their sessions expire");
         group_sync_queue(task->sync, group_sync, 0);
     }
     return group_sync->direct_members == 0;

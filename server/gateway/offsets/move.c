@@ -13,6 +13,11 @@ static bool refuse(struct sync_task *task, const char *why, const char *what_to_
     return group_sync_warn(task, "move_refused", why, what_to_do);
 }
 
+static bool refuse_open_transaction(struct sync_task *task)
+{
+    return refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
+}
+
 static enum group_route_kind route_of(const struct sync_task *task)
 {
     return group_routes_kind(offset_sync_state(task->sync), task->group_sync->name);
@@ -70,13 +75,51 @@ static bool await_nodes(struct sync_task *task)
     return false;
 }
 
+/* Whether no transaction is open on the batch's partitions. Clears the batch. */
+static bool is_batch_stable(struct sync_task *task, struct offset_batch *batch)
+{
+    struct kafka_group_offsets offsets = {0};
+    offset_batch_sort(batch);
+    bool ok = kafka_group_fetch(task, batch, true, &offsets) ||
+              refuse(task, task->group_sync->error, "check that the gateway can read its offsets");
+    for (struct kafka_group_offset offset;
+         ok && kafka_group_next_offset(task, &offsets, &offset);) {
+        ok = offset.error != KAFKA_UNSTABLE_OFFSET_COMMIT || refuse_open_transaction(task);
+    }
+    kafka_group_offsets_close(&offsets);
+    offset_batch_clear(batch);
+    return ok && !task->is_cancelled;
+}
+
+/* A fetch of all offsets omits a partition whose first offset is in an open transaction. Kafka
+ * reports it only if the request names it, so this names every partition of the cluster. */
+static bool are_all_partitions_stable(struct sync_task *task)
+{
+    struct offset_batch batch;
+    const struct topic *topic;
+    uint64_t at = 0;
+    bool ok = !task->is_cancelled;
+    offset_batch_init(&batch);
+    while (ok && (topic = state_next_topic(offset_sync_state(task->sync), &at)) != NULL) {
+        struct offset_batch_item item = {.topic = topic->id};
+        uint64_t count = topic->is_kafkas ? (uint64_t)topic->partitions_count : 0;
+        for (; ok && item.value.partition < count; item.value.partition++) {
+            offset_batch_add(&batch, item);
+            ok = !offset_batch_is_full(&batch) || is_batch_stable(task, &batch);
+        }
+    }
+    ok = ok && (batch.count == 0 || is_batch_stable(task, &batch));
+    offset_batch_close(&batch);
+    return ok;
+}
+
 bool move_take_over(struct sync_task *task)
 {
     if (route_of(task) != GROUP_ROUTE_MOVING_IN) {
         return import_group(task, true);
     }
     if (await_nodes(task) && sync_task_sleep(task, OFFSET_SYNC_DRAIN_MS) &&
-        import_group(task, true)) {
+        are_all_partitions_stable(task) && import_group(task, true)) {
         return true;
     }
     set_route(task, GROUP_ROUTE_KAFKA, 0);
@@ -92,10 +135,11 @@ bool move_in(struct sync_task *task, bool is_dry_run)
         return refuse(task, "takeover-off", "set gateway.offsets.takeover to true");
     }
     if (!is_dry_run && !sync_task_is_kafkas(task)) {
-        return move_take_over(task);
+        return (route_of(task) == GROUP_ROUTE_MOVING_IN || are_all_partitions_stable(task)) &&
+               move_take_over(task);
     }
     /* Checked first, so that a refused move does not disturb the group's clients. */
-    if (!import_is_possible(task) || !await_nodes(task)) {
+    if (!import_is_possible(task) || !are_all_partitions_stable(task) || !await_nodes(task)) {
         return false;
     }
     return is_dry_run || (set_route(task, GROUP_ROUTE_MOVING_IN, 0) && move_take_over(task));
@@ -123,8 +167,7 @@ static bool can_mirror_all(struct sync_task *task)
     if (cursor.has_own) {
         return refuse(task, "own-topics", "delete the group's offsets for Roster's own topics");
     }
-    return !is_open ||
-           refuse(task, "open-transaction", "wait until Kafka has ended the transaction");
+    return !is_open || refuse_open_transaction(task);
 }
 
 static bool check_move_out(struct sync_task *task)

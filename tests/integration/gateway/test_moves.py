@@ -74,6 +74,13 @@ class OneNode(Moves):
                          [NOT_COORDINATOR, 0, NOT_COORDINATOR])
         self.assertIn("Kafka coordinates this group",
                       self.ctl("group", "seek", self.group, "3", "t", "--execute"))
+        self.assertIn("leaves this name to Kafka", self.ctl("group", "describe", self.group))
+        self.assertIn("name is empty", self.ctl("gateway", "move", "", "--to", "roster"))
+
+    def test_a_mistyped_name_gets_a_warning(self):
+        move = "gateway", "move", "--to", "roster", "--execute"
+        self.assertIn("check its name", self.ctl(*move, "listde"))
+        self.assertNotIn("check its name", self.ctl(*move, "exact"))
 
     def test_in_and_back(self):
         move = "gateway", "move", self.group, "--to"
@@ -102,6 +109,21 @@ class OneNode(Moves):
         self.assertRegex(self.ctl("gateway", "groups"), self.group + " +kafka +moved-out")
         self.kafka.pending[self.group] = {("t", 0): (9, -1, "")}
         self.assert_refused("roster", "open-transaction", dry_run=True)
+
+    def begin_first_transaction(self, _call=None):
+        self.kafka.pending[self.group] = {("t", 1): (7, -1, "")}
+
+    def test_listed_group_waits_for_the_first_transaction_of_a_partition(self):
+        self.begin_first_transaction()
+        self.assert_refused("roster", "open-transaction", dry_run=True)
+        self.assert_refused("roster", "open-transaction")
+        self.kafka.end(self.group, True)
+        self.move("roster")
+
+    def test_a_first_transaction_undoes_the_move(self):
+        self.on_call("OffsetFetch", self.begin_first_transaction, skip=2)
+        self.assert_refused("roster", "open-transaction")
+        self.assert_kafkas()
 
     def test_a_join_at_kafka_undoes_the_move(self):
         self.on_call("OffsetFetch",
@@ -203,7 +225,7 @@ class ThreeNodes(Moves):
     def test_a_failover_at_each_request_to_kafka(self):
         for offset, (to, api, skip) in enumerate((
                 ("roster", "DescribeGroups", 1), ("kafka", "OffsetFetch", 0),
-                ("roster", "OffsetFetch", 1), ("kafka", "OffsetCommit", 0)), 10):
+                ("roster", "OffsetFetch", 3), ("kafka", "OffsetCommit", 0)), 10):
             if to == "roster":
                 self.kafka.offsets[self.group] = {("t", 0): (offset, -1, "")}
             else:
