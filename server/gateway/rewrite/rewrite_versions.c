@@ -116,7 +116,13 @@ enum rewrite_step rewrite_versions_begin(struct rewrite *a)
     if (a->is_at_endpoint) {
         return rewrite_message_pass_request(a);
     }
-    struct api_versions_response *response = rewrite_message_local(a, a->request);
+    /* A restarted node learns Kafka's cluster id as it catches up. Until then any id matches,
+     * because REBOOTSTRAP_REQUIRED makes a Java consumer drop its metadata and rebalance. */
+    struct api_versions_request *request = a->request;
+    if (span_is_null(a->broker_map->cluster_id) && !span_is_null(request->cluster_id)) {
+        request->cluster_id = span_from_cstr(a->local.cluster_id);
+    }
+    struct api_versions_response *response = rewrite_message_local(a, request);
     if (response->error_code == KAFKA_NONE) {
         fill_from_state(a, response);
         restrict_versions(a, response);

@@ -155,6 +155,14 @@ class Listener(unittest.TestCase):
             self.assert_groups_go_on(node)
             wait(lambda: list(addresses(node, 1)) == [BASE + 1], "dead brokers are listed")
 
+    def test_any_cluster_id_matches_until_kafkas_is_known(self):
+        self.kafka.hooks["Metadata"] = lambda call: SILENCE
+        with nodes_before(self.kafka, {}) as node, node.connect(1) as client:
+            for node_id, is_accepted in (1000001, True), (1000002, False):
+                told = apis.call(client, "ApiVersions", 5, client_software_name="a",
+                                 client_software_version="1", cluster_id="kafka", node_id=node_id)
+                self.assertEqual(told["error_code"] == 0, is_accepted)
+
     def test_brokers_that_fail_a_client(self):
         settings = {**PATIENT, "gateway.refresh.interval.ms": 3600000, "queued.max.bytes": 1 << 20,
                     "socket.request.max.bytes": 1 << 20, "gateway.request.timeout.ms": 3600000}
