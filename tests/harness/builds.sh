@@ -29,3 +29,25 @@ configure_shipped() {
     deploy/need clang libclang-rt-14-dev
     configure -B "$shipped" -DCMAKE_C_COMPILER=clang
 }
+
+# Prints the programs of the tests that ctest selects by these options: the targets of the build that
+# stand in their commands or environments.
+programs() { # BUILD OPTION...
+    local build=$1 names
+    shift
+    names=$(ctest --test-dir "$build" -N "$@" | sed -n 's/^ *Test *#[0-9]*: \(.*\)/([=[\1]=]/p')
+    grep -rhF --include=CTestTestfile.cmake "$names" "$build" | grep -o "$build/[^\";, ]*" |
+        sed "s|^$build/||" | sort -u |
+        comm -12 - <(ninja -C "$build" -t targets all | sed -n 's/: [^:]*$//p' | sort -u)
+}
+
+# Builds what the tests need that ctest selects by these options.
+build_for() { # BUILD OPTION...
+    local build=$1 targets
+    shift
+    # Debian starts these as services, so they are installed only for the test that uses them.
+    if ctest --test-dir "$build" -N "$@" | grep -q 'workers\.forwarding'; then deploy/need nginx haproxy; fi
+    if ctest --test-dir "$build" -N "$@" | grep -q 'admin\.command_line'; then deploy/need zsh fish; fi
+    mapfile -t targets < <(programs "$build" "$@")
+    [ ${#targets[@]} -eq 0 ] || ninja -C "$build" "${targets[@]}"
+}

@@ -1,0 +1,39 @@
+# The slower suites, and the coverage report.
+name: full
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  full:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
+      options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
+    steps:
+      - name: Install git, so that the checkout is a clone
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: deploy/need default-jdk-headless maven python3-venv
+      - run: .ci/full
+      - uses: actions/upload-artifact@v4
+        with:
+          name: coverage
+          path: .build/coverage/report
+          include-hidden-files: true
+          if-no-files-found: error

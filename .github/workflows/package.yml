@@ -1,0 +1,37 @@
+# Builds the packages and the site of a release, and attaches them to the run.
+name: package
+on:
+  push:
+    tags: ['v*']
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  package:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: debian:12
+    steps:
+      - name: Install git, so that the checkout is a clone
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: deploy/package
+      - run: deploy/site/build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: .build/packages
+          include-hidden-files: true
+          if-no-files-found: error
+      - uses: actions/upload-artifact@v4
+        with:
+          name: site
+          path: .build/site
+          include-hidden-files: true
+          if-no-files-found: error

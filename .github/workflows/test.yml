@@ -1,0 +1,26 @@
+# The tests that every change must pass.
+name: test
+on:
+  pull_request:
+  push:
+    branches: [main]
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: debian:12
+      options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
+    steps:
+      - name: Install git, so that the checkout is a clone
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: .ci/run
+      - run: deploy/site/build
