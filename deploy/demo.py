@@ -1,8 +1,8 @@
-"""The script of deploy/demo: a worker is killed, and then the leading node.
+"""The script of deploy/demo: a worker's crash, a deploy, a live seek and the leader's crash.
 
     demo.py PATH-OF-ROSTERD [--stay]
 
-The exit status is 0 if the other worker took over, and nobody noticed the leader's death.
+The exit status is 0 if the work went on after each step, and the failover moved no shard.
 """
 
 import collections
@@ -26,6 +26,7 @@ from cluster import Cluster  # noqa: E402
 SHARDS = ["alice", "bob", "carol", "dave"]
 COUNT = 'n=$ROSTER_OFFSET; while sleep 0.2; do n=$((n + 1)); echo "offset $n"; done'
 SESSION_MS = 30_000  # a takeover does not wait for it
+SEEK_TO = 1_000_000  # beyond what a worker counts to
 WAIT_S = 120
 # How far these ports are from those for Kafka clients.
 ADMIN, WORKERS, PEERS, KAFKA = 10, 20, 50, 60
@@ -142,23 +143,54 @@ class Demo:
         self.stack.callback(process.terminate)
         return process
 
+    def control(self, *arguments):
+        """Prints and runs a command of rosterctl. Its output is shown only if it fails."""
+        print(f"  $ rosterctl {shlex.join(arguments)}")
+        done = subprocess.run([self.rosterctl, "-b", addresses(self.cluster.admin_ports),
+                               "--timeout", str(WAIT_S), *arguments], stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        if done.returncode != 0:
+            raise SystemExit(done.stdout)
+
     def worker(self, name):
         return [self.rosterctl, "work", "-b", addresses(self.cluster.workers_ports),
                 "--group", "crew", "--topic", "bots", "--name", name,
                 "--session-timeout-ms", str(SESSION_MS), "--", "sh", "-c", COUNT]
 
     def kill_worker(self):
+        """Returns the process of the surviving worker."""
         until(self.cluster, lambda: self.ask("topics/bots/shards", {"create": SHARDS}),
               "The cluster makes no shards.")
-        victim, _ = (self.start(self.worker(f"worker-{i}")) for i in (1, 2))
-        print("\nTwo workers share four shards, and save how far they are.")
+        victim, survivor = (self.start(self.worker(f"worker-{i}")) for i in (1, 2))
+        print("\nTwo workers share four shards, and save their offsets.")
         show(self.working("crew", 2))
         began = time.monotonic()
         victim.kill()
         self.shared("crew", 1)
         print(f"kill -9 worker-1: after {(time.monotonic() - began) * 1000:.0f} ms worker-2 has"
-              " its shards, and goes on from their positions.")
+              " its shards, and resumes from their offsets.")
         show(self.working("crew", 1))
+        return survivor
+
+    def deploy(self, old):
+        print("A deploy: worker-3 starts, and worker-2 hands over its shards before it stops.\n")
+        self.start(self.worker("worker-3"))
+        self.shared("crew", 2)
+        self.control("group", "drain", "crew", "worker-2")
+        rows = self.working("crew", 1)
+        if owners(rows) != {"worker-3"}:
+            raise SystemExit(f"After the drain, the owners are {owners(rows)}.")
+        old.terminate()
+        old.wait()
+        show(rows)
+
+    def seek(self):
+        print("A live seek: bots/alice skips ahead, while the other shards keep running.\n")
+        self.control("group", "seek", "crew", str(SEEK_TO), "bots/alice", "--execute")
+        rows = self.working("crew", 1)
+        show(rows)
+        if rows["bots/alice"].offset < SEEK_TO:
+            raise SystemExit("bots/alice did not resume from the new offset.")
 
     def kill_leader(self):
         print("Kafka clients work, too. Two consumers (kafka-python) form a second group.")
@@ -192,7 +224,9 @@ class Demo:
 def tell(stack, binary, options):
     demo = Demo(stack, binary)
     print(f"\nThree nodes run on this machine, and node {demo.cluster.wait_leader()} leads.")
-    demo.kill_worker()
+    survivor = demo.kill_worker()
+    demo.deploy(survivor)
+    demo.seek()
     dead = demo.kill_leader()
     if "--stay" in options:
         demo.stay(dead)
