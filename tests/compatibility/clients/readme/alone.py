@@ -1,5 +1,5 @@
-"""Follows the README's commands for a single node as they are printed, in one shell. Where a reader
-would look at the result before going on, the shell waits for it."""
+"""Follows the commands of the README and the quick start as they are printed, in one shell. Where a
+reader would look at the result before going on, the shell waits for it."""
 
 import shutil
 import subprocess
@@ -38,10 +38,15 @@ sees '("committed":[1-9].*){{6}}' crew offsets
 kill $python
 wait $python
 {topic}
+{workers}
+sees '"one".*"two"|"two".*"one"' crew owners
+{operations}
+sees '"committed":[0-9]{{4}}' crew offsets
+sees 'two.*drained' rosterctl group members crew
 """
 BLOCKS = {"node": "PATH=$(dirname", "workers": "count=", "kill": "curl localhost",
           "history": "rosterctl group history", "curl": "me=", "python": "PYTHONPATH=",
-          "topic": "rosterctl topic create"}
+          "topic": "rosterctl topic create", "operations": "rosterctl group doctor"}
 
 
 def follow(readme, root, binary, rosterctl):

@@ -3,7 +3,7 @@
 An example stays as it is printed, except that it gets this cluster's addresses and a group of
 its own. This file adds what kafka.md leaves to the reader: imports, a main function if there
 is none, and work(). This function takes a moment, moves the position on by STEP, and prints what
-it was given. The README's own examples are complete.
+it was given. The examples in shell and Python are complete.
 """
 
 import dataclasses
@@ -16,14 +16,14 @@ import clients
 STEP = 10
 WORK_MS = 20
 PLACE = clients.CACHE / "readme"
-GROUP = "crawlers"  # as the README calls it
+GROUP = "crawlers"  # as kafka.md calls it
 
 
 @dataclasses.dataclass
 class Language:
     name: str
     client: str  # the client in clients.py whose packages it needs; none: librdkafka-dev
-    fence: str  # the language of its block in the README
+    fence: str  # the language of its block in kafka.md
     file: str
     around: str  # the program around it, in which EXAMPLE is replaced
     command: list
@@ -144,21 +144,22 @@ class ExampleError(Exception):
 
 
 def fenced(readme, language, mark):
-    """The text of the only fenced block in this language that has [mark] in it."""
+    """The text of the only fenced block in this language that has [mark] in it. Identical
+    copies count as one block."""
     found = re.findall(rf"^```{language}\n(.*?)\n```$", readme, re.S | re.M)
-    found = [block for block in found if mark in block]
+    found = {block for block in found if mark in block}
     if len(found) != 1:
-        raise ExampleError(f"the README has {len(found)} blocks of {language}")
-    return found[0]
+        raise ExampleError(f"the pages have {len(found)} blocks of {language}")
+    return found.pop()
 
 
 def indented(readme, beginning):
     """The lines of the only indented block whose first line begins like this, up to a blank
-    line."""
-    found = re.findall(rf"(?<=\n\n)(    {re.escape(beginning)}.*?)(?=\n\n)", readme, re.S)
+    line. Identical copies count as one block."""
+    found = set(re.findall(rf"(?<=\n\n)(    {re.escape(beginning)}.*?)(?=\n\n)", readme, re.S))
     if len(found) != 1:
-        raise ExampleError(f"the README has {len(found)} blocks that begin with {beginning!r}")
-    return "".join(line[4:] + "\n" for line in found[0].splitlines())
+        raise ExampleError(f"the pages have {len(found)} blocks that begin with {beginning!r}")
+    return "".join(line[4:] + "\n" for line in found.pop().splitlines())
 
 
 def replaced(text, replacements):
@@ -184,7 +185,7 @@ def make(language, readme, cluster, rosterctl):
                  indented(readme, "rosterctl --bootstrap").splitlines()[1])
         example = replaced("\n".join(lines), {
             r"roster-(\d)": lambda found: cluster.workers(int(found[1])),
-            "rosterctl": f"exec {rosterctl}"})
+            " -- .*": ' -- sh -c "$count"', "rosterctl": f"exec {rosterctl}"})
     example = replaced(example, {GROUP: language.group})
     program = language.place / language.file
     program.write_text(language.around.lstrip().replace("EXAMPLE", example))
