@@ -462,14 +462,19 @@ static bool intercept(struct coordinator *c, struct request *req, struct buf *mi
     }
 }
 
+static bool is_intercepted(struct coordinator *c, struct request *req)
+{
+    struct buf missing = BUF_EMPTY;
+    bool result = intercept(c, req, &missing);
+    buf_close(&missing);
+    return result;
+}
+
 void import_check_handle(struct coordinator *c, struct request *req)
 {
     /* A gateway may see Kafka's topics before the upstream cluster is in the state. */
     bool has_kafka = import_waits_has_observer(c) || kafka_cluster_of(c->state) != NULL;
-    struct buf missing = BUF_EMPTY;
-    bool is_intercepted = has_kafka && intercept(c, req, &missing);
-    buf_close(&missing);
-    if (!is_intercepted) {
+    if (!has_kafka || !is_intercepted(c, req)) {
         req->handler->guarded(c, req);
     }
 }

@@ -117,6 +117,7 @@ bool authorize_allows_api(const struct coordinator *c, const struct request *req
 bool authorize_rejects_api(struct coordinator *c, struct request *req)
 {
     const struct request_permission *permission = &req->handler->permission;
-    return !permission->is_checked_by_handler &&
+    bool is_relayed = req->principal != NULL && req->principal->is_relayed;
+    return (is_relayed || access_is_on(&c->access)) && !permission->is_checked_by_handler &&
            authorize_rejects(c, req, permission->operation, permission->resource, name_of(req));
 }
