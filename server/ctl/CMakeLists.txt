@@ -2,13 +2,17 @@
 add_subdirectory(work)
 add_executable(rosterctl
     ../config/cluster_id.c
+    ../config/endpoint.c
     ../config/roles.c
     ../system/backup_file.c
     acls.c
     backup.c
+    certificate.c
     client.c
     cluster.c
     cluster_change.c
+    cluster_files.c
+    cluster_init.c
     commands.c
     completion.c
     cron_status.c

@@ -55,12 +55,14 @@ struct ctl {
     bool is_manual;
     bool executes;
     bool is_forced;
+    bool is_plaintext;
 };
 
 typedef enum ctl_status ctl_command(struct ctl *ctl, int argc, char **argv);
 ctl_command help_run;
 ctl_command help_version_run;
 ctl_command completion_run;
+ctl_command cluster_init_run;
 ctl_command cluster_run;
 ctl_command cluster_health_run;
 ctl_command cluster_change_add;

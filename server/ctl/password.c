@@ -11,8 +11,7 @@
 
 enum { GENERATED_LETTERS = 26 }; /* of five bits each */
 
-/* No client, shell or file format needs these letters quoted. */
-static char *generate(void)
+char *password_generate(void)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
     unsigned char *password = calloc(GENERATED_LETTERS + 1, 1);
@@ -73,7 +72,7 @@ char *password_get(const struct ctl *ctl, const char *user)
         return NULL;
     }
     if (ctl->generates) {
-        return generate();
+        return password_generate();
     }
     bool is_typed = ctl->new_password_file == NULL && isatty(STDIN_FILENO);
     char *password = is_typed ? prompt_twice(user) : read_line(ctl->new_password_file);

@@ -10,4 +10,8 @@
  * error. */
 char *password_get(const struct ctl *ctl, const char *user);
 
+/* Returns 130 random bits as letters and digits, which no client, shell or file format needs
+ * quoted. The caller frees the result. */
+char *password_generate(void);
+
 #endif

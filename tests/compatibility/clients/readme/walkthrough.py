@@ -20,19 +20,18 @@ printf '127.0.0.1%s roster-%s\\n' 1 1 2 2 3 3 >hosts
 mount --bind hosts /etc/hosts
 kafka-consumer-groups.sh() {{ {groups_tool} "$@"; }}
 start() {{
-    sed -i -E "s#/(etc|var/lib|var/log)/roster#$PWD/roster-$1#; s#^data.dir=.*#&/data#;
-               s#0.0.0.0#roster-$1#" roster-$1/roster.properties
+    sed -i -E "s#/(etc|var/lib|var/log)/roster#$PWD/node-$1#; s#^data.dir=.*#&/data#;
+               s#(=|//):#\\1roster-$1:#" node-$1/roster.properties
     printf '%s\\n' peer.listen=127.0.0.1$1 raft.election.timeout.ms={election_ms} \\
-        >>roster-$1/roster.properties
-    {node} 2>roster-$1/log &
+        >>node-$1/roster.properties
+    {node} 2>node-$1/log &
 }}
 answers() {{ # USER REGEX METHOD PORT/PATH BODY
     status=$(curl -s --cacert ca.pem -u "$1:$(cat $1.password)" -X $3 \\
              ${{5:+--json "$5"}} -o answer -w '%{{http_code}}' https://roster-1:$4)
     [[ $status =~ $2 ]] || {{ echo "$*: $status $(cat answer)"; exit 1; }}
 }}
-{certificates}
-{nodes}
+{files}
 start 1; start 2; start 3
 for i in 1 2 3; do
     sees 200 curl -s -w '%{{http_code}}' --cacert ca.pem https://roster-$i:9094/readyz
@@ -52,9 +51,9 @@ audit() {{ {audit} }}
 sees {line} audit
 rosterctl topic create other
 {roles}
-if grep -aE 'ERROR|not_secured|WARN certificate' roster-*/log; then exit 1; fi
+if grep -aE 'ERROR|not_secured|WARN certificate' node-*/log; then exit 1; fi
 """
-BLOCKS = {"certificates": "umask", "nodes": "head -c 32", "node": "rosterd ", "admin": "export",
+BLOCKS = {"files": "rosterctl cluster init", "node": "rosterd ", "admin": ". ./admin.env",
           "users": "rosterctl user add", "curl": "curl", "librdkafka": "cat > librdkafka",
           "worker": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password \\",
           "denied": "ROSTER_USER=crawler ROSTER_PASSWORD_FILE=$PWD/crawler.password rosterctl",
@@ -102,8 +101,8 @@ def follow(root, binary, rosterctl):
     blocks = {name: examples.indented(page, beginning) for name, beginning in BLOCKS.items()}
     if len(blocks) != page.count("\n\n    "):
         raise examples.ExampleError("security.md has commands that this test does not run")
-    blocks["node"] = examples.replaced(blocks["node"], {"/etc/roster": "roster-$1"}).strip()
-    blocks["audit"] = examples.replaced(blocks["audit"], {"/var/log/roster": "roster-*"})
+    blocks["node"] = examples.replaced(blocks["node"], {"/etc/roster": "node-$1"}).strip()
+    blocks["audit"] = examples.replaced(blocks["audit"], {"/var/log/roster": "node-*"})
     line = examples.replaced(re.escape(examples.fenced(page, "json", "crawler")),
                              {r"10\\\.0\\\.0\\\.7": "127[.0-9]+"})
     alone.run("docs/operations/security.md", place, SCRIPT.format(

@@ -1,0 +1,142 @@
+"""rosterctl cluster init and deploy/local: the files, and real nodes that run with them."""
+
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import tempfile
+
+import base
+import timing
+from programs import CRASH_REPORT, OK, ROOT, ROSTERCTL, ROSTERD, USAGE, rosterctl
+
+
+class Init(base.ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="a b")))
+        self.files = self.top / "trial"
+
+    def init(self, hosts):
+        return rosterctl("cluster", "init", self.files, hosts)
+
+    def spawn(self, *command, output=subprocess.PIPE):
+        process = self.enterContext(subprocess.Popen(
+            list(map(str, command)), stdout=output, stderr=subprocess.STDOUT, text=True,
+            env={**os.environ, "ROSTERD": ROSTERD, "ROSTERCTL": ROSTERCTL, "TMPDIR": self.top,
+                 "ROSTER_RAFT_ELECTION_TIMEOUT_MS": str(timing.ELECTION_MS)}))
+        self.addCleanup(process.terminate)
+        return process
+
+    def admin(self, *words):
+        return self.spawn("sh", "-c", '. "$0"; exec "$@"', self.files / "admin.env", ROSTERCTL,
+                          "--timeout", 15 * timing.TIMEOUT_FACTOR, *words)
+
+    def finish(self, process, status=OK):
+        text = process.stdout.read()
+        self.assertEqual(process.wait(), status, text)
+        return text
+
+    def read_until(self, process, pattern):
+        text = ""
+        while not (found := re.search(pattern, text, re.S)):
+            line = process.stdout.readline()
+            self.assertTrue(line, text)
+            text += line
+        return found
+
+    def node(self, i, *flags):
+        with open(self.top / "log", "ab") as log:
+            return self.spawn(ROSTERD, "--config", self.files / f"node-{i}/roster.properties",
+                              *flags, output=log)
+
+    def wait_healthy(self):
+        self.wait(lambda: self.admin("cluster", "health").wait() == OK, 20, "no cluster forms")
+
+    def test_files_are_private_and_never_overwritten(self):
+        def contents():
+            return {path: path.read_bytes() for path in self.files.rglob("*") if path.is_file()}
+
+        self.addCleanup(os.umask, os.umask(0))
+        self.assertEqual(self.init("a,b,c").returncode, OK)
+        for path in self.top.rglob("*"):
+            self.assertEqual(path.stat().st_mode & 0o077, 0, path)
+        before = contents()
+        self.assertEqual(self.init("a,b,c,d").returncode, USAGE)
+        self.assertEqual(contents(), before)
+        for name in "ca.key", "recovery.token":
+            secret = before[self.files / name].strip()
+            self.assertEqual([path.name for path in before if secret in before[path]], [name])
+
+    def test_certificates_match_names_and_addresses(self):
+        name = "long." * 20 + "example"
+        self.assertEqual(self.init(f"{name},10.0.0.2:7000,[fd00::3]").returncode, OK)
+        self.assertIn(f"=1@{name}:9093,2@10.0.0.2:7001,3@[fd00::3]:9093\n",
+                      (self.files / "node-2/roster.properties").read_text())
+        for i, kind, host, status in ((1, "hostname", name, 0), (2, "ip", "10.0.0.2", 0),
+                                      (3, "ip", "fd00::3", 0), (3, "hostname", name, 2)):
+            self.finish(self.spawn("openssl", "verify", "-x509_strict", "-purpose", "sslserver",
+                                   "-CAfile", self.files / "ca.pem", f"-verify_{kind}", host,
+                                   self.files / f"node-{i}/node.pem"), status)
+
+    def test_bad_input_leaves_nothing(self):
+        for name, hosts, phrase in (("x", "", "give the hosts"), ("x", "a,,b", "clients reach"),
+                                    ("x", "0.0.0.0", "clients reach"), ("x", "a b", "neither"),
+                                    ("x", "a,A:7000", "twice"), ("x", "a,localhost", "for none"),
+                                    ("x", "localhost,localhost:9095", "four ports"),
+                                    ("x", "a:65533", "lower"), ("x/y", "a", "cannot create"),
+                                    ("x", ",".join("abcdefghij"), "at most 9"),
+                                    ("x y", "a", "cluster.id"), ("x" * 64, "a", "cluster.id")):
+            done = rosterctl("cluster", "init", self.top / name, hosts)
+            self.assertEqual((done.returncode, list(self.top.iterdir())), (USAGE, []), hosts)
+            self.assertIn(phrase, done.stderr)
+        self.files = self.top / ("x" * 63)
+        self.assertEqual(self.init(",".join("abcdefghi") + ":65532").returncode, OK)
+
+    def test_recovery_with_the_generated_token(self):
+        self.init(",".join(f"localhost:{self.ports.base + 4 * i}" for i in range(3)))
+        token = "--token-file", self.files / "recovery.token"
+        nodes = {i: self.node(i) for i in (1, 2, 3)}
+        self.wait_healthy()
+        self.finish(self.admin("topic", "create", "jobs"))
+        leader = json.loads(self.finish(self.admin("-o", "json", "cluster", "status")))["leader"]
+        for i, node in nodes.items():
+            node.kill()
+            node.wait()
+            if i != leader:
+                (self.files / f"node-{i}/data").rename(self.top / f"lost-{i}")
+        survivor = self.node(leader)
+        self.wait(lambda: self.spawn(
+            "curl", "--noproxy", "*", "--cacert", self.files / "ca.pem",
+            f"https://localhost:{self.ports.base + 4 * leader - 2}/readyz").wait() == 0,
+            20, "the survivor does not answer")
+
+        recovery = self.admin(*token, "cluster", "recover", self.top / "saved.backup")
+        setting = self.read_until(recovery, r"cluster\.id=trial\.restore\S+")[0]
+        survivor.terminate()
+        survivor.wait()
+        for i in nodes:
+            self.node(i, f"--{setting}")
+        self.finish(recovery)
+        self.wait_healthy()
+        self.assertIn("jobs", self.finish(self.admin("topic", "list")))
+        self.assertNotRegex((self.top / "log").read_text(), CRASH_REPORT)
+
+    def test_local(self):
+        command = ROOT / "deploy/local", "--port", self.ports.base
+        for options in [], ["--secure"]:
+            local = self.spawn(*command, *options)
+            pids = self.read_until(local, r"processes([ \d]+).*Ctrl-C")[1].split()
+            self.files, = self.top.glob("*/*")
+            if options:
+                self.assertNotEqual(self.admin("--user", "other", "topic", "list").wait(), OK)
+            else:
+                self.assertIn("choose others with --port", self.finish(self.spawn(*command), 1))
+            os.kill(int(pids[0]), signal.SIGKILL)
+            self.finish(self.admin("topic", "list"))
+            local.terminate()
+            self.finish(local)
+            self.assertEqual(list(self.top.iterdir()), [])
+            self.assertEqual([pid for pid in pids if os.path.exists(f"/proc/{pid}")], [])
