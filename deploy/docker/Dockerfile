@@ -3,7 +3,7 @@
 #   docker build -f deploy/docker/Dockerfile -t localhost/roster .
 
 # Any image of Debian 12.
-ARG BASE=docker.io/library/debian:12-slim
+ARG BASE=debian:12-slim
 
 FROM $BASE AS build
 # The time of the packaged files. The build context has no git history to take it from.
