@@ -18,6 +18,7 @@ NEEDS = (
     (r"POST /v1/topics|PUT /v1/heartbeats", "login"),  # the body names the rest
     (r"GET /(metrics|node/log|v1/users.*|v1/acls|v1/gateway.*)", "describe cluster"),
     (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),
+    (r"POST /v1/gateway/groups/.*/move", "alter cluster"),
     (r"GET /v1/quotas", "describe_configs cluster"),
     (r".* /v1/quotas.*", "alter_configs cluster"),
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),
