@@ -117,7 +117,7 @@ class Case(http_api.AdminTest):
         self.wait(is_settled, 10, f"the assignments do not become {counts}")
 
     def wait_held(self, count, node=1):
-        self.wait(lambda: Metrics(self.cluster, node)("roster_workers_long_polls") == count, 10,
+        self.wait(lambda: Metrics(self.cluster, node)("roster_workers_long_polls") == count, 2,
                   f"the node does not hold {count} requests")
 
     def wake_and_count(self, backlog, others):

@@ -85,8 +85,8 @@ class Port(worker_api.Case):
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.begin(settings={"max.connections": 100, "workers.max.connections.per.ip": 3000})
         # Ten watches in a row, so that each connection is held for longer than any stall.
-        watch = b"GET /v1/groups/g/owners?version=9999&wait_ms=25000 HTTP/1.1\r\nHost: x\r\n\r\n"
-        crowd = [self.connect(10 * watch) for _ in range(2001)]
+        watch = b"GET /v1/groups/g/owners?version=%d&wait_ms=25000 HTTP/1.1\r\nHost: x\r\n\r\n"
+        crowd = [self.connect(10 * (watch % 2**52)) for _ in range(2001)]
         self.wait_held(2001)
         self.assertEqual(http_api.send(self.port, "GET", "/leaderz").status, 200)
         for client in crowd:
