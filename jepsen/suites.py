@@ -2,6 +2,9 @@
 
 import dataclasses
 
+from lab.gateway import GatewayLab
+from lab.lab import Lab
+
 TEST_CLIENT = ("P", "W1", "W2", "W3", "W5", "W7")
 
 
@@ -12,6 +15,7 @@ class Suite:
     faults: tuple  # names of families of faults, or of single faults (nemesis/)
     workloads: tuple = TEST_CLIENT  # of workloads.WORKLOADS
     clients: tuple = ()  # names from clients.CLIENTS, for W8
+    lab: type = Lab
     nodes: int = 3
     places: int = 4  # namespaces for clients
     commits_per_s: int = 400  # commits per second that W1's members try to make
@@ -57,7 +61,7 @@ SUITES = {suite.name: suite for suite in (
           workloads=("P", "W11"), places=2, settings={"raft.election.timeout.ms": 1000},
           floors={"ok_per_s_calm": 1, "leader_changes": 1, "output": 1000, "fetched": 100,
                   "aborted": 5, "moved_to_kafka": 4, "moved_to_roster": 4},
-          seconds=300, is_timed=False),
+          lab=GatewayLab, seconds=300, is_timed=False),
     Suite("everything", "all of it, one or two at a time",
           ("partition", "flaky", "connections", "crash", "pause", "cpu", "disks", "corruption",
            "clocks", "clients", "restart"), nodes=5, seconds=600),

@@ -7,17 +7,15 @@ some, and waits for the takeover. It writes GROUP.journal and GROUP.log for chec
 import collections
 import concurrent.futures
 import contextlib
-import http.client
 import itertools
-import json
 import random
 import signal
 import subprocess
 import threading
 import time
 
-import groups
 import timing
+from lab.lab import WORKERS_PORT
 
 from .stuck_member import StuckMember
 from .router import Router
@@ -50,13 +48,12 @@ class Group:
     def add_worker(self, place, member_name=None):
         name = next(self.names)
         member_name = member_name or name
-        nodes = self.rng.sample(list(self.lab.nodes), len(self.lab.nodes))
         shared = ["--group", self.name, "--topic", self.topic]
         work = {"shards": shared, "named": shared,
                 "single": ["--single", self.name],
                 "cron": ["--single", self.name, "--cron", "* * * * * *", "--missed", "all"]}
-        argv = [self.lab.programs.rosterctl, "work", "-b", ",".join(nodes), *work[self.kind],
-                "--name", member_name, "--address", name,
+        argv = [self.lab.programs.rosterctl, "work", *self.lab.worker_options(self.rng),
+                *work[self.kind], "--name", member_name, "--address", name,
                 f"--session-timeout-ms={SESSION_S * 1000}", "--stop-timeout=400",
                 "--", self.lab.programs.shard_command, self.journal, name,
                 self.rng.choice(("polite", "polite", "stubborn"))]
@@ -215,21 +212,13 @@ class Fleet:
 
     def ask(self, call):
         """Tries a call of Kafka's protocol once, at the node that was last seen to lead."""
-        node = self.lab.nodes[self.lab.names[self.lab.watch.led_by or 1]]
-        with contextlib.suppress(OSError), groups.Client(*node, 3.0) as client:
+        leader = self.lab.watch.led_by or 1
+        with contextlib.suppress(OSError), self.lab.connect(leader, 3.0) as client:
             call(client)
 
     def call(self, method, path, body=None):
         """Tries a call of the worker port once, at any node. Returns the status and the JSON."""
-        node = self.lab.workers_address(random.choice(list(self.lab.nodes)))
-        with contextlib.closing(http.client.HTTPConnection(*node, timeout=1.5)) as link:
-            try:
-                link.request(method, f"/v1/{path}", body and json.dumps(body),
-                             {"Content-Type": "application/json"} if body else {})
-                answer = link.getresponse()
-                return answer.status, json.loads(answer.read() or "{}")
-            except (OSError, http.client.HTTPException):
-                return None, None
+        return self.lab.http(random.choice(list(self.lab.nodes)), WORKERS_PORT, method, path, body)
 
     def watch(self, router):
         while concurrent.futures.wait(self.lives, 0.1).not_done:

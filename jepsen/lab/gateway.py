@@ -17,7 +17,7 @@ from lab.net import Net, address
 from wire import Connection
 
 BROKERS = {1: "k1", 2: "k2"}
-KAFKA_PORTS, GATEWAY_PORT, ADMIN_PORT = 9100, 9096, 9094
+KAFKA_PORTS, GATEWAY_PORT = 9100, 9096
 PROTOCOL, MECHANISM = "SASL_SSL", "SCRAM-SHA-256"
 LOGIN_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 USERS = {"roster": "roster-secret", "app": "app-secret"}
@@ -54,7 +54,6 @@ NODE_SETTINGS = {
     "gateway.threads": 1,
     "gateway.request.timeout.ms": 5000,
     "gateway.offsets.mirror.interval.ms": 2000,
-    "admin.listen": f":{ADMIN_PORT}",
     "admin.security.protocol": "PLAINTEXT",
     "gateway.allow.wider.access": "true",  # the lab uses ports without a login
 }
@@ -104,9 +103,6 @@ class GatewayLab(Lab):
         return {**super().settings_of(i),
                 "listeners": listeners(address(name)), "advertised.listeners": listeners(name),
                 "ssl.keystore.location": self.authority.node(hosts=[name]).pem}
-
-    def admin_address(self, name):
-        return name, ADMIN_PORT
 
     def client_settings(self):
         """What a Java client needs to use the gateway."""

@@ -14,6 +14,8 @@ After kill() it stays down until run(). A node that refuses its directory stays 
 In [out] there are nodes/<name>/log and roster.properties, and logdump/<name>.jsonl after stop().
 """
 
+import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -23,6 +25,7 @@ import subprocess
 import threading
 import time
 
+import groups
 import timing
 from cluster import WITHOUT_AIO, Cluster, ClusterError
 from lab import archive, clock, health, sandbox
@@ -30,15 +33,16 @@ from lab.cgroup import Cgroup
 from lab.disk import Disk
 from lab.net import SELF, Net, address
 from lab.watch import Watch
-from wire import Connection
 
 CLIENT_PORT = 9092
 PEER_PORT = 9093
+ADMIN_PORT = 9094
 WORKERS_PORT = 9095
 RESTART_S = 1.0
 REJOIN_S = 60.0
 PIECES_TRIED_MAX = 4
 SETTINGS = {
+    "admin.listen": f":{ADMIN_PORT}",
     "group.initial.rebalance.delay.ms": 500,
     "raft.snapshot.threshold.bytes": 262144,
     "raft.snapshot.trailing.bytes": 65536,
@@ -88,6 +92,7 @@ class Programs:
 class Lab(Cluster):
     kafka = None  # see gateway.py
     other_places = ()  # namespaces besides those of nodes and clients
+    packages = ()  # Debian packages that only this kind of lab needs
 
     def __init__(self, n, programs, out, seed, writer=None, clients=4, settings=None):
         self.programs, self.writer, self.out = programs, writer, pathlib.Path(out)
@@ -146,14 +151,30 @@ class Lab(Cluster):
 
     # What clients need
 
-    def workers_address(self, name):
-        return name, WORKERS_PORT
+    def worker_options(self, rng):
+        """The options with which `rosterctl work` reaches the cluster."""
+        return ["-b", ",".join(rng.sample(list(self.nodes), len(self.nodes)))]
 
     def client_command(self, place, argv):
         return [*Net.inside(place or SELF), *argv]
 
     def connect(self, i, timeout_s=5.0):
-        return Connection(address(self.names[i]), CLIENT_PORT, timeout_s)
+        return groups.Client(address(self.names[i]), CLIENT_PORT, timeout_s)
+
+    def http_connection(self, host, port, timeout_s):
+        return http.client.HTTPConnection(host, port, timeout=timeout_s)
+
+    def http(self, host, port, method, path, body=None, timeout_s=1.5, **headers):
+        """Tries a request for /v1/[path] once. Returns the status and the JSON, or (None, None)."""
+        if body:
+            headers["Content-Type"] = "application/json"
+        with contextlib.closing(self.http_connection(host, port, timeout_s)) as link:
+            try:
+                link.request(method, f"/v1/{path}", body and json.dumps(body), headers)
+                response = link.getresponse()
+                return response.status, json.loads(response.read() or "{}")
+            except (OSError, http.client.HTTPException):
+                return None, None
 
     # Processes
 

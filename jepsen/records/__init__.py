@@ -6,10 +6,7 @@ transactions. The clients (Records.java) and the moves share one journal for che
 """
 
 import concurrent.futures
-import contextlib
-import http.client
 import itertools
-import json
 import pathlib
 import random
 import subprocess
@@ -18,6 +15,7 @@ import time
 
 import brokers
 import timing
+from lab.lab import ADMIN_PORT
 
 HERE = pathlib.Path(__file__).resolve().parent
 CLASSES = HERE.parents[1] / ".build/jepsen-records"
@@ -76,15 +74,9 @@ class Records:
 
     def move(self, group, to):
         """Asks the node that was last seen to lead. Returns whether the group has moved."""
-        node = self.lab.admin_address(self.lab.names[self.lab.watch.led_by])
-        with contextlib.closing(http.client.HTTPConnection(*node, timeout=5)) as link:
-            try:
-                link.request("POST", f"/v1/gateway/groups/{group}/move",
-                             json.dumps({"to": to, "dry_run": False}),
-                             {"Content-Type": "application/json"})
-                return link.getresponse().status == 200
-            except (OSError, http.client.HTTPException):
-                return False
+        status, _ = self.lab.http(self.lab.names[self.lab.watch.led_by], ADMIN_PORT, "POST",
+                                  f"gateway/groups/{group}/move", {"to": to, "dry_run": False}, 5)
+        return status == 200
 
     def calm(self):
         """Ends the input. The clients consume the rest, read all topics, and exit."""
