@@ -34,8 +34,9 @@
 /* config_help_print() documents them. */
 enum { EXIT_USAGE = 64, EXIT_CONFIG = 78 };
 
-/* The log's files, snapshots, jobs and name lookups share libuv's thread pool. */
-enum { THREADS_MIN = 8 };
+/* The log's files, snapshots, jobs and name lookups share libuv's thread pool. Lookups may use half
+ * of it. About three can hang for each lost peer, and must not delay those for the other peers. */
+enum { THREADS_MIN = 16 };
 
 static void size_thread_pool(void)
 {
@@ -159,10 +160,23 @@ static void log_stopped(void)
     log_event(LOG_LEVEL_INFO, "stopped");
 }
 
-static void exit_now(void)
+/* A thread that hangs in getaddrinfo() or in a network file system cannot be cancelled. The log is
+ * closed by now, so the process exits without it. */
+static void abandon_threads(void *ctx)
 {
+    (void)ctx;
+    log_event(LOG_LEVEL_WARN,
+              "threads_abandoned reason=\"a DNS lookup or backup.dir is slow or hangs\"");
     log_stopped();
     _exit(EXIT_SUCCESS);
+}
+
+static void open_exit_alarm(struct server *server)
+{
+    static struct alarm alarm;
+    alarm_init(&alarm, &server->loop, abandon_threads, NULL);
+    uv_unref((uv_handle_t *)&alarm.timer);
+    server->exit_alarm = &alarm;
 }
 
 static bool open_authenticator(struct authenticator *auth,
@@ -223,9 +237,9 @@ static int run(struct config *config, struct throwaway *throwaway)
     schedule = (struct backup_schedule){.config = config,
                                         .driver = &server.driver,
                                         .status = &server.backups,
-                                        .stop_phase = &server.stop_phase,
-                                        .exit_now = exit_now};
+                                        .stop_phase = &server.stop_phase};
     backup_schedule_open(&schedule);
+    open_exit_alarm(&server);
     signals_unblock();
     server_run(&server);
     log_stopped();

@@ -370,6 +370,10 @@ struct port_env server_port_env(struct server *server)
 void server_run(struct server *server)
 {
     uv_run(&server->loop, UV_RUN_DEFAULT);
+    if (server->exit_alarm != NULL) {
+        alarm_close(server->exit_alarm);
+        uv_run(&server->loop, UV_RUN_DEFAULT);
+    }
     ensure(uv_loop_close(&server->loop) == 0);
     buf_close(&server->registration);
     free(server->self);

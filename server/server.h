@@ -74,6 +74,9 @@ struct server {
     uv_signal_t signals[SIGNALS_COUNT];
     uv_work_t first_work;
     struct alarm stop_alarm;
+    /* Fires if the loop still waits for a thread long after the log was closed. Its timer must be
+     * unreferenced. May be NULL. */
+    struct alarm *exit_alarm;
     bool has_transferred;
     enum stop_phase stop_phase;
     int64_t stop_due_ms;              /* deadline of the shutdown phase */

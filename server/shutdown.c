@@ -1,10 +1,10 @@
 /* Graceful shutdown: transfers leadership, completes all requests, flushes the responses and closes
  * the log.
  *
- *   RUNNING --SIGTERM--> TRANSFERRING --> ANSWERING --> LINGERING --> PARTING --> FLUSHING
- *                                             |                                    ^  |
- *                                             '---------(no new leader)------------'  v
- *                                                                                  CLOSING
+ *   RUNNING --SIGTERM--> TRANSFERRING --> DRAINING --> LINGERING --> DISCONNECTING --> FLUSHING
+ *                                             |                                         ^  |
+ *                                             '------------(no new leader)--------------'  v
+ *                                                                                       CLOSING
  *
  * Connections are not all closed at once. A client might then send FindCoordinator on a connection
  * that it does not yet know to be broken. librdkafka retries there until this node is back, and the
@@ -23,7 +23,7 @@
 
 /* Time between closing the other connections and closing those of members, so that a client's
  * threads notice both. */
-enum { PARTING_MS = 100 };
+enum { DISCONNECTING_MS = 100 };
 
 static int64_t now_of(const struct server *server)
 {
@@ -120,17 +120,18 @@ static void on_log_closed(void *ctx)
     if (server->login.close != NULL) {
         server->login.close(server->login.ctx);
     }
-    if (server->backups.is_dir_busy) { /* backup/backup_schedule.h */
-        int64_t due_ms = now_of(server) + phase_timeout_ms(server);
-        alarm_schedule(server->backups.alarm,
-                       due_ms < server->stop_limit_ms ? due_ms : server->stop_limit_ms);
-    } else if (server->backups.alarm != NULL) {
+    if (server->backups.alarm != NULL) {
         alarm_close(server->backups.alarm);
     }
     tls_listeners_close(&server->tls);
     thread_pool_close(&server->threads);
     driver_close(&server->driver);
     alarm_close(&server->stop_alarm);
+    if (server->exit_alarm != NULL) {
+        int64_t due_ms = now_of(server) + phase_timeout_ms(server);
+        alarm_schedule(server->exit_alarm,
+                       due_ms < server->stop_limit_ms ? due_ms : server->stop_limit_ms);
+    }
     if (server->service.close != NULL) {
         server->service.close(server->service.ctx);
     }
@@ -196,7 +197,7 @@ void shutdown_advance(struct server *server)
         case STOP_LINGERING:
             if (is_due || server->conns.count == 0) {
                 conns_finish_others(&server->conns);
-                enter(server, STOP_DISCONNECTING, PARTING_MS);
+                enter(server, STOP_DISCONNECTING, DISCONNECTING_MS);
             }
             break;
         case STOP_DISCONNECTING:

@@ -28,17 +28,7 @@ static void schedule_next(struct backup_schedule *schedule)
 
 static void begin_io(struct backup_schedule *schedule, uv_work_cb run, uv_after_work_cb done)
 {
-    schedule->status->is_dir_busy = true;
     ensure(uv_queue_work(schedule->driver->loop, &schedule->work, run, done) == 0);
-}
-
-static void end_io(struct backup_schedule *schedule, int status)
-{
-    ensure(status == 0);
-    schedule->status->is_dir_busy = false;
-    if (*schedule->stop_phase == STOP_CLOSING) {
-        alarm_close(&schedule->alarm);
-    }
 }
 
 static void write_in_thread(uv_work_t *work)
@@ -54,7 +44,7 @@ static void write_in_thread(uv_work_t *work)
 static void on_written(uv_work_t *work, int status)
 {
     struct backup_schedule *schedule = work->data;
-    end_io(schedule, status);
+    ensure(status == 0);
     audit_log_node("backup_written", "file", schedule->path,
                    schedule->write_error == 0 ? NULL : strerror(schedule->write_error));
     if (schedule->write_error != 0) {
@@ -89,13 +79,6 @@ static void on_copied(void *ctx, struct buf file)
 static void on_due(void *ctx)
 {
     struct backup_schedule *schedule = ctx;
-    if (schedule->status->is_dir_busy) { /* only a shutdown sets the alarm meanwhile */
-        log_event(LOG_LEVEL_WARN,
-                  "backup_abandoned dir=%s reason=\"backup.dir is slow or hangs; check its disk or "
-                  "mount\"",
-                  schedule->config->backup_dir);
-        schedule->exit_now();
-    }
     if (*schedule->stop_phase != STOP_RUNNING || driver_leader_id(schedule->driver) == 0 ||
         !driver_has_caught_up(schedule->driver)) {
         wait_for(schedule, NOT_READY_MS);
@@ -113,7 +96,7 @@ static void scan_in_thread(uv_work_t *work)
 
 static void on_scanned(uv_work_t *work, int status)
 {
-    end_io(work->data, status);
+    ensure(status == 0);
     schedule_next(work->data);
 }
 

@@ -16,7 +16,6 @@ struct backup_schedule {
     struct driver *driver;
     struct backup_status *status;
     const enum stop_phase *stop_phase;
-    void (*exit_now)(void);
 
     struct alarm alarm;
     uv_work_t work;
@@ -30,11 +29,7 @@ struct backup_schedule {
     int prune_error;
 };
 
-/* Does nothing without backup.dir. [schedule] must live until the loop has ended.
- *
- * A thread that hangs in backup.dir cannot be cancelled, and keeps the loop from ending. So a
- * shutdown that has closed everything else waits for it at most a quarter of shutdown.timeout.ms,
- * and then calls [exit_now], which must end the process without joining libuv's threads. */
+/* Does nothing without backup.dir. [schedule] must live until the loop has ended. */
 void backup_schedule_open(struct backup_schedule *schedule);
 
 #endif

@@ -6,7 +6,6 @@
 #include <stdint.h>
 
 struct backup_status {
-    bool is_dir_busy;    /* a thread reads or writes backup.dir, and may hang there */
     int64_t last_ms;     /* wall clock of the newest one in backup.dir; 0: there is none */
     uint64_t bytes;      /* of the last one that this process has written there */
     uint64_t failures;   /* of such writes */

@@ -289,7 +289,7 @@ struct broker_conn *broker_conn_new(struct broker_conns *conns,
     conn->timer.data = conn;
     conns->count++;
     set_timeout(conn, conns->config->gateway_connect_ms);
-    if (dns_lookup_begin(&conn->lookup, &conns->resolver, broker, on_resolved)) {
+    if (dns_lookup_begin(&conn->lookup, conns->resolver, broker, on_resolved)) {
         on_resolved(&conn->lookup);
     }
     return conn;
@@ -322,7 +322,7 @@ void broker_conn_init_all(struct broker_conns *conns, uv_loop_t *loop, struct tl
 {
     *conns = (struct broker_conns){.loop = loop, .config = tls->listeners->config, .tls = tls};
     TAILQ_INIT(&conns->due);
-    dns_lookup_init_all(&conns->resolver, loop);
+    conns->resolver = dns_resolver_new(loop);
     ensure(uv_idle_init(loop, &conns->idle) == 0);
     conns->idle.data = conns;
 }
@@ -330,7 +330,7 @@ void broker_conn_init_all(struct broker_conns *conns, uv_loop_t *loop, struct tl
 void broker_conn_close_all(struct broker_conns *conns)
 {
     ensure(conns->count == 0);
-    dns_lookup_close_all(&conns->resolver);
+    dns_resolver_free(conns->resolver);
     uv_close((uv_handle_t *)&conns->idle, NULL);
 }
 

@@ -15,7 +15,7 @@ struct broker_conns {
     uv_loop_t *loop;
     const struct config *config;
     struct tls_listener *tls; /* its context is NULL for plaintext */
-    struct dns_resolver resolver;
+    struct dns_resolver *resolver;
     struct log_hints hints;
     TAILQ_HEAD(, broker_conn) due; /* the ready queue */
     uv_idle_t idle;                /* drains it */

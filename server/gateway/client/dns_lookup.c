@@ -6,6 +6,15 @@
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"
+#include "server/system/thread_pool.h"
+
+enum { CLOSE_POLL_MS = 10 };
+
+struct dns_resolver {
+    struct thread_pool threads; /* started on demand */
+    LIST_HEAD(, dns_lookup_name) names;
+    uv_timer_t close_timer;
+};
 
 struct dns_lookup_name {
     struct thread_pool_job job; /* must be the first field */
@@ -127,23 +136,40 @@ void dns_lookup_cancel(struct dns_lookup *lookup)
     }
 }
 
-void dns_lookup_init_all(struct dns_resolver *resolver, uv_loop_t *loop)
+struct dns_resolver *dns_resolver_new(uv_loop_t *loop)
 {
+    struct dns_resolver *resolver = malloc(sizeof *resolver);
+    ensure(resolver != NULL && uv_timer_init(loop, &resolver->close_timer) == 0);
+    resolver->close_timer.data = resolver;
     thread_pool_init(&resolver->threads, loop, DNS_LOOKUP_THREADS);
     LIST_INIT(&resolver->names);
+    return resolver;
 }
 
-void dns_lookup_close_all(struct dns_resolver *resolver)
+static void free_resolver(uv_handle_t *timer)
 {
-    struct dns_lookup_name *name;
-    for (name = LIST_FIRST(&resolver->names); name != NULL; name = LIST_NEXT(name, link)) {
-        if (name->is_resolving) {
-            thread_pool_cancel(&resolver->threads, &name->job);
+    free(timer->data);
+}
+
+/* Closing the pool joins its threads, which would block the loop while a query runs. */
+static void close_if_idle(uv_timer_t *timer)
+{
+    struct dns_resolver *resolver = timer->data;
+    for (struct dns_lookup_name *name = LIST_FIRST(&resolver->names), *next; name != NULL;
+         name = next) {
+        next = LIST_NEXT(name, link);
+        if (!name->is_resolving || thread_pool_cancel(&resolver->threads, &name->job)) {
+            LIST_REMOVE(name, link);
+            free(name);
         }
     }
-    thread_pool_close(&resolver->threads);
-    while ((name = LIST_FIRST(&resolver->names)) != NULL) {
-        LIST_REMOVE(name, link);
-        free(name);
+    if (LIST_EMPTY(&resolver->names)) {
+        uv_close((uv_handle_t *)timer, free_resolver); /* close callbacks run in reverse order */
+        thread_pool_close(&resolver->threads);
     }
+}
+
+void dns_resolver_free(struct dns_resolver *resolver)
+{
+    ensure(uv_timer_start(&resolver->close_timer, close_if_idle, 0, CLOSE_POLL_MS) == 0);
 }

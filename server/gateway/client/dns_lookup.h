@@ -5,10 +5,11 @@
 #define SERVER_GATEWAY_CLIENT_DNS_LOOKUP_H
 
 #include <netinet/in.h>
+#include <sys/queue.h>
+#include <uv.h>
 
 #include "server/config/endpoint.h"
 #include "server/gateway/client/limits.h"
-#include "server/system/thread_pool.h"
 
 union dns_lookup_address {
     struct sockaddr any;
@@ -28,14 +29,9 @@ struct dns_lookup {
     TAILQ_ENTRY(dns_lookup) in_name;
 };
 
-struct dns_resolver {
-    struct thread_pool threads; /* started on demand */
-    LIST_HEAD(, dns_lookup_name) names;
-};
-
-void dns_lookup_init_all(struct dns_resolver *resolver, uv_loop_t *loop);
-/* Cancel all lookups first. The loop must run once more. */
-void dns_lookup_close_all(struct dns_resolver *resolver);
+struct dns_resolver *dns_resolver_new(uv_loop_t *loop);
+/* Cancel all lookups first. Does not block; running queries keep the loop alive until they end. */
+void dns_resolver_free(struct dns_resolver *resolver);
 
 /* Returns true if the result is available now. Otherwise done() is called later. */
 bool dns_lookup_begin(struct dns_lookup *lookup,

@@ -365,7 +365,7 @@ void downstream_accept(struct broker_listener *endpoint,
         }
     }
     struct broker_conns *conns = kafka_client_conns(proxy->owner.kafka);
-    if (dns_lookup_begin(&downstream->lookup, &conns->resolver, &endpoint->at, on_resolved)) {
+    if (dns_lookup_begin(&downstream->lookup, conns->resolver, &endpoint->at, on_resolved)) {
         on_resolved(&downstream->lookup);
     }
 }

@@ -268,7 +268,7 @@ class Environment(SingleNode):
             self.assertTrue(self.commits())
             process.terminate()
             self.assertEqual(process.wait(30), 0)
-            self.assertRegex(self.log(), "backup_abandoned .*\n.* stopped")
+            self.assertRegex(self.log(), "threads_abandoned .*\n.* stopped")
 
         folder = self.home / "backups"
         with self.serving(backup_dir=folder, backup_interval_ms=1000) as process:
