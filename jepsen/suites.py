@@ -4,6 +4,8 @@ import dataclasses
 
 from lab.gateway import GatewayLab
 from lab.lab import Lab
+from lab.proxy import ProxyLab
+from lab.secure import SecureLab
 
 TEST_CLIENT = ("P", "W1", "W2", "W3", "W5", "W7")
 
@@ -30,6 +32,16 @@ class Suite:
 
 
 REAL = ("franz-go", "sarama", "librdkafka", "java")
+DECISIONS = ("logins_accepted", "logins_denied", "reads_accepted", "reads_denied",
+             "writes_accepted", "writes_denied")
+OPERATOR_FLOORS = {"handovers": 50, "pauses": 5, "seeks": 1, "drains": 2, "policy_failovers": 1}
+# What must happen at least once even in a short run of a workload.
+SHORT_FLOORS = {
+    "W10": ("handovers", "offsets_read", "versions_seen"),
+    "W11": ("output", "moved_to_kafka", "moved_to_roster"),
+    "W12": ("account_changes", *DECISIONS),
+    "W13": ("handovers", "pauses"),
+}
 
 SUITES = {suite.name: suite for suite in (
     Suite("calm", "no faults: the run must be busy and valid", (), seconds=60),
@@ -55,6 +67,18 @@ SUITES = {suite.name: suite for suite in (
           floors={"leader_changes": 1, "strikes": 50, "handovers": 100, "cron_runs": 100,
                   "dismissals": 20, "offsets_read": 1000, "deletions": 10, "versions_seen": 100,
                   "twins": 10, "hoarded": 5}),
+    Suite("security", "all clients log in, while users and ACLs change and nodes fail",
+          ("kill-leader", "restart-storm", "power-all", "lose-directory", "isolate-one",
+           "isolate-leader", "partition-one-way", "pause-leader", "flaky-mixed", "rolling-restart"),
+          workloads=("P", "W1", "W12", "W13"), lab=SecureLab, places=2, commits_per_s=100,
+          settings={"raft.snapshot.threshold.bytes": 65536, "raft.snapshot.trailing.bytes": 16384},
+          floors={"restarts": 3, "snapshot_installs": 1, "account_changes": 50,
+                  **dict.fromkeys(DECISIONS, 30), **OPERATOR_FLOORS},
+          seconds=240, is_timed=False),
+    Suite("proxy", "workers are paused and drained, while their proxies and the nodes fail",
+          ("proxy", "kill-leader", "isolate-leader", "partition-with-clients", "pause-one",
+           "power-all", "rolling-restart"),
+          workloads=("P", "W13"), lab=ProxyLab, floors=OPERATOR_FLOORS, seconds=240),
     Suite("gateway", "real records, while groups move and nodes and Kafka's brokers fail",
           ("kafka", "kill-one", "kill-leader", "power-all", "pause-one", "pause-leader",
            "isolate-one", "isolate-leader", "partition-with-clients"),

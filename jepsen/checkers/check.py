@@ -10,6 +10,7 @@ import pathlib
 import sys
 import time
 
+import access
 import atomic
 import delivery
 import dumps as dumps_module
@@ -115,9 +116,10 @@ def check_registers(history, registers):
         yield from atomic.check_group(those, origin)
 
 
-def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, records=None):
+def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, records=None,
+             accounts=()):
     """Runs all checkers. [path] is history.jsonl for Porcupine; None: leave that out. [earlier]:
-    dumps.Log. [fleet]: owners.read(). [records]: delivery.read()."""
+    dumps.Log. [fleet]: owners.read(). [records]: delivery.read(). [accounts]: access.read()."""
     result = CheckResult(history)
     result.run("C0 form", lambda: history.problems)
     generations = Generations(history)
@@ -152,10 +154,11 @@ def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, re
     result.run("C6 health", lambda: health.check(history, logs))
     result.run("C7 owners", lambda: owners.check(fleet or {}))
     result.run("C8 delivery", lambda: delivery.check(records))
+    result.run("C9 access", lambda: access.check(accounts, access.catch_ups(history)))
     result.violations += list(durability(history, result.violations))
     result.violations.sort(key=lambda v: (v.begin, v.invariant))
-    result.counts = vacuity.count(history, logs, fleet, records)
-    result.invalid += vacuity.check(history, logs, fleet, records)
+    result.counts = vacuity.count(history, logs, fleet, records, accounts)
+    result.invalid += vacuity.check(history, logs, fleet, records, accounts)
     return result
 
 
@@ -211,7 +214,8 @@ def check_directory(directory, with_porcupine=True):
     history = History(form.read(path), options)
     dumps, logs = read_dumps(directory), read_logs(directory)
     result = evaluate(history, dumps, logs, path if with_porcupine else None,
-                      read_earlier(directory), owners.read(directory), delivery.read(directory))
+                      read_earlier(directory), owners.read(directory), delivery.read(directory),
+                      access.read(directory))
     (directory / "results.json").write_text(json.dumps(result.as_dict(), indent=1) + "\n")
     (directory / "report.html").write_text(report.render(history, result), encoding="utf-8")
     return result

@@ -13,7 +13,13 @@ one journal, so its order is that in which things happened:
     gone        the cluster has said that the shard is deleted
     make        a shard of this name is about to be made
     hoarded     a member that never released the shard had a lease until the time NUMBER
-    kill, term, stop, cut, remove, twin, delete, hoard    a strike; spared: that has ended early
+    paused      the cluster has said that the shard is paused and released
+    seek        its offset is about to be set to NUMBER; sought: that is acknowledged
+    resume      it is about to be resumed, after NUMBER elections
+    drained     the cluster has said that the worker is drained; undrain: that is about to end
+    lasted      its member has existed throughout that drain, and NUMBER elections
+    kill, term, stop, cut, remove, twin, delete, hoard, pause, drain    a strike
+    spared      the strike has ended early
     stuck       shards were left alone, or shared unevenly, for far longer than any fault lasts
 
 The workers' log says with which offset a shard was released.
@@ -56,7 +62,7 @@ class Shard:
         self.owner = Line(0, "", None, "", 0, 0)
         self.released = {}  # owner epoch -> the offset that was saved with it
         self.stored = self.read = self.done = self.time = 0
-        self.is_gone = self.is_new = False
+        self.is_gone = self.is_new = self.is_paused = False
         self.workers = {}  # owner epoch -> whose it is
         self.takes, self.hoards = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
@@ -88,6 +94,8 @@ class Shard:
     def work(self, line):
         if self.is_gone:
             yield "I19", f"{line.worker} works on it after its deletion"
+        if self.is_paused:
+            yield "I25", f"{line.worker} works on it while it is paused"
 
     def begin(self, line):
         yield from self.work(line)
@@ -123,6 +131,23 @@ class Shard:
         self.is_gone = False
         return ()
 
+    def paused(self, _):
+        self.is_paused = True
+        return ()
+
+    def resume(self, _):
+        self.is_paused = False
+        return ()
+
+    def seek(self, line):
+        self.is_new = True
+        self.stored, self.done = min(self.stored, line.number), max(self.done, line.number)
+        return ()
+
+    def sought(self, line):
+        self.stored = self.done = line.number
+        return ()
+
     def listed(self, line):
         epoch = self.versions.setdefault(line.number, line.epoch)
         if epoch != line.epoch:
@@ -143,6 +168,20 @@ class Shard:
         self.read = line.number
 
 
+def work_while_drained(lines):
+    """Yields the first such line of each drain. A group has one drain at a time."""
+    drained, work = None, []
+    for line in lines:
+        if line.what == "drained":
+            drained, work = line.worker, []
+        elif line.what == "undrain":
+            drained = None
+        elif line.what in ("begin", "did") and line.worker == drained:
+            work.append(line)
+        elif line.what == "lasted":
+            yield from work[:1]
+
+
 def check(groups):
     for group, (lines, log) in groups.items():
         shards = collections.defaultdict(Shard)
@@ -150,6 +189,9 @@ def check(groups):
             shards[shard].released[int(epoch)] = int(offset)
         for text in DAMAGE.findall(log):
             yield Violation("I12", "C7", f"{group}: a worker says: {text[:300]}")
+        for line in work_while_drained(lines):
+            yield Violation("I26", "C7", f"{group}/{line.shard}: the drained {line.worker} works "
+                            "on it", [], line.time, line.time)
         for line in lines:
             if line.what == "stuck":
                 yield Violation("I9", "C7", f"{group} does not get on", [], line.time, line.time)
@@ -187,6 +229,11 @@ def count(groups):
             "deletions": sum(line.what == "gone" for _, line in lines),
             "twins": sum(line.what == "twin" for _, line in lines),
             "hoarded": sum(line.what == "hoarded" for _, line in lines),
+            "pauses": sum(line.what == "paused" for _, line in lines),
+            "seeks": sum(line.what == "sought" for _, line in lines),
+            "drains": sum(line.what == "lasted" for _, line in lines),
+            "policy_failovers": sum(line.what in ("resume", "lasted") and line.number > 0
+                                    for _, line in lines),
             "versions_seen": len({(group, line.number) for group, line in lines
                                   if line.what == "seen"}),
             "cron_runs": sum(line.what == "run" for _, line in lines)}

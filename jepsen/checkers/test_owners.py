@@ -25,6 +25,18 @@ class Owners(unittest.TestCase):
                 ([], "hoarded h 0 6 4; begin b 0 7 2", ""),  # it begins at the time 4
                 (["I14"], "hoarded h 0 6 5; begin b 0 7 2", ""),
                 (["I14"], "begin b 0 7 2; hoarded h 0 6 4", ""),
+                ([], "paused - 0 0 0; begin a 1 6 0; resume - 0 0 0; begin b 0 6 2", ""),
+                (["I25"], "paused - 0 0 0; did a 0 5 3", ""),
+                (["I25"], "paused - 0 0 0; begin b 0 6 2", ""),
+                ([], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 1", released),
+                ([], "seek - 0 0 9; begin b 0 6 9", released),
+                ([], "seek - 0 0 9; begin b 0 6 2", released),
+                (["I16"], "seek - 0 0 1; sought - 0 0 1; begin b 0 6 2", released),
+                (["I16"], "seek - 0 0 9; sought - 0 0 9; begin b 0 6 2", released),
+                ([], "drained b - 0 0; did a 0 5 3; undrain b - 0 0; lasted b - 0 0", ""),
+                ([], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0", ""),  # it has rejoined
+                (["I26"], "drained b - 0 0; begin b 0 6 2; undrain b - 0 0; lasted b - 0 0", ""),
+                (["I26"], "drained a - 0 0; did a 0 5 3; undrain a - 0 0; lasted a - 0 0", ""),
                 (["I9"], "stuck - - 0 0", ""),
                 (["I12"], "kill a - 0 0", "ERROR: AddressSanitizer"),
                 (["I14"], "conflict b 0 6 2", ""),
@@ -55,4 +67,5 @@ class Owners(unittest.TestCase):
         self.assertEqual(owners.count(groups), {"strikes": 2, "handovers": 3, "cron_runs": 0,
                                                 "dismissals": 0, "offsets_read": 0,
                                                 "deletions": 0, "versions_seen": 0,
-                                                "twins": 0, "hoarded": 0})
+                                                "twins": 0, "hoarded": 0, "pauses": 0, "seeks": 0,
+                                                "drains": 0, "policy_failovers": 0})

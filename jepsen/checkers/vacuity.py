@@ -7,6 +7,7 @@ faults.
 
 import re
 
+import access
 import delivery
 import owners
 from verdict import MS, S
@@ -17,7 +18,7 @@ INSTALLED = re.compile(r"snapshots_installed=(\d+)")
 SETTLE = 2 * S
 
 
-def count(history, logs=None, fleet=None, records=None):
+def count(history, logs=None, fleet=None, records=None, accounts=()):
     leaders = [node for _, node, _ in history.leaders()]
     started = {}
     for event in history.observed:
@@ -42,6 +43,7 @@ def count(history, logs=None, fleet=None, records=None):
         "final_reads": _final_reads(history),
         **owners.count(fleet or {}),
         **delivery.count(records),
+        **access.count(accounts),
     }
 
 
@@ -51,9 +53,9 @@ def floors(options):
     return base
 
 
-def check(history, logs=None, fleet=None, records=None):
+def check(history, logs=None, fleet=None, records=None, accounts=()):
     """Each [text] is a reason why the run is invalid."""
-    counts = count(history, logs, fleet, records)
+    counts = count(history, logs, fleet, records, accounts)
     reasons = []
     for name, floor in sorted(floors(history.options).items()):
         if name not in counts:

@@ -1,4 +1,4 @@
-"""W10: groups of `rosterctl work`, whose workers are struck one after the other.
+"""W10, W13: groups of `rosterctl work`, whose workers are struck one after the other.
 
 Each group has a thread, which waits until the shards are shared evenly, strikes a worker that has
 some, and waits for the takeover. It writes GROUP.journal and GROUP.log for checkers/owners.py.
@@ -17,6 +17,7 @@ import time
 import timing
 from lab.lab import WORKERS_PORT
 
+from .operator import Operator
 from .stuck_member import StuckMember
 from .router import Router
 
@@ -40,6 +41,7 @@ class Group:
         self.names = (f"w{number}" for number in itertools.count(1))
         self.workers, self.owners, self.read_bytes = {}, {}, 0
         self.twins = set()
+        self.operator = Operator(self)
 
     def note(self, what, worker="-", shard="-", number=0, epoch=0):
         with open(self.journal, "a", encoding="ascii") as file:
@@ -79,6 +81,10 @@ class Group:
                     self.owners[shard] = worker
         return collections.Counter(self.owners.values())
 
+    def forget_owner(self, shard):
+        self.assignments()
+        self.owners.pop(shard, None)
+
     def is_even(self):
         self.replace_fenced_twins()
         assignments = self.assignments()
@@ -87,10 +93,11 @@ class Group:
 
     def wait(self, probe):
         deadline = time.monotonic() + WAIT_S
-        while not probe():
+        while not (result := probe()):
             if time.monotonic() > deadline:
                 raise Stuck
             time.sleep(0.05)
+        return result
 
     def settle(self):
         self.assignments()
@@ -107,7 +114,8 @@ class Group:
             while strike := self.fleet.draw(self.rng):
                 time.sleep(self.rng.uniform(0, self.fleet.rest_s))
                 name = self.rng.choice(sorted(set(self.owners.values())))
-                strike = self.rng.choice((strike, "delete")) if self.kind == "named" else strike
+                if self.kind == "named" and strike != "pause":
+                    strike = self.rng.choice((strike, "delete"))
                 # A stuck member would never get a single shard.
                 strike = "twin" if strike == "hoard" and len(self.shards) == 1 else strike
                 self.note(strike, name)
@@ -158,6 +166,12 @@ class Group:
         """A further member takes a shard, and its release never comes."""
         StuckMember(self, SESSION_S * 1000).live()
 
+    def pause(self, _):
+        self.operator.pause()
+
+    def drain(self, name):
+        self.operator.drain(name)
+
     def delete(self, name):
         """One of the worker's shards is deleted, and a new one gets its name."""
         shard = self.rng.choice(sorted(s for s, owner in self.owners.items() if owner == name))
@@ -198,11 +212,13 @@ class Fleet:
         places = itertools.cycle(lab.client_places)
         self.groups = [Group(self, f"w10-{kind}-{i}", kind, list(itertools.islice(places, WORKERS)))
                        for i, kind in enumerate(kinds)]
-        pool = concurrent.futures.ThreadPoolExecutor(2 * len(kinds) + 1)
+        pool = concurrent.futures.ThreadPoolExecutor(3 * len(kinds) + 1)
         self.lives = [pool.submit(group.live) for group in self.groups]
         self.readers = [pool.submit(self.read)]
         self.readers += [pool.submit(self.watch, Router(group)) for group in self.groups
                          if is_watched and len(group.shards) > 1]
+        self.readers += [pool.submit(self.watch, group.operator) for group in self.groups
+                         if "pause" in strikes]
 
     def draw(self, rng):
         with self.lock:
@@ -220,9 +236,9 @@ class Fleet:
         """Tries a call of the worker port once, at any node. Returns the status and the JSON."""
         return self.lab.http(random.choice(list(self.lab.nodes)), WORKERS_PORT, method, path, body)
 
-    def watch(self, router):
+    def watch(self, watcher):
         while concurrent.futures.wait(self.lives, 0.1).not_done:
-            router.step()
+            watcher.step()
 
     def read(self):
         """Writes down the offsets that the cluster has stored, repeatedly."""

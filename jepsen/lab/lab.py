@@ -91,6 +91,8 @@ class Programs:
 
 class Lab(Cluster):
     kafka = None  # see gateway.py
+    login = None  # see secure.py
+    proxies = ()  # see proxy.py
     other_places = ()  # namespaces besides those of nodes and clients
     packages = ()  # Debian packages that only this kind of lab needs
 

@@ -17,7 +17,7 @@ A class with `majority = False` promises no such majority, whatever the lab beli
 """
 
 NET, NODES, DISK, CPU, CLOCK, CLIENTS = "net", "nodes", "disk", "cpu", "clock", "clients"
-BROKERS = "brokers"
+BROKERS, PROXIES = "brokers", "proxies"
 TICK_S = 0.1
 
 

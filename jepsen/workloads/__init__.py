@@ -12,6 +12,7 @@ test client is our own client in this process.
     nodes           {"n1": (host, port)}: where clients reach each node
     client_places   [name of a network namespace...], where clients live; [] or absent: here
     client_command(place, argv)     the command that runs argv in that place; absent: argv itself
+    login           lab.secure.Login for the test client; None or absent: plaintext
 [suite] has (as attributes or keys)
     workloads       names from WORKLOADS; clients: names from clients.KINDS, for W8
     and, optional, any of Settings' fields
@@ -39,7 +40,7 @@ import records  # noqa: E402
 import timing  # noqa: E402
 import wire  # noqa: E402
 
-from . import abuse, commits, member_workloads, probe, simple  # noqa: E402
+from . import abuse, accounts, commits, member_workloads, probe, simple  # noqa: E402
 from . import link as links  # noqa: E402
 from .admin import Admin  # noqa: E402
 from .world import CONNECT_S, World  # noqa: E402
@@ -57,8 +58,14 @@ WORKLOADS = {
     "W9": abuse.Abuse,
     "W10": None,  # rosterctl work: fleet.Fleet, which needs the lab
     "W11": None,  # real records: records.Records, which needs a GatewayLab
+    "W12": None,  # users and ACLs: accounts.Accounts, which needs a SecureLab
+    "W13": None,  # a smaller W10 with an operator
 }
-W10_GROUPS = ("shards",) * 4 + ("named", "named", "single", "cron", "cron")
+STRIKES = ("kill", "term", "stop", "remove", "twin", "hoard")
+FLEETS = {  # the kinds of groups, and the strikes
+    "W10": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), STRIKES),
+    "W13": (("shards",) * 2 + ("named",) * 2, STRIKES + ("pause", "drain") * 5),
+}
 W8_TOPICS = {"w8": 6}
 TOPIC_S = 30.0
 CALL_S = 60.0 * timing.TIMEOUT_FACTOR
@@ -90,7 +97,8 @@ def start(lab, suite, seed, history, out):
     fields = [field.name for field in dataclasses.fields(Settings)]
     settings = Settings(**{name: _of(suite, name, getattr(Settings, name)) for name in fields})
     places = list(getattr(lab, "client_places", None) or [None])
-    running = Running(World(lab.nodes, places, history, seed, settings), names)
+    login = getattr(lab, "login", None)
+    running = Running(World(lab.nodes, places, history, seed, settings, login), names)
     running.begin()
     if "W8" in names:
         command = getattr(lab, "client_command", lambda _, argv: argv)
@@ -99,18 +107,19 @@ def start(lab, suite, seed, history, out):
                                           list(_of(suite, "clients", [])), seed,
                                           pathlib.Path(out) / "clients")
         running.pool.start()
-    if "W10" in names:
-        running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), W10_GROUPS,
-                                    ("kill", "term", "stop", "remove", "twin", "hoard"),
-                                    is_watched=True)
+    for name in FLEETS.keys() & names:
+        running.fleet = fleet.Fleet(lab, seed, pathlib.Path(out), *FLEETS[name], is_watched=True)
     if "W11" in names:
         running.records = records.Records(lab, seed, pathlib.Path(out))
+    if "W12" in names:
+        running.accounts = accounts.Accounts(lab, seed, pathlib.Path(out))
     return running
 
 
 class Running:
     def __init__(self, world, names):
         self.world, self.pool, self.fleet, self.records = world, None, None, None
+        self.accounts = None
         self.workloads = [WORKLOADS[name](world) for name in names if WORKLOADS[name]]
         self.topics = {}
         for load in self.workloads:
@@ -223,6 +232,8 @@ class Running:
             self.fleet.calm()
         if self.records is not None:
             self.records.calm()
+        if self.accounts is not None:
+            self.accounts.calm()
 
     def final_reads(self):
         """Reads in every place: each group's offsets from the coordinator, and from each node
@@ -231,6 +242,8 @@ class Running:
         if self.pool is not None:
             groups += self.pool.groups()
         self._call(self._read_all(groups), CALL_S * 2)
+        if self.accounts is not None:
+            self.accounts.final_reads()
 
     async def _read_all(self, groups):
         for place in self.world.places:

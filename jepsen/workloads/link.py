@@ -14,10 +14,12 @@ import socket
 import struct
 
 import groups
+import logins
 import wire
 
 CLONE_NEWNET = 0x40000000
 FRAME_BYTES_MAX = 64 << 20
+LOGIN_S = 2.0  # a node without a leader delays a login by a second
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -31,10 +33,11 @@ class Lost(Exception):
 
 
 class Place:
-    """Where sockets are made: a network namespace by its name, or (None) this process's own."""
+    """Where sockets are made: a network namespace by its name, or (None) this process's own. With a
+    lab.secure.Login, its connections use TLS and SCRAM."""
 
-    def __init__(self, name=None):
-        self.name = name
+    def __init__(self, name=None, login=None):
+        self.name, self.login = name, login
         self._home = self._there = None
         if name is not None:
             self._home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
@@ -73,6 +76,15 @@ class Codec(groups.Client):
 
     def receive(self):
         return self.body(self.reply)
+
+    def handshake_begin(self, mechanism):
+        self.send(logins.HANDSHAKE, 1, wire.string(mechanism))
+
+    def handshake_end(self):
+        if error := self.receive().int16():
+            raise logins.Refused(error)
+
+    authenticate_begin, authenticate_end = logins.step_begin, logins.step_end
 
 
 class Link(asyncio.Protocol):
@@ -153,24 +165,39 @@ class Link(asyncio.Protocol):
             self.drop()
             raise Lost("garbled") from None
 
+    async def log_in(self, login):
+        """Raises Lost, or logins.Refused, which no fault excuses."""
+        scram = logins.Scram(login.user, login.password)
+        try:
+            await self.call("handshake", logins.SHA_256, timeout_s=LOGIN_S)
+            challenge, _ = await self.call("authenticate", scram.first(), timeout_s=LOGIN_S)
+            await self.call("authenticate", scram.final(challenge), timeout_s=LOGIN_S)
+        except BaseException:
+            self.drop()
+            raise
+
     def throw(self, data):
         """Sends bytes that may be no request."""
         self.transport.write(data)
 
 
 async def connect(place, node, address, timeout_s, client_id="witness"):
-    """A Link; Lost("refused")."""
+    """Returns a Link. Raises Lost."""
+    tls = {"ssl": place.login.tls, "server_hostname": node,
+           "ssl_handshake_timeout": timeout_s} if place.login else {}
     loop = asyncio.get_running_loop()
     sock = place.socket()
     try:
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         await asyncio.wait_for(loop.sock_connect(sock, address), timeout_s)
-        _, link = await loop.create_connection(lambda: Link(node, client_id), sock=sock)
-        return link
+        _, link = await loop.create_connection(lambda: Link(node, client_id), sock=sock, **tls)
     except (OSError, asyncio.TimeoutError):
         sock.close()
         raise Lost("refused") from None
     except BaseException:
         sock.close()
         raise
+    if place.login:
+        await link.log_in(place.login)
+    return link

@@ -20,14 +20,14 @@ LOOKUP_AGE_S = 0.1  # an answer that is younger than this serves all that ask
 
 class World:
     """[nodes]: {"n1": (host, port)}, in the order of their ids. [places]: names of network
-    namespaces, or [None]. [settings]: Settings."""
+    namespaces, or [None]. [settings]: Settings. [login]: see link.Place."""
 
-    def __init__(self, nodes, places, writer, seed, settings):
+    def __init__(self, nodes, places, writer, seed, settings, login=None):
         self.nodes = {name: (socket.gethostbyname(host), port)
                       for name, (host, port) in nodes.items()}
         self.seed, self.settings = seed, settings
         self.recorder = Recorder(writer)
-        self.places = [links.Place(name) for name in places] or [links.Place()]
+        self.places = [links.Place(name, login) for name in places] or [links.Place()]
         # (group, topic, partition) -> number of offsets given out
         self.feeds = collections.Counter()
         self.members = {}  # name -> Member, for nemeses that pause or kill it

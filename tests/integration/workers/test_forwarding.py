@@ -8,9 +8,10 @@ import uuid
 import base
 import http_api
 import https_api
+import proxies
 import worker_api
 from metrics import Metrics
-from programs import OK, ROOT, rosterctl
+from programs import OK, rosterctl
 
 PROXY_PORTS = 70
 # No stall causes an election.
@@ -146,18 +147,6 @@ class Identity(https_api.Case):
         self.assertEqual(self.send("GET", "/v1/cluster", node=follower).status, 401)
 
 
-def documented(proxy, routes):
-    """The documentation's configuration, once for each port."""
-    page = (ROOT / "docs/operations/load-balancers.md").read_text()
-    text = ""
-    for port, nodes in routes.items():
-        block = page.split(f"```{proxy}\n")[1].split("```")[0].replace("9095", str(port))
-        for i, node in enumerate(nodes, 1):
-            block = block.replace(f"node{i}:{port}", f"127.0.0.1:{node}")
-        text += block.replace("0.0.0.0", "127.0.0.1")
-    return text
-
-
 def responds(port):
     try:
         with socket.create_connection(("127.0.0.1", port), timeout=1) as sock:
@@ -167,26 +156,14 @@ def responds(port):
         return False
 
 
-def nginx(folder, routes):
-    text = "daemon off; master_process off; pid nginx.pid; events {} http { access_log off;"
-    for kind in "client_body", "proxy", "fastcgi", "uwsgi", "scgi":
-        text += f"{kind}_temp_path {folder};"
-    (folder / "proxy.conf").write_text(text + documented("nginx", routes) + "}")
-    return ["/usr/sbin/nginx", "-p", folder, "-e", "nginx.log", "-c", "proxy.conf"]
-
-
-def haproxy(folder, routes):
-    (folder / "proxy.conf").write_text("global\nmaxconn 100\n" + documented("haproxy", routes))
-    return ["/usr/sbin/haproxy", "-f", folder / "proxy.conf"]
-
-
 class LoadBalancer(Case):
     def run_behind(self, configure):
         cluster = self.serve()
         workers, admin = (self.ports.base + PROXY_PORTS + i for i in (0, 1))
-        proxy = self.enterContext(subprocess.Popen(configure(cluster.directory, {
-            workers: cluster.workers_ports.values(), admin: cluster.admin_ports.values()})))
-        self.addCleanup(proxy.kill)
+        routes = {port: [f"127.0.0.1:{node}" for node in nodes.values()] for port, nodes in
+                  ((workers, cluster.workers_ports), (admin, cluster.admin_ports))}
+        command = configure(cluster.directory, "127.0.0.1", routes)
+        self.addCleanup(self.enterContext(subprocess.Popen(command)).terminate)
         done = rosterctl("-b", f"127.0.0.1:{admin}", "topic", "list")
         self.assertEqual((done.returncode, "jobs" in done.stdout), (OK, True), done)
         member = self.join()
@@ -214,7 +191,7 @@ class LoadBalancer(Case):
         save(range(7, 13))
 
     def test_nginx(self):
-        self.run_behind(nginx)
+        self.run_behind(proxies.nginx)
 
     def test_haproxy(self):
-        self.run_behind(haproxy)
+        self.run_behind(proxies.haproxy)

@@ -1,0 +1,107 @@
+"""C9: logins and ACLs (I23, I24), from access.jsonl of W12. Each line is an Operation:
+
+    change   the account now has [password] (None: no such user), and its ACLs if [granted]
+    login    [node] has decided on [password]
+    read     [node] has decided from its own ACLs
+    write    a commit to [partition], which no other write uses; over HTTP with [password]
+    stored   the [partitions] that have an offset at the end
+
+[outcome] is True (accepted), False (denied) or None (unknown).
+
+Each decision must fit a state that the account may have had during the operation. The documents
+allow an older state for reads, for accepted HTTP logins, and for SASL logins that are accepted
+after a second. Even that state includes all changes from before the node's start, and in the
+final phase all changes.
+"""
+
+import collections
+import json
+
+from ops import FOREVER
+from verdict import MS, Violation
+
+Operation = collections.namedtuple(
+    "Operation", "what user begin end outcome node via password granted partition partitions",
+    defaults=(None,) * 6)
+NO_ACCOUNT = Operation("change", "", -FOREVER, -FOREVER, True, granted=False)
+LEADER_WAIT = 990 * MS  # the second for which a login waits, less the rounding of a node's clock
+
+
+def read(directory):
+    path = directory / "access.jsonl"
+    lines = path.read_text(encoding="ascii").splitlines() if path.exists() else []
+    return [Operation(**json.loads(line)) for line in lines]
+
+
+def catch_ups(history):
+    """Returns [(node, or None for all; a time whose state it must have before it decides)]."""
+    return ([(event["value"].get("node"), event["time"]) for event in history.observed
+             if event["value"].get("event") == "started"]
+            + [(None, event["time"]) for event in history.phases
+               if event["value"].get("phase") == "final"])
+
+
+def states(changes, begin, end):
+    """The changes that may have been the latest at some time in this interval."""
+    first = max(i for i, change in enumerate(changes) if change.outcome and change.end < begin)
+    return [change for change in changes[first:] if change.begin < end]
+
+
+def may_be_stale(op):
+    if op.what == "login":
+        return op.outcome and (op.via == "HTTP" or op.end - op.begin >= LEADER_WAIT)
+    return op.what == "read"
+
+
+def fits(op, state):
+    if op.what == "login":
+        return op.outcome == (op.password == state.password)
+    if op.outcome:
+        return state.granted
+    return not state.granted or op.password not in (None, state.password)
+
+
+def violation(invariant, op, text):
+    return Violation(invariant, "C9", f"{op.user}: a {op.what} by {op.via} on {op.node} {text}", [],
+                     op.begin, op.end)
+
+
+def check_decision(op, changes, caught_up):
+    since = op.begin
+    if may_be_stale(op):
+        since = max((time for node, time in caught_up
+                     if node in (op.node, None) and time < op.begin), default=0)
+    possible = states(changes, since, op.end)
+    if not any(fits(op, state) for state in possible):
+        had = [(state.password, state.granted) for state in possible]
+        yield violation("I23", op, f"was {'accepted' if op.outcome else 'denied'} (password: "
+                        f"{op.password}), while its (password, ACLs) were one of {had}")
+
+
+def check_effect(op, changes, is_stored):
+    if op.outcome and not is_stored:
+        yield violation("I2", op, f"was acknowledged, but partition {op.partition} has no offset")
+    is_forbidden = not any(state.granted for state in states(changes, op.begin, FOREVER))
+    if is_stored and (op.outcome is False or op.outcome is None and is_forbidden):
+        yield violation("I24", op, f"was not allowed, but partition {op.partition} has its offset")
+
+
+def check(operations, caught_up):
+    """[caught_up]: catch_ups()."""
+    changes = collections.defaultdict(lambda: [NO_ACCOUNT])
+    stored = {op.user: op.partitions for op in operations if op.what == "stored"}
+    for op in operations:
+        if op.what == "change":
+            changes[op.user].append(op)
+    for op in operations:
+        if op.node is not None and op.outcome is not None:
+            yield from check_decision(op, changes[op.user], caught_up)
+        if op.what == "write" and op.user in stored:
+            yield from check_effect(op, changes[op.user], op.partition in stored[op.user])
+
+
+def count(operations):
+    found = collections.Counter((op.what, op.outcome) for op in operations)
+    return {"account_changes": found["change", True],
+            **{f"{what}s_{word}": found[what, outcome] for what in ("login", "read", "write")
+               for word, outcome in (("accepted", True), ("denied", False))}}

@@ -1,0 +1,68 @@
+"""A lab of three nodes whose workers know only the address of HAProxy or of nginx.
+
+The proxies run in the first two places of clients, so network faults affect them like clients.
+Their configurations and logs go to proxies/ in [out].
+"""
+
+import os
+import signal
+import subprocess
+
+import proxies
+from lab.lab import WORKERS_PORT, Lab
+from lab.net import Net, address
+
+RELOAD_SIGNALS = {proxies.haproxy: signal.SIGUSR2, proxies.nginx: signal.SIGHUP}
+
+
+class Proxy:
+    def __init__(self, configure, place, nodes, folder):
+        self.name, self.place, self.process = configure.__name__, place, None
+        self.reload_signal = RELOAD_SIGNALS[configure]
+        self.log = folder / f"{self.name}.log"
+        routes = {WORKERS_PORT: [f"{node}:{WORKERS_PORT}" for node in nodes]}
+        self.command = [*Net.inside(place), *configure(folder, address(place), routes)]
+
+    def start(self):
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(self.command, stdout=log, stderr=log,
+                                            start_new_session=True)
+
+    def reload(self):
+        self.process.send_signal(self.reload_signal)
+
+    def send_signal(self, number):
+        """Signals the master and its workers."""
+        os.killpg(self.process.pid, number)
+
+    def kill(self):
+        if self.process is not None:
+            self.send_signal(signal.SIGKILL)
+            self.process.wait()
+            self.process = None
+
+
+class ProxyLab(Lab):
+    packages = ("haproxy", "nginx")
+
+    def __init__(self, *more, settings, **named):
+        super().__init__(*more, **named,
+                         settings={"coordinator.max.percent.per.ip": 100, **settings})
+        folder = self.out / "proxies"
+        folder.mkdir()
+        self.proxies = [Proxy(configure, place, self.nodes, folder)
+                        for configure, place in zip(RELOAD_SIGNALS, self.client_places)]
+
+    def worker_options(self, rng):
+        return ["-b", rng.choice(self.proxies).place]
+
+    def start(self, timeout_s=20.0):
+        leader = super().start(timeout_s)
+        for proxy in self.proxies:
+            proxy.start()
+        return leader
+
+    def stop(self):
+        for proxy in self.proxies:
+            proxy.kill()
+        return super().stop()
