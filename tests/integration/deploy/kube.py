@@ -93,7 +93,7 @@ def start_runtime():
     # The first process of each pod, which holds its namespaces.
     run("mkdir pause; tar -C /bin -cf pause/layer busybox")
     digest = hashlib.sha256(pathlib.Path("pause/layer").read_bytes()).hexdigest()
-    write("pause/config", {"architecture": "amd64", "os": "linux",
+    write("pause/config", {"architecture": run("dpkg --print-architecture"), "os": "linux",
                            "config": {"Entrypoint": ["/busybox", "sleep", "86400"]},
                            "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]}})
     write("pause/manifest.json",

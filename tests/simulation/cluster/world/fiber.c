@@ -8,7 +8,8 @@
 #include "server/system/coroutine.h"
 #include "tests/simulation/cluster/world/heap.h"
 
-enum { STACK_BYTES = HAS_ASAN ? 1024 * 1024 : 256 * 1024, GUARD_BYTES = 4096 };
+/* The guard is a multiple of every page size of amd64 and arm64. */
+enum { STACK_BYTES = HAS_ASAN ? 1024 * 1024 : 256 * 1024, GUARD_BYTES = 64 * 1024 };
 
 struct stack {
     struct stack *next; /* of those kept */
