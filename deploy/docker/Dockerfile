@@ -10,7 +10,7 @@ FROM $BASE AS build
 ARG SOURCE_DATE_EPOCH=0
 WORKDIR /src
 COPY . .
-RUN deploy/package --out /packages image \
+RUN deploy/package --arch "$(dpkg --print-architecture)" --out /packages image \
     && tar -xf /packages/roster-*-image-*.tar -C /packages layer.tar \
     && mkdir /rootfs \
     && tar -xf /packages/layer.tar -C /rootfs
