@@ -74,4 +74,6 @@ if(ROSTER_TESTS)
     endif()
     add_subdirectory(tests)
     add_subdirectory(jepsen)
+elseif(CMAKE_CROSSCOMPILING) # for tests/compatibility/architectures
+    add_subdirectory(tests/scenarios EXCLUDE_FROM_ALL)
 endif()

@@ -1,4 +1,4 @@
-# Builds the packages and the site of a release, and attaches them to the run.
+# Builds the packages of a release for amd64 and arm64, and its site, and attaches them to the run.
 name: package
 on:
   push:
@@ -22,6 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - run: deploy/package
+      - run: deploy/need python3 && tests/compatibility/architectures
       - run: deploy/site/build
       - uses: actions/upload-artifact@v4
         with:
