@@ -4,6 +4,7 @@ import dataclasses
 
 from lab.gateway import GatewayLab
 from lab.lab import Lab
+from lab.managed import ManagedLab
 from lab.proxy import ProxyLab
 from lab.secure import SecureLab
 
@@ -41,6 +42,9 @@ SHORT_FLOORS = {
     "W11": ("output", "moved_to_kafka", "moved_to_roster"),
     "W12": ("account_changes", *DECISIONS),
     "W13": ("handovers", "pauses"),
+    "W14": ("node_changes",),
+    "W15": ("backups",),
+    "W16": ("handovers", "offsets_read", "versions_seen"),
 }
 
 SUITES = {suite.name: suite for suite in (
@@ -86,6 +90,18 @@ SUITES = {suite.name: suite for suite in (
           floors={"ok_per_s_calm": 1, "leader_changes": 1, "output": 1000, "fetched": 100,
                   "aborted": 5, "moved_to_kafka": 4, "moved_to_roster": 4},
           lab=GatewayLab, seconds=300, is_timed=False),
+    Suite("membership", "nodes are removed, added and replaced, and backups taken, during faults",
+          ("changes", "kill-one", "kill-majority", "power-one", "power-majority", "isolate-leader",
+           "partition-one-way", "partition-bridge", "partition-random"),
+          workloads=(*TEST_CLIENT, "W14", "W15", "W16"),
+          floors={"node_changes": 15, "node_changes_in_faults": 5, "leaders_removed": 2,
+                  "transfers": 2, "backups_in_faults": 5, "handovers": 20},
+          lab=ManagedLab, nodes=5, is_timed=False),
+    Suite("restore", "the cluster is lost, and restored or recovered, while its clients run",
+          ("disaster", "kill-leader", "power-all", "isolate-leader", "partition-one-way"),
+          workloads=(*TEST_CLIENT, "W15", "W16"),
+          floors={"restores": 2, "recoveries": 1, "backups_in_faults": 3, "handovers": 20},
+          lab=ManagedLab, is_timed=False),
     Suite("everything", "all of it, one or two at a time",
           ("partition", "flaky", "connections", "crash", "pause", "cpu", "disks", "corruption",
            "clocks", "clients", "restart"), nodes=5, seconds=600),

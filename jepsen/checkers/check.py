@@ -18,6 +18,7 @@ import health
 import log as log_module
 import owners
 import porcupine
+import procedures
 import regress
 import replicas
 import search
@@ -116,26 +117,40 @@ def check_registers(history, registers):
         yield from atomic.check_group(those, origin)
 
 
-def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, records=None,
-             accounts=()):
-    """Runs all checkers. [path] is history.jsonl for Porcupine; None: leave that out. [earlier]:
-    dumps.Log. [fleet]: owners.read(). [records]: delivery.read(). [accounts]: access.read()."""
-    result = CheckResult(history)
-    result.run("C0 form", lambda: history.problems)
+def check_cluster(result, history, path):
+    """Runs the checkers whose guarantees end with a restore."""
     generations = Generations(history)
     registers = Registers(history, generations)
     result.run("C1 registers", lambda: registers.violations)
     result.run("C1 registers", lambda: check_registers(history, registers))
+    result.run("C4 sessions", Sessions(history, generations).check)
+    if path is not None:
+        try:
+            result.run("C3 porcupine", lambda: porcupine.check(path, history, result.porcupine))
+        except porcupine.Unavailable as reason:
+            result.invalid.append(f"Porcupine could not judge: {reason}")
+
+
+def evaluate(history, dumps=(), logs=None, clusters=None, earlier=(), fleet=None, records=None,
+             accounts=()):
+    """Runs all checkers. [clusters]: read_clusters(); by default one, without Porcupine. [dumps]
+    are of the last one. [earlier]: dumps.Log. [fleet]: owners.read(). [records]: delivery.read().
+    [accounts]: access.read()."""
+    result = CheckResult(history)
+    result.run("C0 form", lambda: history.problems)
+    clusters = clusters or [(history, None)]
+    for part, path in clusters:
+        check_cluster(result, part, path)
+    generations = Generations(history)
     result.run("C4 generations", generations.check)
     result.run("C4 ownership", Ownership(history, generations).check)
-    result.run("C4 sessions", Sessions(history, generations).check)
     liveness = Liveness(history)
     result.run("C4 liveness", liveness.check)
     result.unavailability = liveness.table()
     if dumps:
         count = len(history.options.get("nodes") or dumps)
         log = dumps_module.Log(list(dumps), count, earlier)
-        checker = log_module.LogCheck(history, log)
+        checker = log_module.LogCheck(clusters[-1][0], log)
         result.run("C2 log", checker.check)
         result.coverage = checker.coverage
         result.invalid += [f"the dump of {name} has no end" for name in log.incomplete]
@@ -145,16 +160,12 @@ def evaluate(history, dumps=(), logs=None, path=None, earlier=(), fleet=None, re
                 f"the nodes' logs cover {result.coverage['share']:.0%} of the acknowledged "
                 f"commits, at least {least:.0%} are wanted"
             )
-    if path is not None:
-        try:
-            result.run("C3 porcupine", lambda: porcupine.check(path, history, result.porcupine))
-        except porcupine.Unavailable as reason:
-            result.invalid.append(f"Porcupine could not judge: {reason}")
     result.run("C5 replicas", lambda: replicas.check(history, dumps, logs))
     result.run("C6 health", lambda: health.check(history, logs))
     result.run("C7 owners", lambda: owners.check(fleet or {}))
     result.run("C8 delivery", lambda: delivery.check(records))
     result.run("C9 access", lambda: access.check(accounts, access.catch_ups(history)))
+    result.run("C10 procedures", lambda: procedures.check(history))
     result.violations += list(durability(history, result.violations))
     result.violations.sort(key=lambda v: (v.begin, v.invariant))
     result.counts = vacuity.count(history, logs, fleet, records, accounts)
@@ -206,6 +217,17 @@ def read_logs(directory):
     return logs
 
 
+def read_clusters(path, history):
+    """Yields (history, its file for Porcupine) for each cluster of a run. A restore starts one."""
+    if not procedures.events_of(history, "restored"):
+        yield history, path
+        return
+    for number, events in enumerate(procedures.split(form.read(path))):
+        part = path.with_name(f"cluster-{number}.jsonl")
+        part.write_text("".join(json.dumps(event) + "\n" for event in events), encoding="utf-8")
+        yield History(events, history.options), part
+
+
 def check_directory(directory, with_porcupine=True):
     options = {}
     if (directory / "options.json").exists():
@@ -213,9 +235,10 @@ def check_directory(directory, with_porcupine=True):
     path = directory / "history.jsonl"
     history = History(form.read(path), options)
     dumps, logs = read_dumps(directory), read_logs(directory)
-    result = evaluate(history, dumps, logs, path if with_porcupine else None,
-                      read_earlier(directory), owners.read(directory), delivery.read(directory),
-                      access.read(directory))
+    clusters = [(part, file if with_porcupine else None)
+                for part, file in read_clusters(path, history)]
+    result = evaluate(history, dumps, logs, clusters, read_earlier(directory),
+                      owners.read(directory), delivery.read(directory), access.read(directory))
     (directory / "results.json").write_text(json.dumps(result.as_dict(), indent=1) + "\n")
     (directory / "report.html").write_text(report.render(history, result), encoding="utf-8")
     return result

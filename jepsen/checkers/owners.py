@@ -12,6 +12,7 @@ one journal, so its order is that in which things happened:
     listed      the same from a lookup, which may be old
     gone        the cluster has said that the shard is deleted
     make        a shard of this name is about to be made
+    restored    the cluster is about to start from a backup with the offset NUMBER
     hoarded     a member that never released the shard had a lease until the time NUMBER
     paused      the cluster has said that the shard is paused and released
     seek        its offset is about to be set to NUMBER; sought: that is acknowledged
@@ -67,6 +68,7 @@ class Shard:
         self.takes, self.hoards = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
         self.seen_version = self.seen_epoch = 0
+        self.undone_epoch = 0  # the last one that the watcher saw before a restore
 
     def conflict(self, line):
         yield "I14", f"{line.worker} starts a command while that of {self.owner.worker} runs"
@@ -148,6 +150,15 @@ class Shard:
         self.stored = self.done = line.number
         return ()
 
+    def restored(self, line):
+        """Progress goes back, and the watcher may go back once, to the backup's owner. The offset
+        of a cron job is its last time in milliseconds."""
+        self.undone_epoch = self.seen_epoch
+        self.stored = self.read = line.number
+        self.time = line.number // 1000
+        self.is_new = True
+        return ()
+
     def listed(self, line):
         epoch = self.versions.setdefault(line.number, line.epoch)
         if epoch != line.epoch:
@@ -157,7 +168,7 @@ class Shard:
     def seen(self, line):
         if line.number < self.seen_version:
             yield "I18", f"a watcher goes back from version {self.seen_version} to {line.number}"
-        elif 0 < line.epoch < self.seen_epoch:
+        elif 0 < line.epoch < self.seen_epoch and self.seen_epoch != self.undone_epoch:
             yield "I18", f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}"
         self.seen_version, self.seen_epoch = line.number, line.epoch or self.seen_epoch
         yield from self.listed(line)

@@ -68,10 +68,11 @@ def run(paths, retention_ms=None, timeout_s=TIMEOUT_S, **limits):
 
 
 def check(path, history, told):
-    """Returns violations. Raises Unavailable. [told] gets a description of what was checked."""
+    """Returns violations. Raises Unavailable. Adds what was checked to [told]."""
     result = run([path], history.options.get("retention_ms"), operations=OPERATIONS_MAX,
                  seed=history.options.get("seed") or 1)[0]
-    told.update({key: result[key] for key in TOLD})
+    for key in TOLD:
+        told[key] = (max if key == "widest" else sum)((told.get(key, 0), result[key]))
     for register in result["illegal"] or []:
         yield Violation("I1", "C3", f"{register}: not linearizable, says Porcupine")
     for register in result["unknown"] or []:

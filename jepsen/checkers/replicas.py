@@ -34,7 +34,7 @@ def _hashes(history, dumps, logs):
             yield dump.end["index"], dump.end["hash"], dump.name, None
     for event in history.observed:
         value = event["value"]
-        if value.get("event") == "state":
+        if value.get("event") in ("state", "backup"):
             yield value["index"], value["hash"], value["node"], event
     for node, lines in logs.items():
         for line in lines:

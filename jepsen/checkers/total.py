@@ -22,6 +22,10 @@ SUMMED = (
     "acknowledged",
     "unknown",
     "fenced",
+    "node_changes",
+    "backups",
+    "restores",
+    "recoveries",
 )
 
 

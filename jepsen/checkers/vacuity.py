@@ -10,6 +10,7 @@ import re
 import access
 import delivery
 import owners
+import procedures
 from verdict import MS, S
 
 DEFAULTS = {"ok_per_s_calm": 50, "faults": 1, "final_reads": 1, "history_events": 1}
@@ -41,6 +42,7 @@ def count(history, logs=None, fleet=None, records=None, accounts=()):
         "ok": sum(op.kind == "ok" for op in history.ops),
         "acknowledged": sum(op.kind == "ok" for op in commits),
         "final_reads": _final_reads(history),
+        **procedures.count(history),
         **owners.count(fleet or {}),
         **delivery.count(records),
         **access.count(accounts),

@@ -8,8 +8,8 @@ S = 1000 * MS
 
 @dataclasses.dataclass
 class Violation:
-    """A violation. [invariant]: "I1" to "I26", or "FORMAT" if the history is malformed. [checker]:
-    "C1" to "C9". [text]: a description in words. [events]: their indexes in the history.
+    """A violation. [invariant]: "I1" to "I28", or "FORMAT" if the history is malformed. [checker]:
+    "C1" to "C10". [text]: a description in words. [events]: their indexes in the history.
     [begin], [end]: the time of the violation in nanoseconds; end 0: it has no particular time."""
 
     invariant: str

@@ -253,6 +253,13 @@ class Fleet:
         while concurrent.futures.wait(self.lives, 0.5).not_done:
             self.ask(fetch)
 
+    def note_restore(self, offsets):
+        """The cluster goes back to [offsets] (ManagedLab.read_backup). Not for named shards."""
+        for group in self.groups:
+            saved = {partition: offset for _, partition, offset, *_ in offsets.get(group.name, ())}
+            for partition, shard in enumerate(group.shards):
+                group.note("restored", shard=shard, number=saved.get(partition, 0))
+
     def calm(self):
         with self.lock:
             self.left = 0

@@ -5,7 +5,8 @@ add_executable(logdump
     json.c
     main.c
     names.c
-    replay.c)
-target_link_libraries(logdump PRIVATE core raftlog)
+    replay.c
+    ../../server/system/backup_file.c)
+target_link_libraries(logdump PRIVATE core raftlog PkgConfig::JANSSON PkgConfig::CRYPTO)
 
 integration_tests(jepsen LOGDUMP=$<TARGET_FILE:logdump>)

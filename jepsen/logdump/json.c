@@ -37,7 +37,7 @@ static void put_hex(struct buf *out, struct span bytes)
     buf_put_u8(out, '"');
 }
 
-void json_string(struct buf *out, struct span text)
+void json_quoted(struct buf *out, struct span text)
 {
     if (span_is_null(text)) {
         json_print(out, "null");
@@ -83,7 +83,7 @@ static void put_scalar(struct printer *p, enum kafka_kind kind, const uint8_t *a
             json_print(p->out, "\"%s\"", text);
             break;
         case KIND_string:
-            json_string(p->out, *span);
+            json_quoted(p->out, *span);
             break;
         case KIND_bytes:
         case KIND_records:
@@ -121,14 +121,14 @@ static void put_names(struct printer *p, const struct kafka_field *f, const uint
 {
     json_print(p->out, ",\"%s_name\":", f->name);
     if (f->kind == KIND_uvarint) {
-        json_string(p->out, p->name(p->ctx, f->name, id_at(in + f->offset)));
+        json_quoted(p->out, p->name(p->ctx, f->name, id_at(in + f->offset)));
         return;
     }
     const uint8_t *item = value_pointer(f, in);
     buf_put_u8(p->out, '[');
     for (int32_t i = 0; i < value_get_count(f, in); i++, item += value_size(KIND_uvarint)) {
         json_print(p->out, i == 0 ? "" : ",");
-        json_string(p->out, p->name(p->ctx, f->name, id_at(item)));
+        json_quoted(p->out, p->name(p->ctx, f->name, id_at(item)));
     }
     buf_put_u8(p->out, ']');
 }

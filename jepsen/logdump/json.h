@@ -12,7 +12,7 @@
 void json_print(struct buf *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Appends a string if the bytes are UTF-8, otherwise {"hex": ...}, and null for the null span. */
-void json_string(struct buf *out, struct span text);
+void json_quoted(struct buf *out, struct span text);
 
 /* Returns the name that belongs to an interned id in a field of this name, or the null span. */
 typedef struct span json_name_fn(void *ctx, const char *field, uint64_t id);

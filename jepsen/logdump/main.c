@@ -1,4 +1,5 @@
-/* logdump DIR [--state]: prints the data directory of a stopped node as JSON lines (README.md). */
+/* logdump DIR [--state]: prints the data directory of a stopped node as JSON lines (README.md).
+ * logdump --backup: prints the backup on standard input. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "jepsen/logdump/state_rows.h"
 #include "raftlog/disk/log_reader.h"
 #include "raftlog/disk/log_snapshot.h"
+#include "server/system/backup_file.h"
 
 enum { MESSAGE_LEN = 2048, LINE_LEN = 512, FLUSH_BYTES = 1 << 20 };
 
@@ -78,13 +80,13 @@ static void print_node(struct dump *dump)
     const struct log_reader *log = &dump->log;
     json_print(&dump->out, "{\"kind\":\"node\",\"node\":%" PRIu64 ",\"cluster\":",
                (uint64_t)strtoull(dump->node, NULL, 10));
-    json_string(&dump->out, span_from_cstr(dump->cluster));
+    json_quoted(&dump->out, span_from_cstr(dump->cluster));
     json_print(&dump->out, ",\"voter\":");
-    json_string(&dump->out, span_from_cstr(dump->voter));
+    json_quoted(&dump->out, span_from_cstr(dump->voter));
     json_print(&dump->out,
                ",\"term\":%" PRIu64 ",\"vote\":%" PRIu64 ",\"health\":\"%s\",\"file\":", log->term,
                log->vote, log->has_lost_end ? "lost-end" : "sound");
-    json_string(&dump->out, span_from_cstr(log->has_lost_end ? log->file : NULL));
+    json_quoted(&dump->out, span_from_cstr(log->has_lost_end ? log->file : NULL));
     json_print(&dump->out, ",\"first\":%" PRIu64 ",\"last\":%" PRIu64 "}\n", log->first,
                log->first + log->count - 1);
     dump->lines++;
@@ -217,16 +219,46 @@ static bool run(struct dump *dump)
     return is_good;
 }
 
+/* ---- A backup ---- */
+
+static bool print_backup(struct dump *dump)
+{
+    struct buf bytes = BUF_EMPTY;
+    struct backup_file file;
+    while (feof(stdin) == 0 && ferror(stdin) == 0) {
+        uint8_t *to = buf_reserve(&bytes, BUFSIZ);
+        bytes.len += fread(to, 1, BUFSIZ, stdin);
+    }
+    dump->state = state_new();
+    const char *why = backup_file_read(buf_span(&bytes), &file);
+    if (why == NULL && state_restore(dump->state, file.state) != 0) {
+        why = "does not hold a state";
+    }
+    if (why != NULL) {
+        snprintf(dump->message, MESSAGE_LEN, "the input %s", why);
+    } else {
+        dump->replay.index = state_totals(dump->state)->index;
+        print_facts(dump);
+        print_end(dump);
+        flush(dump, 0);
+    }
+    state_free(dump->state);
+    json_decref(file.about);
+    buf_close(&bytes);
+    return why == NULL;
+}
+
 int main(int argc, char **argv)
 {
     static struct dump dump;
     dump.with_facts = argc == 3 && strcmp(argv[2], "--state") == 0;
-    if (argc != 2 + dump.with_facts || argv[1][0] == '-') {
-        fprintf(stderr, "usage: logdump DIR [--state]\n");
+    bool is_backup = argc == 2 && strcmp(argv[1], "--backup") == 0;
+    if (!is_backup && (argc != 2 + dump.with_facts || argv[1][0] == '-')) {
+        fprintf(stderr, "usage: logdump DIR [--state]\n       logdump --backup < FILE\n");
         return 2;
     }
     dump.dir = argv[1];
-    bool is_good = run(&dump);
+    bool is_good = is_backup ? print_backup(&dump) : run(&dump);
     buf_close(&dump.out);
     if (!is_good) {
         fprintf(stderr, "logdump: %s\n", dump.message);

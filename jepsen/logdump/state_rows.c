@@ -44,7 +44,7 @@ void state_rows_print(struct buf *out,
                    schema->name + NAME_PREFIX);
         if (is_part_of_group(row)) {
             json_print(out, "\"group\":");
-            json_string(out, group);
+            json_quoted(out, group);
             json_print(out, ",");
         }
         json_print(out, "\"body\":");

@@ -39,6 +39,7 @@ import fleet  # noqa: E402
 import records  # noqa: E402
 import timing  # noqa: E402
 import wire  # noqa: E402
+from operations import backups, changes  # noqa: E402
 
 from . import abuse, accounts, commits, member_workloads, probe, simple  # noqa: E402
 from . import link as links  # noqa: E402
@@ -60,11 +61,15 @@ WORKLOADS = {
     "W11": None,  # real records: records.Records, which needs a GatewayLab
     "W12": None,  # users and ACLs: accounts.Accounts, which needs a SecureLab
     "W13": None,  # a smaller W10 with an operator
+    "W14": None,  # membership changes: changes.Changes, which needs a ManagedLab
+    "W15": None,  # backups: backups.Backups, likewise
+    "W16": None,  # a smaller W10 without named shards
 }
 STRIKES = ("kill", "term", "stop", "remove", "twin", "hoard")
 FLEETS = {  # the kinds of groups, and the strikes
     "W10": (("shards",) * 4 + ("named", "named", "single", "cron", "cron"), STRIKES),
     "W13": (("shards",) * 2 + ("named",) * 2, STRIKES + ("pause", "drain") * 5),
+    "W16": (("shards", "shards", "single", "cron"), STRIKES),
 }
 W8_TOPICS = {"w8": 6}
 TOPIC_S = 30.0
@@ -113,13 +118,17 @@ def start(lab, suite, seed, history, out):
         running.records = records.Records(lab, seed, pathlib.Path(out))
     if "W12" in names:
         running.accounts = accounts.Accounts(lab, seed, pathlib.Path(out))
+    if "W14" in names:
+        running.changes = changes.Changes(lab, seed)
+    if "W15" in names:
+        running.backups = backups.Backups(lab, seed, running.world.recorder, running.groups())
     return running
 
 
 class Running:
     def __init__(self, world, names):
         self.world, self.pool, self.fleet, self.records = world, None, None, None
-        self.accounts = None
+        self.accounts = self.changes = self.backups = None
         self.workloads = [WORKLOADS[name](world) for name in names if WORKLOADS[name]]
         self.topics = {}
         for load in self.workloads:
@@ -234,11 +243,17 @@ class Running:
             self.records.calm()
         if self.accounts is not None:
             self.accounts.calm()
+        for operator in filter(None, (self.changes, self.backups)):
+            operator.finish()
+
+    def groups(self):
+        """The names of the test client's groups."""
+        return sorted({group for load in self.workloads for group in load.groups()})
 
     def final_reads(self):
         """Reads in every place: each group's offsets from the coordinator, and from each node
         itself."""
-        groups = sorted({group for load in self.workloads for group in load.groups()})
+        groups = self.groups()
         if self.pool is not None:
             groups += self.pool.groups()
         self._call(self._read_all(groups), CALL_S * 2)

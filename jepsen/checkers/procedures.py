@@ -1,0 +1,134 @@
+"""C10: an operator's procedures (../operations, ../nemesis/disaster.py). It reads these `observed`
+events:
+
+    changed           the `command`, started at the time `began` under `leader`, has `removed` and
+                      `added` nodes, and reports `members`
+    transferred       the leadership was transferred to the node
+    backup            a backup has the state `hash` at `index`; C5 compares it
+    restored          all nodes are down, and will start from a file with `index` and `offsets`. A
+                      recovery has made it from the logs of `survivors`
+    procedure_failed  a command did not succeed, or a backup is invalid: `message`
+
+A restore discards commits and members, so split() divides the history for the checkers of offsets
+and sessions. All other checkers see it whole.
+"""
+
+import bisect
+
+from ops import SINGLE
+from verdict import Violation
+
+
+def events_of(history, name):
+    return [event for event in history.observed if event["value"].get("event") == name]
+
+
+def split(events):
+    """Returns a list of events for each cluster. An operation belongs to the cluster of its invoke,
+    since no connection outlives a restore. All lists have the faults and observations, and events
+    keep their indexes. A restored cluster begins with acknowledged commits of the file's offsets,
+    so a read there must return exactly these, or a later commit."""
+    clusters, shared, invoked_in = [[]], [], {}
+    for event in events:
+        if event["f"] in SINGLE:
+            for some in (shared, *clusters):
+                some.append(event)
+            if event["value"].get("event") == "restored":
+                clusters.append([*shared, *_initial_commits(event)])
+        else:
+            if event["type"] == "invoke":
+                invoked_in[event["process"]] = clusters[-1]
+            invoked_in.get(event["process"], clusters[-1]).append(event)
+    return clusters
+
+
+def _initial_commits(restore):
+    commit = {**restore, "f": "commit", "node": restore["value"]["node"]}
+    for group, parts in restore["value"]["offsets"].items():
+        yield {**commit, "type": "invoke",
+               "value": {"group": group, "gen": -1, "member": "", "parts": parts}}
+        yield {**commit, "type": "ok", "value": {"parts": [[*part[:2], 0] for part in parts]}}
+
+
+def check(history):
+    for event in events_of(history, "procedure_failed"):
+        yield _at(event, "I27", event["value"]["message"])
+    yield from _members(history)
+    if restores := events_of(history, "restored"):
+        yield from _fencing(history, [event["time"] for event in restores])
+    for restore in restores:
+        yield from _invented(history, restore)
+        yield from _survivors(history, restore)
+
+
+def _at(event, invariant, text):
+    return Violation(invariant, "C10", text, [event["index"]], event["time"], event["time"])
+
+
+def _members(history):
+    """No acknowledged change is lost, and no other one happens."""
+    members = set(range(1, len(history.options.get("nodes") or ()) + 1))
+    for event in events_of(history, "changed"):
+        change = event["value"]
+        wanted = members.difference(change["removed"]).union(change["added"])
+        members = set(change["members"])
+        if members != wanted:
+            yield _at(event, "I27", f"after {change['command']} the members are {sorted(members)} "
+                                    f"instead of {sorted(wanted)}")
+
+
+def _fencing(history, times):
+    """Only one cluster accepts a member id or a generation. C4 checks that generations rise."""
+    firsts = {}
+    for op in history.ops:
+        told = op.answer if op.f == "join" else op.value
+        if op.kind != "ok" or told.get("gen", -1) < 0:
+            continue
+        cluster = bisect.bisect(times, op.call)
+        for what in (f"member {told['member']}", f"generation {told['gen']}"):
+            before, first = firsts.setdefault((op.group, what), (cluster, op))
+            if before != cluster:
+                firsts[op.group, what] = cluster, op
+                yield Violation("I28", "C10", f"{op.group}: a {op.f} succeeded with {what}, which "
+                                "is from before a restore", first.events() + op.events(),
+                                op.call, op.ret)
+
+
+def _invented(history, restore):
+    """A recovery may keep unacknowledged commits, but no refused ones."""
+    for group, parts in restore["value"]["offsets"].items():
+        if group not in history.by_group:
+            continue  # a group of workers, which C7 checks
+        sent = {tuple(part) for op in history.by_group[group]["commit"]
+                if op.kind != "fail" and op.call < restore["time"] for part in op.value["parts"]}
+        for part in parts:
+            if tuple(part) not in sent:
+                yield _at(restore, "I28", f"{group}: {restore['value']['node']} has {part}, which "
+                                          "was refused or never committed")
+
+
+def _survivors(history, restore):
+    """A recovery has all that a survivor has applied."""
+    file = restore["value"]
+    applied = max((event["value"]["index"] for event in events_of(history, "state")
+                   if event["value"]["node"] in file["survivors"]
+                   and event["time"] < restore["time"]), default=0)
+    if file["index"] < applied:
+        yield _at(restore, "I28", f"{file['node']} ends at index {file['index']}, but a survivor "
+                                  f"had applied {applied}")
+
+
+def count(history):
+    changes = [{**event["value"], "ended": event["time"]}
+               for event in events_of(history, "changed")]
+    backups, restores = events_of(history, "backup"), events_of(history, "restored")
+    recoveries = sum(bool(event["value"]["survivors"]) for event in restores)
+    return {"node_changes": len(changes),
+            "node_changes_in_faults": sum(history.fault_time(one["began"], one["ended"]) > 0
+                                          for one in changes),
+            "leaders_removed": sum(one["leader"] in one["removed"] for one in changes),
+            "transfers": len(events_of(history, "transferred")),
+            "backups": len(backups),
+            "backups_in_faults": sum(history.in_fault(event["time"]) for event in backups),
+            "restores": len(restores) - recoveries,
+            "recoveries": recoveries}
