@@ -34,7 +34,7 @@ struct worker_heartbeat {
     bool is_permitted; /* its principal may read the topics of its member */
     bool has_proposed_drain;
 
-    int32_t writable_count; /* of its offsets, at worker_offsets_propose() */
+    int32_t writable_count; /* of its offsets, at worker_offsets_collect() */
 
     /* Each exceeded state quota is logged, so the heartbeat tries each only once. */
     bool is_full[STATE_QUOTA_METADATA + 1];

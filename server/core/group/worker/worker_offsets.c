@@ -64,7 +64,7 @@ static const char *add(struct collector *collector,
                        struct worker_shard shard,
                        const struct worker_offset *entry)
 {
-    const struct worker_heartbeat *hb = collector->hb;
+    struct worker_heartbeat *hb = collector->hb;
     struct shard_id id = shard_id_read(hb->c->state, shard.shard);
     const struct assigned_range *range = shard_id_held(id, hb->member, shard.owner_epoch);
     if (range == NULL) {
@@ -72,6 +72,7 @@ static const char *add(struct collector *collector,
                    ? "The member does not hold the shard under this owner epoch."
                    : "There is no such shard.";
     }
+    hb->writable_count++;
     const struct offset_row *row = offsets_find(&hb->group->offsets, range->topic, id.partition);
     struct record_worker_offset progress = {.topic = range->topic,
                                             .partition = (uint64_t)id.partition,
@@ -120,6 +121,7 @@ void worker_offsets_collect(struct worker_heartbeat *hb, struct record_worker_he
     int32_t count = request->offsets_count + request->finished_count;
     record->offsets = arena_alloc_raw(hb->scratch, (size_t)count * sizeof *record->offsets);
     response->refused_count = 0;
+    hb->writable_count = 0;
     for (int32_t i = 0; i < count; i++) {
         const struct worker_offset *entry =
             i < request->offsets_count ? &request->offsets[i] : NULL;
@@ -191,7 +193,6 @@ bool worker_offsets_propose(struct worker_heartbeat *hb,
     struct proposal *proposal = proposal_submit(hb->c, hb->req, &records, on_applied);
     proposal->data = hb;
     hb->session->consumer->worker->offsets_proposal = proposal->number;
-    hb->writable_count = count_writable(hb, hb->member);
     hb->has_written = true;
     hb->c->counters.commits += (uint64_t)record->offsets_count;
     return true;
