@@ -19,6 +19,9 @@ target_link_libraries(malloc_count PRIVATE roster_options)
 target_compile_options(malloc_count PRIVATE -fno-sanitize=all)
 target_link_options(malloc_count PRIVATE -fno-sanitize=all)
 
+add_library(clock_skip MODULE clock_skip.c)
+target_link_libraries(clock_skip PRIVATE roster_options)
+
 add_executable(roster_load
     console.c
     population.c
