@@ -84,9 +84,14 @@ static json_t *show_finding(struct exchange *exchange,
 void health_report_set(struct exchange *exchange, const struct group *group, json_t *json)
 {
     const struct group_health *health = health_of_group(health_of(exchange), group->id);
+    bool may_describe = authz_may_describe(exchange, ACL_GROUP, group->name);
     json_t *findings = to_json_array();
     for (int32_t i = 0; health != NULL && i < health->findings_count; i++) {
-        to_json_add(findings, show_finding(exchange, group, &health->findings[i]));
+        struct finding finding = health->findings[i];
+        if (!may_describe) {
+            finding = (struct finding){.code = finding.code, .count = finding.count};
+        }
+        to_json_add(findings, show_finding(exchange, group, &finding));
     }
     to_json_set(json, "healthy",
                 driver_is_leading(&exchange->server->driver)

@@ -14,7 +14,8 @@ bool health_report_is_healthy(const struct exchange *exchange, const struct grou
 /* Resolves an example of a finding. The topic is NULL if the shard is gone, or if the user may not
  * describe it. */
 struct shard_id health_report_shard(const struct exchange *exchange, struct range shard);
-/* Sets "healthy" and "findings" in [json]. */
+/* Sets "healthy" and "findings" in [json]. A user who may list the group but not describe it gets
+ * only their kinds and counts. */
 void health_report_set(struct exchange *exchange, const struct group *group, json_t *json);
 
 #endif

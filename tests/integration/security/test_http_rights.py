@@ -120,6 +120,22 @@ class Visibility(https_api.Case):
         self.assertEqual(done.returncode, UNKNOWN, done)
         self.assertIn("waiting for member", done.stderr)
 
+    def test_listing_a_group_does_not_reveal_the_details_of_its_findings(self):
+        def has_findings():
+            found[:] = self.send("GET", "/v1/groups", who=ann).json["groups"][0]["findings"]
+            return bool(found)
+
+        found, ann = [], bearer("ann")
+        self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann"])
+        self.as_root("PUT", "/v1/topics/open/shards/a", {})
+        self.grant(("ann", "describe", "cluster", "kafka-cluster"),
+                   ("ann", "describe", "topic", "open"))
+        self.join("g", ["open"])
+        self.as_root("POST", "/v1/groups/g/pause", {"all": True, "reason": "hidden"})
+        self.wait(has_findings, 20, "no finding")
+        self.assertEqual((found[0]["shards"], found[0]["members"]), ([], []))
+        self.assertNotIn(":", found[0]["message"])
+
     def test_what_is_hidden(self):
         self.begin(settings={"health.threshold.ms": 1200}, tokens=["ann", "monitor"])
         many = [f"open-{i}-" + "x" * 60 for i in range(3)]  # a task checks so many
