@@ -245,6 +245,31 @@ public class Library {
         }
     }
 
+    static void aClosedRouterSendsNothing(Client client) throws Exception {
+        var end = start(client, shard -> shard.sleep(Integer.MAX_VALUE));
+        var router = client.router(GROUP);
+        router.call("bots/alice", Duration.ofMinutes(5), owner -> owner);
+        router.close();
+        try {
+            expect(router.call("bots/alice", Duration.ZERO, owner -> owner), "no owner");
+        } catch (NotOwnerException expected) {
+            end.call();
+        }
+    }
+
+    static void aDrainWithoutADeadlineEndsWithASuccessor(Client client) throws Exception {
+        var stop = new CompletableFuture<Void>();
+        Map<String, Object> options = Map.of("session_ms", 300000, "drain_ms", Long.MAX_VALUE);
+        var drained = spawn(() -> {
+            new Worker(client, GROUP, TOPICS, options, shard -> stop.complete(null)).runUntil(stop);
+            return null;
+        });
+        stop.get();
+        var end = start(client, shard -> shard.sleep(Integer.MAX_VALUE));
+        drained.get();
+        end.call();
+    }
+
     public static void main(String[] args) throws Exception {
         try (var node = new Throwaway()) {
             node.client().createShards("bots", List.of("alice", "bob"));
@@ -256,6 +281,8 @@ public class Library {
             aMistakeEndsTheWorker(node.client());
             keysAreHashedAsByKafka();
             theRouterRetriesOnlyAMissingOrWrongOwner(node.client());
+            aClosedRouterSendsNothing(node.client());
+            aDrainWithoutADeadlineEndsWithASuccessor(node.client());
             thePortIs9095UnlessOneIsNamed();
             anyCallIsAnsweredOrRefused(node.client());
         }

@@ -10,7 +10,7 @@ const { RETRY_MS, TIMEOUT_MS, MAX_WAIT_MS, RosterError, pathOf } = require('./cl
 const { BACKOFF_MS } = require('./failures');
 const { OffsetQueue } = require('./offsets');
 const { Watchdog, now } = require('./watchdog');
-const { Shard } = require('./shard');
+const { Shard, TIMER_MS_MAX } = require('./shard');
 const { Warmup } = require('./warmup');
 
 const MAX_FAILURES = 100; // per heartbeat, to bound its size
@@ -122,7 +122,7 @@ class Member extends EventEmitter {
   // Keeps working until the shards have moved, or for drainMs. Then it leaves.
   drain() {
     if (this.drainMs > 0 && this.shards.size > 0 && !this.isLeaving) {
-      this.drainTimer ??= setTimeout(() => this.leave(), this.drainMs);
+      this.drainTimer ??= setTimeout(() => this.leave(), Math.min(this.drainMs, TIMER_MS_MAX));
       this.wakeup();
     } else {
       this.leave();

@@ -20,8 +20,9 @@ class Router {
 
   async call(shard, send, { timeoutMs = 10000 } = {}) {
     for (const deadline = performance.now() + timeoutMs; ;) {
+      const hasOwner = !this.#closer.signal.aborted && Object.hasOwn(this.#owners, shard);
       try {
-        if (Object.hasOwn(this.#owners, shard)) return await send(this.#owners[shard]);
+        if (hasOwner) return await send(this.#owners[shard]);
       } catch (error) {
         if (!(error instanceof NotOwner)) throw error;
       }

@@ -7,6 +7,7 @@ const { Failures } = require('./failures');
 const { now } = require('./watchdog');
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
+exports.TIMER_MS_MAX = TIMER_MS_MAX;
 
 exports.Shard = class Shard {
   #member;

@@ -415,7 +415,21 @@ test('the router retries only a missing or wrong owner', async (t) => {
   }, { timeoutMs: Infinity });
   await assert.rejects(router.call(id, () => JSON.parse('')), SyntaxError);
   assert.equal(worker.shard(id, epoch - 1), undefined);
+  router.close();
+  await assert.rejects(router.call(id, assert.fail), NotOwner);
   worker.stop();
   assert.equal(worker.shard(id, epoch), undefined);
   await running;
+});
+
+test('a drain without a deadline waits for a successor', async (t) => {
+  const { client } = await start(t);
+  const [old, next] = [Infinity, 0].map((drainMs) => new Worker(
+    client, GROUP, ['bots'], (s) => s.sleep(3600000), { sessionMs: 300000, drainMs }));
+  const draining = old.run();
+  while (old.shards().length === 0) await sleep(10);
+  old.stop();
+  await sleep(10); // A timer whose delay overflows fires after 1 ms.
+  assert.equal(old.status().state, 'active');
+  await Promise.all([next.run(), draining.then(() => next.stop())]);
 });

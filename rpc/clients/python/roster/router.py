@@ -40,7 +40,7 @@ class Router:
         """
         deadline = time.monotonic() + timeout
         while True:
-            if owner := self._owners.get(shard):
+            if owner := self._owner(shard):
                 with contextlib.suppress(NotOwner):
                     return send(owner)
             self._check_deadline(shard, deadline)
@@ -51,7 +51,7 @@ class Router:
         """Like call(), for asyncio."""
         deadline = time.monotonic() + timeout
         while True:
-            if owner := self._owners.get(shard):
+            if owner := self._owner(shard):
                 with contextlib.suppress(NotOwner):
                     return await send(owner)
             self._check_deadline(shard, deadline)
@@ -65,6 +65,9 @@ class Router:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _owner(self, shard: str) -> Owner | None:
+        return None if self._closed.is_set() else self._owners.get(shard)
 
     def _check_deadline(self, shard: str, deadline: float) -> None:
         if self._closed.is_set() or time.monotonic() >= deadline:

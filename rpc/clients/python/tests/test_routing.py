@@ -84,6 +84,10 @@ class Routing(unittest.TestCase):
             epoch = send.call_args.args[0]["owner_epoch"]
             wait_until(lambda: worker.shard("users/0", epoch))
             self.assertIsNone(worker.shard("users/0", epoch - 1))
+            self.router.close()
+            self.assertRaises(roster.NotOwner, self.router.call, "users/0", self.fail)
+            with self.assertRaises(roster.NotOwner):
+                asyncio.run(self.router.call_async("users/0", self.fail))
             worker.stop()
             self.assertIsNone(worker.shard("users/0", epoch))
 

@@ -160,7 +160,7 @@ final class Member {
     /** Keeps working until the shards have moved, or for drain_ms. Then it leaves. */
     private synchronized void drain() {
         if (worker.drainMs() > 0 && !shards.isEmpty()) {
-            drainEnd = now() + worker.drainMs();
+            drainEnd = now() + Math.min(worker.drainMs(), Long.MAX_VALUE / 2); // no overflow
             wakeup();
         } else {
             leave();

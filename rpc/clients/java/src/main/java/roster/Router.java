@@ -36,7 +36,7 @@ public final class Router implements AutoCloseable {
             var owner = owners.get(shard);
             Exception cause = watchError;
             try {
-                if (owner != null) return send.to(owner);
+                if (owner != null && !isClosed) return send.to(owner);
             } catch (NotOwnerException refusal) {
                 if (cause == null) cause = refusal;
             }
