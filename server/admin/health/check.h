@@ -25,6 +25,7 @@ struct topic_track {
     uint32_t round;     /* ends when nearly all running shards have advanced in it */
     bool is_subscribed; /* these two are found anew by each check */
     bool has_offsets;
+    bool was_subscribed; /* at the previous check */
 };
 
 /* The lag is compared over windows, because batches make it rise and fall. */

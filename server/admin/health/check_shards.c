@@ -141,7 +141,8 @@ static void check_unowned(struct check *check, const struct sample *s, bool is_l
 
 static void check_status(struct check *check, const struct sample *s, enum shard_status status)
 {
-    if (status != s->track->status) {
+    bool has_first_subscriber = s->topic->is_subscribed && !s->topic->was_subscribed;
+    if (status != s->track->status || has_first_subscriber) {
         s->track->status = (uint8_t)status;
         s->track->status_ms = check->track->now_ms;
     }
@@ -194,8 +195,9 @@ static void check_shard(struct check *check, const struct topic *topic, struct s
     s->track->classic_owner = 0;
     s->row = offsets_find(&group->offsets, topic->id, s->partition);
     struct lag lag = lag_of(check->health->server, topic, s->partition, s->row, check->wall_ms);
+    bool is_empty = lag.end == MAX(lag.start, 0); /* retention may have deleted all records */
     /* Kafka's last offset may be a transaction marker, which consumers need not commit. */
-    s->lag = lag.end == 0 || (topic->is_kafkas && lag.offsets == 1) ? 0 : lag.offsets;
+    s->lag = is_empty || (topic->is_kafkas && lag.offsets == 1) ? 0 : lag.offsets;
     track_progress(check, s, s->owner != NULL && is_running(s->track->status));
     enum shard_status status =
         shard_status_of(check->health, check->slot, topic, s->partition, s->owner);
@@ -264,6 +266,7 @@ void check_shards(struct check *check)
                        state_topic_by_id(check->state, track->id) != NULL;
         if (track->is_subscribed || track->has_offsets || is_kept) {
             check_partitions(check, track);
+            track->was_subscribed = track->is_subscribed;
             track->is_subscribed = track->has_offsets = false;
         } else {
             check_drop_topic(check->health, check->track, track);

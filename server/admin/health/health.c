@@ -5,6 +5,8 @@
 
 #include "server/admin/health/check.h"
 #include "server/core/containers/cow.h"
+#include "server/core/state/group/group_cutover.h"
+#include "server/core/state/group_routes.h"
 #include "server/server.h"
 #include "server/system/clock.h"
 
@@ -145,6 +147,14 @@ static void run_check(struct health *health, const struct group_slot *slot, stru
 
 /* ---- All groups ---- */
 
+/* A group that has moved to Kafka may leave a stale copy of its offsets. */
+static bool is_monitored(const struct state *state, const struct group *group)
+{
+    return group_protocol_type(group).len > 0 &&
+           !(group_cutover_of(group)->stage == CUTOVER_COPIED &&
+             group_routes_is_kafkas(state, group->name));
+}
+
 /* Checks the next group, or drops an obsolete track before it. Returns false after the last. */
 static bool advance(struct health *health, struct yield *yield)
 {
@@ -153,14 +163,15 @@ static bool advance(struct health *health, struct yield *yield)
     uint64_t after_track = health->cursor;
     const struct group_slot *slot =
         driver_is_leading(driver) ? state_next_group(driver_state(driver), &after_group) : NULL;
+    bool is_checked = slot != NULL && is_monitored(driver_state(driver), slot->committed);
     if (sorted_array_next(&health->groups, &after_track) != NULL &&
-        (slot == NULL || after_track < after_group ||
+        (slot == NULL || after_track < after_group || (after_track == after_group && !is_checked) ||
          check_track_of(health, after_track - 1) == NULL)) {
         drop_group(health, after_track - 1, yield);
         return true;
     }
     health->cursor = slot == NULL ? 0 : after_group;
-    if (slot != NULL && group_protocol_type(slot->committed).len > 0) {
+    if (is_checked) {
         run_check(health, slot, yield);
     }
     return slot != NULL;

@@ -45,7 +45,7 @@ void health_open(struct health *health, struct server *server);
 void health_close(struct health *health);
 
 /* Valid until the next yield. NULL: this node does not lead, it has not checked the group yet, or
- * the group has never had members. */
+ * the group has never had members or has moved to Kafka. */
 const struct group_health *health_of_group(const struct health *health, uint64_t group);
 /* Whether the latest check found that the group subscribes to the topic or has offsets in it. */
 bool health_monitors_topic(const struct health *health, uint64_t group, uint64_t topic);

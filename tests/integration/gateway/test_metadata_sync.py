@@ -224,6 +224,33 @@ class MetadataSync(unittest.TestCase):
                       self.ctl("group", "seek", "g", "end", "--execute", status=1))
         self.until(lambda: self.offsets("lag") == [7, None, 7])
 
+    def test_expired_records_and_a_group_that_moved_out_give_no_finding(self):
+        def list_offsets(call):
+            response = self.kafka.answer(call)
+            for asked, told in zip(call.request["topics"], response["topics"]):
+                for part, answer in zip(asked["partitions"], told["partitions"]):
+                    has_records = part["partition_index"] == 0
+                    answer["offset"] = 7 if has_records and part["timestamp"] == -2 else 9
+            return response
+
+        def findings():
+            (group,) = self.get("/v1/groups")["groups"]
+            return {one["code"]: one["shards"] for one in group["findings"]}
+
+        self.begin({"health.threshold.ms": 240, "gateway.log.ends.interval.ms": 500})
+        self.kafka.hooks["ListOffsets"] = list_offsets
+        self.ctl("group", "seek", "g", "5", "jobs", "--execute")
+        self.until(lambda: self.offsets("start") == [7, 9, 9])
+        member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
+        self.addCleanup(member.close)
+        groups.rebalance([member], [("jobs", partition) for partition in range(3)])
+        self.assertEqual(self.until(lambda: findings().get("stalled")), ["jobs/0"])
+        member.leave()
+        self.ctl("group", "set", "g", "--max-shards", "3")  # so that Roster keeps a copy
+        self.until(lambda: "no_subscriber" in findings())
+        self.ctl("--timeout", "100", "gateway", "move", "g", "--to", "kafka", "--execute")
+        self.until(lambda: not findings())
+
     def test_few_requests_wait_for_kafkas_offsets(self):
         def seek():
             with contextlib.suppress(OSError):

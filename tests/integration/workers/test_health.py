@@ -110,6 +110,18 @@ class Consumers(Case):
         self.member(self.cluster, "g", "m", session_ms=600_000).join_begin()
         self.assertEqual(self.until("rebalance_stuck", "unowned")["members"], [late.id])
 
+    def test_the_time_without_a_subscriber_does_not_count_as_unowned(self):
+        self.watch(1200)
+        member = self.classic()
+        self.report_ends(6)
+        member.commit({JOBS[0]: 5})
+        member.leave()
+        self.until("no_subscriber")
+        began = time.monotonic()
+        self.classic(partitions=[])
+        self.until("unowned")
+        self.assertGreater(time.monotonic() - began, 1)
+
     def test_members_that_do_not_belong_together(self):
         def join(name, topics=("jobs",)):
             members.append(consumers.Member(self.cluster, "g", name, topics))
