@@ -69,6 +69,13 @@ groups:
         annotations:
           summary: "Writes on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
 
+      - alert: RosterNodeBusy
+        expr: rate(roster_loop_iteration_seconds_sum[5m]) > 0.7
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy."
+
       - alert: RosterBackupOld
         expr: |-
           time() - roster_backup_last_timestamp_seconds > 2 * roster_backup_interval_seconds

@@ -1,0 +1,268 @@
+"""Starts each system of the comparison in a temporary directory. The class's docstring gives the
+reasons for its settings; docs/reference/benchmarks.md has the method."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+import urllib.request
+
+from generator import ROOT, TOPIC, floor_commit, wait_for_port
+import brokers
+import http_api
+from cluster import Cluster
+from wire import Connection
+
+CACHE = ROOT / ".cache/compare"
+PORT = int(os.environ.get("ROSTER_LOAD_PORT", "24700"))
+DATA = os.environ.get("TMPDIR", "/var/tmp")  # /tmp may be in memory, where a sync costs nothing
+SHARDS = 10
+
+
+def need(*packages):
+    subprocess.run([ROOT / "deploy/need", *packages], check=True)
+
+
+def output(*command, **options):
+    return subprocess.check_output(command, text=True, **options).strip()
+
+
+def wait_until(probe, what):
+    """Returns the probe's first true result. A network error counts as false."""
+    deadline = time.monotonic() + 300
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError):
+            if result := probe():
+                return result
+        time.sleep(0.1)
+    raise TimeoutError(f"gave up waiting for {what}")
+
+
+class System(contextlib.ExitStack):
+    """start() sets `version`, and `pids` and `ports` by node id. Leaving the context stops it."""
+
+    label = durability = protocol = None
+    copies = 1
+    has_leases = True
+    has_failover = needs_warm_up = False
+
+    def __init__(self, programs):
+        super().__init__()
+        self.programs, self.pids, self.ports = programs, {}, {1: PORT}
+        self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(
+            prefix="roster-compare-", dir=DATA)))
+
+    def variants(self):
+        """Applies each configuration in turn, and yields its label and durability."""
+        yield self.label, self.durability
+
+    def leader(self, _client=None):
+        """Waits until the system is healthy, and returns the node that serves this client."""
+        return 1
+
+    def target(self, _renews):
+        """The protocol and the ports for the load generator."""
+        return self.protocol, [self.ports[self.leader()]]
+
+    def unpack(self, package):
+        """Returns the /usr of a Debian package. Installing it would start a service."""
+        if not any(CACHE.glob(f"{package}_*.deb")):
+            if subprocess.run(["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download",
+                               package], cwd=CACHE).returncode:
+                raise SystemExit(f"Cannot download {package}. Run apt-get update, and try again.")
+        archive = max(CACHE.glob(f"{package}_*.deb"))
+        self.version = re.search(r"([\d.]+)-", output("dpkg-deb", "-f", archive, "Version"))[1]
+        output("dpkg-deb", "-x", archive, self.directory / "package")
+        return self.directory / "package/usr"
+
+    def spawn(self, node, program, settings, stop=signal.SIGKILL, **options):
+        log = self.enter_context((CACHE / f"{self.protocol}-{node}.log").open("w"))
+        process = self.enter_context(subprocess.Popen(
+            [program, *settings], stdout=log, stderr=log, cwd=self.directory, **options))
+        self.callback(process.send_signal, stop)
+        self.pids[node] = process.pid
+
+
+class Roster(System):
+    """Has the defaults, except that groups form at once and one address may use everything."""
+
+    label, durability, protocol = "Roster", "synced on 2 of 3 nodes", "kafka"
+    copies, has_failover = 3, True
+
+    def start(self):
+        self.cluster = cluster = self.enter_context(Cluster(
+            self.copies, self.programs.rosterd, PORT, self.directory, admin_base=PORT + 10,
+            workers_base=PORT + 20, settings={"group.initial.rebalance.delay.ms": 0,
+                                              "coordinator.max.percent.per.ip": 100,
+                                              "metrics.max.groups": 0}))
+        cluster.create_topic(TOPIC, SHARDS)
+        created = http_api.send(cluster.workers_ports[1], "POST", "/v1/topics/tenants/shards",
+                                {"create": [f"shard-{i}" for i in range(SHARDS)]})
+        assert created.status == 200, created
+        self.version = output(self.programs.rosterd, "--version").split()[1]
+        self.pids, self.ports = {i: cluster.pid(i) for i in cluster.ids}, cluster.ports
+
+    def leader(self, _client=None):
+        return self.cluster.wait_agreed()
+
+    def target(self, renews):
+        if renews:
+            return "worker", [self.cluster.workers_ports[self.leader()]]
+        return super().target(renews)
+
+
+class SingleRoster(Roster):
+    label, durability, copies, has_failover = "Roster, 1 node", "synced", 1, False
+
+
+class Floor(System):
+    label, durability, protocol = "floor", Roster.durability, "floor"
+    copies, has_leases, version = 3, False, "–"
+
+    def start(self):
+        floor = self.enter_context(floor_commit(self.programs, PORT, self.directory))
+        self.pids = dict(enumerate(floor.pids))
+
+
+class ProductionKafka(brokers.Kafka):
+    def command(self, i):
+        """Has the heap and the collector of kafka-server-start.sh, and the optimizing compiler."""
+        return ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+                "-XX:MaxInlineLevel=15", "-XX:-UseDynamicNumberOfCompilerThreads",  # for Meter
+                *[word for word in super().command(i)[1:] if not word.startswith("-X")]]
+
+
+class Kafka(System):
+    """Has the default threads and timeouts. The offsets topic has one partition per broker, which
+    gives larger batches than the default of 50. Both variants share the warmed-up JVMs."""
+
+    label, protocol, version = "Kafka", "kafka", brokers.CURRENT
+    copies, has_failover, needs_warm_up = 3, True, True
+
+    def start(self):
+        brokers.install()
+        self.kafka = kafka = self.enter_context(ProductionKafka(
+            3, PORT, self.directory, has_own_controller=True, is_patient=False, settings={
+                "num.network.threads": 3, "num.io.threads": 8, "group.coordinator.threads": 4,
+                "offsets.topic.num.partitions": 3, "min.insync.replicas": 2,
+                "group.initial.rebalance.delay.ms": 0,
+                "initial.broker.registration.timeout.ms": 1000 * brokers.START_S}))
+        self.pids = {i: process.pid for i, process in kafka.processes.items()}
+        self.ports = {i: kafka.port(i) for i in kafka.ids}
+        self.tool("topics", "--create", "--topic", TOPIC, "--partitions", SHARDS)
+
+    def tool(self, name, *words):
+        return brokers.tool(name, "--bootstrap-server", self.kafka.bootstrap(), *words)
+
+    def variants(self):
+        yield "Kafka", "in the page cache of all 3 brokers (the default)"
+        self.tool("configs", "--alter", "--topic", "__consumer_offsets",
+                  "--add-config", "flush.messages=1")
+        yield "Kafka, synced", "synced on all 3 brokers (`flush.messages=1`)"
+
+    def target(self, _renews):
+        return self.protocol, self.ports.values()
+
+    def leader(self, client=None):
+        def coordinator():
+            named = set()
+            for port in self.ports.values():
+                with Connection("127.0.0.1", port, 10) as connection:
+                    named.add(connection.find_coordinator(client)[1])
+            return len(named) == 1 and named <= set(self.ports) and named.pop()
+
+        wait_until(coordinator, "the brokers to agree")
+        wait_until(lambda: not self.tool("topics", "--describe", "--under-replicated-partitions"),
+                   "all replicas to be in sync")
+        return wait_until(coordinator, "a coordinator")
+
+
+class Etcd(System):
+    """Has the defaults, and pre-vote as in later releases. Clients connect to the leader."""
+
+    label, durability, protocol = "etcd", Roster.durability, "etcd"
+    copies, has_failover = 3, True
+
+    def start(self):
+        program = self.unpack("etcd-server") / "bin/etcd"
+        self.ports = {i: PORT + i for i in (1, 2, 3)}
+        peers = {i: f"http://127.0.0.1:{port + 50}" for i, port in self.ports.items()}
+        for i, port in self.ports.items():
+            url = f"http://127.0.0.1:{port}"
+            self.spawn(i, program, [
+                f"--name={i}", "--pre-vote", f"--listen-client-urls={url}",
+                f"--advertise-client-urls={url}", f"--listen-peer-urls={peers[i]}",
+                f"--initial-advertise-peer-urls={peers[i]}",
+                "--initial-cluster=" + ",".join(f"{j}={peer}" for j, peer in peers.items())],
+                env={"ETCD_UNSUPPORTED_ARCH": "arm64"})
+
+    def leader(self, _client=None):
+        def get(i, path):
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://127.0.0.1:{self.ports[i]}/{path}", timeout=10) as response:
+                return response.read()
+
+        def probe():
+            if not all(b"true" in get(i, "health") for i in self.ports):
+                return None
+            leaders = [i for i in self.ports if b"\netcd_server_is_leader 1" in get(i, "metrics")]
+            return len(leaders) == 1 and leaders[0]
+
+        return wait_until(probe, f"etcd, which logs to {CACHE}")
+
+
+class Redis(System):
+    label, durability, protocol = "Redis, no log", "only in memory", "redis"
+    settings = []
+
+    def start(self):
+        need("libatomic1", "libjemalloc2", "liblzf1", "libsystemd0")
+        # Debian's redis-server is a link to this program, which goes by the name it is called with.
+        program = self.unpack("redis-tools") / "bin/redis-check-rdb"
+        self.spawn(1, "redis-server", ["--bind", "127.0.0.1", "--port", str(PORT), "--save", "",
+                                       *self.settings], executable=program)
+        wait_for_port(PORT)
+
+
+class SyncedRedis(Redis):
+    label, durability = "Redis, synced", "synced (`appendfsync always`)"
+    settings = ["--appendonly", "yes", "--appendfsync", "always"]
+
+
+class PostgreSQL(System):
+    """Pages have room for HOT updates, and a statement is planned once, with its indexes."""
+
+    label, durability, protocol = "PostgreSQL", "synced (the default)", "postgresql"
+    schema = """
+CREATE TABLE leases (owner text PRIMARY KEY, expires timestamptz) WITH (fillfactor = 20)
+CREATE TABLE shards (name text PRIMARY KEY, owner text, committed bigint) WITH (fillfactor = 20)
+"""
+
+    def start(self):
+        need("libpq5", "libicu72", "libxml2", "libsystemd0", "tzdata")
+        programs = self.unpack("postgresql-15") / "lib/postgresql/15/bin"
+        user = "nobody" if os.geteuid() == 0 else None  # it refuses to run as root
+        if user:
+            shutil.chown(self.directory, user)
+        options = {"user": user, "cwd": self.directory, "stderr": subprocess.STDOUT}
+        output(programs / "initdb", "-N", "-E", "UTF8", "--no-locale", "-U", "postgres", "data",
+               **options)
+        output(programs / "postgres", "--single", "-D", "data", "postgres", input=self.schema,
+               **options)
+        self.spawn(1, programs / "postgres", [
+            "-D", "data", "-h", "127.0.0.1", "-p", str(PORT), "-k", "", "--max_connections=300",
+            "--plan_cache_mode=force_generic_plan", "--enable_seqscan=off", "--jit=off"],
+            stop=signal.SIGQUIT, user=user)
+        wait_until(lambda: "ready" in (self.directory / "data/postmaster.pid").read_text(),
+                   f"PostgreSQL, which logs to {CACHE}")
+
+
+SYSTEMS = {"roster": Roster, "floor": Floor, "kafka": Kafka, "etcd": Etcd,
+           "roster-single": SingleRoster, "postgresql": PostgreSQL, "redis-synced": SyncedRedis,
+           "redis": Redis}
