@@ -148,6 +148,16 @@ static void write_admin_credentials(struct writer *w)
     save(w, directory, "recovery.token");
 }
 
+static void export_addresses(struct writer *w, const char *variable, int port_offset)
+{
+    BIO_printf(w->text, "export %s=", variable);
+    for (int i = 0; i < w->cluster->nodes_count; i++) {
+        BIO_puts(w->text, i == 0 ? "'" : ",");
+        put_address(w->text, &w->cluster->nodes[i], port_offset);
+    }
+    BIO_puts(w->text, "'\n");
+}
+
 /* The shell may still have the credentials of another cluster. */
 static void write_environment(struct writer *w)
 {
@@ -155,11 +165,8 @@ static void write_environment(struct writer *w)
     BIO_puts(w->text,
              "unset ROSTER_CA_FILE ROSTER_CERT_FILE ROSTER_KEY_FILE ROSTER_TOKEN_FILE\n"
              "unset ROSTER_USER ROSTER_PASSWORD ROSTER_PASSWORD_FILE\n");
-    for (int i = 0; i < cluster->nodes_count; i++) {
-        BIO_puts(w->text, i == 0 ? "export ROSTER_BOOTSTRAP='" : ",");
-        put_address(w->text, &cluster->nodes[i], CLUSTER_PORT_ADMIN);
-    }
-    BIO_puts(w->text, "'\n");
+    export_addresses(w, "ROSTER_BOOTSTRAP", CLUSTER_PORT_ADMIN);
+    export_addresses(w, "ROSTER_WORKERS", CLUSTER_PORT_WORKERS);
     if (cluster->is_secure) {
         BIO_printf(w->text,
                    "export ROSTER_CA_FILE='%s/ca.pem'\n"

@@ -99,15 +99,19 @@ static void print_next_steps(const struct cluster_files *cluster)
 {
     const char *directory = cluster->directory;
     puts(cluster->is_local ? "\nStart the nodes:\n"
-                           : "\nCopy each node's files, make its account their owner, and start "
-                             "rosterd:\n");
+                           : "\nInstall Roster on each host, and copy its directory there:\n");
     for (int i = 0; i < cluster->nodes_count; i++) {
         if (cluster->is_local) {
             printf("    rosterd --config '%s/node-%d/roster.properties' &\n", directory, i + 1);
         } else {
-            printf("    %s/node-%d/* to /etc/roster on %s\n", directory, i + 1,
-                   cluster->nodes[i].host);
+            printf("    %s/node-%d to %s\n", directory, i + 1, cluster->nodes[i].host);
         }
+    }
+    if (!cluster->is_local) {
+        puts(
+            "\nOn each host, run as root:\n\n"
+            "    install -m 640 -g roster node-N/* /etc/roster\n"
+            "    systemctl enable --now --no-block roster");
     }
     printf("\nWhen all are up:\n\n    . '%s/admin.env'\n    rosterctl cluster status\n\n",
            directory);
@@ -116,6 +120,10 @@ static void print_next_steps(const struct cluster_files *cluster)
                CERTIFICATE_NODE_DAYS);
     } else {
         puts("Anyone who reaches a node can read and change everything.");
+    }
+    if (cluster->nodes_count % 2 == 0) {
+        printf("%d nodes tolerate no more failures than %d; three or five are usual.\n",
+               cluster->nodes_count, cluster->nodes_count - 1);
     }
 }
 

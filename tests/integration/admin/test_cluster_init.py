@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -22,6 +23,11 @@ class Init(base.ClusterTest):
     def init(self, hosts):
         return rosterctl("cluster", "init", self.files, hosts)
 
+    def assert_refused(self, name, hosts, phrase):
+        done = rosterctl("cluster", "init", self.top / name, hosts)
+        self.assertEqual((done.returncode, list(self.top.iterdir())), (USAGE, []), hosts)
+        self.assertIn(phrase, done.stderr)
+
     def spawn(self, *command, output=subprocess.PIPE):
         process = self.enterContext(subprocess.Popen(
             list(map(str, command)), stdout=output, stderr=subprocess.STDOUT, text=True,
@@ -30,9 +36,11 @@ class Init(base.ClusterTest):
         self.addCleanup(process.terminate)
         return process
 
+    def with_environment(self, *command):
+        return self.spawn("sh", "-c", '. "$0"; exec "$@"', self.files / "admin.env", *command)
+
     def admin(self, *words):
-        return self.spawn("sh", "-c", '. "$0"; exec "$@"', self.files / "admin.env", ROSTERCTL,
-                          "--timeout", 15 * timing.TIMEOUT_FACTOR, *words)
+        return self.with_environment(ROSTERCTL, "--timeout", 15 * timing.TIMEOUT_FACTOR, *words)
 
     def finish(self, process, status=OK):
         text = process.stdout.read()
@@ -85,15 +93,28 @@ class Init(base.ClusterTest):
         for name, hosts, phrase in (("x", "", "give the hosts"), ("x", "a,,b", "clients reach"),
                                     ("x", "0.0.0.0", "clients reach"), ("x", "a b", "neither"),
                                     ("x", "a,A:7000", "twice"), ("x", "a,localhost", "for none"),
-                                    ("x", "localhost,localhost:9095", "four ports"),
-                                    ("x", "a:65533", "lower"), ("x/y", "a", "cannot create"),
-                                    ("x", ",".join("abcdefghij"), "at most 9"),
-                                    ("x y", "a", "cluster.id"), ("x" * 64, "a", "cluster.id")):
-            done = rosterctl("cluster", "init", self.top / name, hosts)
-            self.assertEqual((done.returncode, list(self.top.iterdir())), (USAGE, []), hosts)
-            self.assertIn(phrase, done.stderr)
-        self.files = self.top / ("x" * 63)
-        self.assertEqual(self.init(",".join("abcdefghi") + ":65532").returncode, OK)
+                                    ("x/y", "a", "cannot create"), ("x y", "a", "cluster.id")):
+            self.assert_refused(name, hosts, phrase)
+
+    def test_limits(self):
+        for limit, arguments, phrase in (
+                (9, lambda n: ("x", ",".join("abcdefghij"[:n])), "at most 9"),
+                (63, lambda n: ("x" * n, "a"), "cluster.id"),
+                (65532, lambda n: ("x", f"a:{n}"), "lower"),
+                (9088, lambda n: ("x", f"localhost:9092,localhost:{n}"), "four ports")):
+            self.assert_refused(*arguments(limit + 1), phrase)
+            name, hosts = arguments(limit)
+            self.files = self.top / name
+            self.assertEqual(self.init(hosts).returncode, OK)
+            config = self.files / "node-1/roster.properties"
+            config.write_text(re.sub(r"/(etc|var/\w+)/roster", str(config.parent),
+                                     config.read_text()))
+            self.finish(self.spawn(ROSTERD, "--config", config, "--check-config",
+                                   "--data.dir", self.files / "data"))
+            shutil.rmtree(self.files)
+
+    def test_even_count_gets_a_warning(self):
+        self.assertIn("2 nodes tolerate no more failures than 1", self.init("a,b").stdout)
 
     def test_recovery_with_the_generated_token(self):
         self.init(",".join(f"localhost:{self.ports.base + 4 * i}" for i in range(3)))
@@ -101,7 +122,10 @@ class Init(base.ClusterTest):
         nodes = {i: self.node(i) for i in (1, 2, 3)}
         self.wait_healthy()
         self.finish(self.admin("topic", "create", "jobs"))
-        leader = json.loads(self.finish(self.admin("-o", "json", "cluster", "status")))["leader"]
+        password = self.finish(self.admin("user", "passwd", "admin", "--generate"))
+        (self.files / "admin.password").write_text(re.search(r"^\S+$", password, re.M)[0])
+        status = self.finish(self.admin(*token, "-o", "json", "cluster", "status"))
+        leader = json.loads(status)["leader"]
         for i, node in nodes.items():
             node.kill()
             node.wait()
@@ -136,6 +160,11 @@ class Init(base.ClusterTest):
                 self.assertIn("choose others with --port", self.finish(self.spawn(*command), 1))
             os.kill(int(pids[0]), signal.SIGKILL)
             self.finish(self.admin("topic", "list"))
+            worker = self.with_environment(ROSTERCTL, "work", "--single", "job", "--", "sh", "-c",
+                                           'touch "$0"; exec sleep 600', self.files / "started")
+            self.wait((self.files / "started").exists, 20, "the worker gets no shard")
+            worker.terminate()
+            self.finish(worker)
             local.terminate()
             self.finish(local)
             self.assertEqual(list(self.top.iterdir()), [])
