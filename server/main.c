@@ -211,7 +211,8 @@ static int run(struct config *config, struct throwaway *throwaway)
     if (config->gateway.is_on) { /* must precede the start of libuv's thread pool */
         thread_boost();
     }
-    if (!open_audit_log(config, message, sizeof message) ||
+    if (!server_has_descriptors(config, message, sizeof message) ||
+        !open_audit_log(config, message, sizeof message) ||
         !tokens_check(config->http_tokens_file, message, sizeof message) ||
         !restore_prepare_datadir(config, message, sizeof message) ||
         !workers_listen(&workers, config, message, sizeof message) ||

@@ -316,8 +316,7 @@ bool server_open(struct server *server,
                                                dispatch_admits};
     memset(server, 0, sizeof *server);
     server->config = config;
-    if (!server_has_descriptors(config, message, message_len) ||
-        !datadir_open(&server->datadir, config->data_dir, config->cluster_id,
+    if (!datadir_open(&server->datadir, config->data_dir, config->cluster_id,
                       (uint64_t)config->node_id, raftlog_recovery_hint(config->peers_count),
                       message, message_len)) {
         return false;

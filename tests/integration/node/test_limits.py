@@ -239,7 +239,7 @@ class Limits(NodeTest):
         self.heartbeats(node)
 
     def test_descriptors_are_checked_at_start(self):
-        node = self.make(max_connections=1000)
+        node = self.make(max_connections=1000, workers_listen="127.0.0.1:1")  # never bound
 
         def lower():
             resource.setrlimit(resource.RLIMIT_NOFILE, (1000, 1000))
