@@ -13,6 +13,7 @@ jobs:
     container:
       image: rust:bookworm # Debian 12; the Kafka clients need a current Rust, Go and Node.js
       options: --init --privileged # tests create namespaces and mounts, and leave orphans to reap
+      volumes: [/var/tmp] # Podman's overlay mounts do not work on the container's own
     steps:
       - name: Install git, so that the checkout is a clone
         run: |
@@ -29,6 +30,9 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: deploy/need default-jdk-headless maven python3-venv
       - run: .ci/full
       - uses: actions/upload-artifact@v4

@@ -1,13 +1,15 @@
-"""Fixtures for the tests of the packages and of the chart: commands, waiting, and namespaces."""
+"""Fixtures for the tests of packages, containers and the chart: commands, waiting, namespaces."""
 
 import argparse
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -56,6 +58,11 @@ def wait_for(command):
 
 def say(text):
     print(f"{time.monotonic() - BEGAN:4.0f} s  {text}", flush=True)
+
+
+def listing(page, beginning):
+    """The indented lines of a page, from the one that has this beginning."""
+    return textwrap.dedent(re.search(rf"^( +){re.escape(beginning)}.*\n(\1.*\n)*", page, re.M)[0])
 
 
 def conda(*packages):
