@@ -25,6 +25,9 @@ bool raftlog_network_find(void *ctx, uint64_t node_id, struct dial_target *targe
                                    .host = peer->address.host,
                                    .port = peer->address.port,
                                    .bind_host = log->options.bind_host};
+    if (log->has_control) {
+        peer_control_resolve(&log->control, target);
+    }
     return true;
 }
 

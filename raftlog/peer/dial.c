@@ -17,7 +17,8 @@ struct dial {
     const struct handshake_self *self;
     handshake_cb done;
     void *ctx;
-    struct addrinfo *addresses; /* all */
+    struct addrinfo given;      /* the target's resolved address */
+    struct addrinfo *addresses; /* the result of the lookup */
     struct addrinfo *next;      /* to be tried */
     struct peer_socket *socket; /* being connected */
     struct handshake *handshake;
@@ -174,10 +175,21 @@ static void on_resolved(uv_getaddrinfo_t *resolve, int status, struct addrinfo *
     try_next(dial);
 }
 
-static void on_not_started(uv_timer_t *timer)
+static void on_no_lookup(uv_timer_t *timer)
 {
-    struct dial *dial = timer->data;
-    fail(dial, dial->error);
+    try_next(timer->data);
+}
+
+static void start_lookup(struct dial *dial)
+{
+    char port[8];
+    snprintf(port, sizeof port, "%u", (unsigned)dial->target.port);
+    const struct addrinfo hints = {
+        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    dial->resolve.data = dial;
+    dial->error =
+        uv_getaddrinfo(dial->timer.loop, &dial->resolve, on_resolved, dial->host, port, &hints);
+    dial->is_resolving = dial->error == 0;
 }
 
 struct dial *dial_start(uv_loop_t *loop,
@@ -197,16 +209,15 @@ struct dial *dial_start(uv_loop_t *loop,
     dial->ctx = ctx;
     ensure(uv_timer_init(loop, &dial->timer) == 0);
     dial->timer.data = dial;
-    dial->resolve.data = dial;
-    char port[8];
-    snprintf(port, sizeof port, "%u", (unsigned)target->port);
-    const struct addrinfo hints = {
-        .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    dial->error = uv_getaddrinfo(loop, &dial->resolve, on_resolved, target->host, port, &hints);
-    if (dial->error != 0) {
-        uv_timer_start(&dial->timer, on_not_started, 0, 0);
+    if (target->resolved.ss_family == AF_UNSPEC) {
+        start_lookup(dial);
     } else {
-        dial->is_resolving = true;
+        dial->given = (struct addrinfo){.ai_family = target->resolved.ss_family,
+                                        .ai_addr = (struct sockaddr *)&dial->target.resolved};
+        dial->next = &dial->given;
+    }
+    if (!dial->is_resolving) {
+        uv_timer_start(&dial->timer, on_no_lookup, 0, 0);
     }
     return dial;
 }

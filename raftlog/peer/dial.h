@@ -14,6 +14,8 @@ struct dial_target {
     const char *host;
     uint16_t port;
     const char *bind_host; /* NULL, or the address to connect from */
+    /* If its family is set, this address is dialed without a lookup of [host]. */
+    struct sockaddr_storage resolved;
 };
 
 /* [done] is called once, and never from within this call. [target] is copied, but bind_host must

@@ -181,12 +181,27 @@ void peer_control_request_status(struct peer_control *control, uint64_t node_id)
     }
 }
 
+static bool is_fresh(const struct peer_control_out *out)
+{
+    return out != NULL && out->link != NULL && !out->link->is_over &&
+           now_ms(out->control) - out->answered_ms <= PEER_CONTROL_FRESH_MS;
+}
+
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id)
 {
     const struct peer_control_out *out = find_out(control, node_id);
-    bool is_fresh = out != NULL && out->link != NULL && !out->link->is_over &&
-                    now_ms(control) - out->answered_ms <= PEER_CONTROL_FRESH_MS;
-    return is_fresh ? out->boot_id : 0;
+    return is_fresh(out) ? out->boot_id : 0;
+}
+
+void peer_control_resolve(const struct peer_control *control, struct dial_target *target)
+{
+    const struct peer_control_out *out = find_out(control, target->node_id);
+    struct sockaddr_storage address;
+    int len = sizeof address;
+    if (is_fresh(out) &&
+        uv_tcp_getpeername(&out->link->socket->tcp, (struct sockaddr *)&address, &len) == 0) {
+        target->resolved = address;
+    }
 }
 
 /* ---- Connections that others have dialed ---- */

@@ -66,6 +66,10 @@ void peer_control_set_period(struct peer_control *control, uint64_t period_ms);
  * or it has been silent for PEER_CONTROL_FRESH_MS. */
 uint64_t peer_control_boot_id(const struct peer_control *control, uint64_t node_id);
 
+/* Sets target->resolved to the address of that process, if there is one. Further connections to a
+ * live node then do not depend on DNS. */
+void peer_control_resolve(const struct peer_control *control, struct dial_target *target);
+
 /* A peer has connected to us (HELLO_CONTROL): takes ownership of result->socket, and dials the peer
  * unless there is a connection to it. */
 void peer_control_accept(struct peer_control *control, const struct handshake_result *result);

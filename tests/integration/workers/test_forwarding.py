@@ -54,6 +54,30 @@ class Forwarding(Case):
         answer = held[2].answer()
         self.assertEqual((answer.status, answer.headers["Connection"]), (200, "close"))
 
+    def test_a_failover_while_names_do_not_resolve(self):
+        if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        cluster = self.serve()
+        hosts = cluster.directory / "hosts"
+        hosts.write_text("127.0.0.1 peer.invalid\n")
+        command = cluster.command
+        cluster.command = lambda i: [
+            "unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts,
+            *command(i)]
+        cluster.reconfigure({"cluster.nodes": ",".join(
+            f"{i}@peer.invalid:{port}" for i, port in cluster.peer_ports.items())})
+        for i in cluster.ids:
+            cluster.kill(i)
+            cluster.log(i).unlink()
+        cluster.start()
+        self.wait(lambda: all(base.log_text(cluster, i).count("raftlog_peer_connected") >= 2
+                              for i in cluster.ids), 20, "the peers are not connected")
+        hosts.write_text("")
+        cluster.kill(cluster.wait_leader())
+        cluster.wait_agreed()
+        self.wait(lambda: all(http_api.get(cluster, i, "/v1/topics").status == 200
+                              for i in cluster.alive()), 20, "the follower does not forward")
+
     def test_large_messages(self):
         cluster = self.serve(shards=2000)
         member = self.join(2000)
