@@ -68,7 +68,7 @@ class Shard:
         self.takes, self.hoards = [], []  # lines
         self.versions = {}  # version -> the owner epoch in it
         self.seen_version = self.seen_epoch = 0
-        self.undone_epoch = 0  # the last one that the watcher saw before a restore
+        self.may_go_back = False  # the watcher has seen no other owner since a restore
 
     def conflict(self, line):
         yield "I14", f"{line.worker} starts a command while that of {self.owner.worker} runs"
@@ -153,7 +153,7 @@ class Shard:
     def restored(self, line):
         """Progress goes back, and the watcher may go back once, to the backup's owner. The offset
         of a cron job is its last time in milliseconds."""
-        self.undone_epoch = self.seen_epoch
+        self.may_go_back = True
         self.stored = self.read = line.number
         self.time = line.number // 1000
         self.is_new = True
@@ -168,8 +168,9 @@ class Shard:
     def seen(self, line):
         if line.number < self.seen_version:
             yield "I18", f"a watcher goes back from version {self.seen_version} to {line.number}"
-        elif 0 < line.epoch < self.seen_epoch and self.seen_epoch != self.undone_epoch:
+        elif 0 < line.epoch < self.seen_epoch and not self.may_go_back:
             yield "I18", f"a watcher goes back from owner epoch {self.seen_epoch} to {line.epoch}"
+        self.may_go_back &= line.epoch in (0, self.seen_epoch)
         self.seen_version, self.seen_epoch = line.number, line.epoch or self.seen_epoch
         yield from self.listed(line)
 

@@ -43,6 +43,8 @@ class Owners(unittest.TestCase):
                 ([], "seen b 0 6 6; restored - 0 0 1; seen b 0 6 6; seen a 0 5 8", ""),
                 (["I18"], "seen b 0 6 6; restored - 0 0 1; seen c 0 8 8; seen a 0 5 9", ""),
                 (["I18"], "seen b 0 6 6; restored - 0 0 1; seen a 0 5 5", ""),
+                (["I18"], "seen b 0 6 6; restored - 0 0 1; seen a 0 5 7; seen b 0 6 8; "
+                          "seen a 0 5 9", ""),
                 (["I15"], "restored - 0 0 1; begin b 0 5 1", ""),
                 (["I16"], "restored - 0 0 1; begin b 0 6 0", ""),
                 (["I17"], "run a 1 5 72; restored - 1 0 70000; run b 1 6 70", ""),
