@@ -39,6 +39,7 @@ TABLES = {
                                "idle_cores")),
     "state": ("contents", ("state_mib", "leader_mib")),
 }
+LOSSES = {"losses": "Roster", "losses-single": "Roster, 1 node"}
 COLORS = {3: "#2b6cb0", 1: "#dd9a3c"}  # by the number of copies
 
 
@@ -62,21 +63,21 @@ def table(heading, rows):
     return "\n".join(f"| {' | '.join(map(str, line))} |" for line in lines)
 
 
-def losses(results):
-    """Yields a row for each figure in which another system's median beats Roster's."""
+def losses(results, roster):
+    """Yields a row for each figure in which another product's median beats that of [roster]."""
     for workload, (title, _) in COMPARED.items():
         measured = results["samples"].get(workload, {})
         for figure in TABLES[workload][1]:
             is_fixed = (workload, figure) == ("heartbeat", "rate")
-            if "Roster" not in measured or figure in HEADROOM or is_fixed:
+            if roster not in measured or figure in HEADROOM or is_fixed:
                 continue
             sign = -1 if figure == "rate" else 1
             medians = {label: spread(samples, figure)[1] for label, samples in measured.items()}
             better = [f"{label}: {number(median)}" for label, median in medians.items()
-                      if sign * median < sign * medians["Roster"]
+                      if sign * median < sign * medians[roster]
                       and not label.startswith(("Roster", "floor"))]
             if better:
-                yield title, TITLES[figure], number(medians["Roster"]), "; ".join(better)
+                yield title, TITLES[figure], number(medians[roster]), "; ".join(better)
 
 
 def block(results, name):
@@ -94,8 +95,8 @@ def block(results, name):
         return (f"After a warm-up of {results['options']['warm_up']:g} s, Kafka's JIT compilers "
                 f"still used {cell(results['samples']['commit-64']['Kafka'], 'jit_cores')} cores "
                 "with 64 clients.")
-    if name == "losses":
-        return table(("workload", "figure", "Roster", "better"), losses(results))
+    if roster := LOSSES.get(name):
+        return table(("workload", "figure", roster, "better"), losses(results, roster))
     if name not in results["samples"]:
         return "Not measured."
     heading, figures = TABLES[name]

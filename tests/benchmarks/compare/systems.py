@@ -89,7 +89,8 @@ class System(contextlib.ExitStack):
 
 
 class Roster(System):
-    """Has the defaults, except that groups form at once and one address may use everything."""
+    """Has the defaults, except that groups form at once and one address may use everything.
+    Groups have no metrics of their own, so that reading /metrics does not disturb a sample."""
 
     label, durability, protocol = "Roster", "synced on 2 of 3 nodes", "kafka"
     copies, has_failover = 3, True
@@ -151,7 +152,7 @@ class Kafka(System):
             3, PORT, self.directory, has_own_controller=True, is_patient=False, settings={
                 "num.network.threads": 3, "num.io.threads": 8, "group.coordinator.threads": 4,
                 "offsets.topic.num.partitions": 3, "min.insync.replicas": 2,
-                "group.initial.rebalance.delay.ms": 0,
+                "background.threads": 10, "group.initial.rebalance.delay.ms": 0,
                 "initial.broker.registration.timeout.ms": 1000 * brokers.START_S}))
         self.pids = {i: process.pid for i, process in kafka.processes.items()}
         self.ports = {i: kafka.port(i) for i in kafka.ids}
