@@ -140,10 +140,13 @@ static void redial(struct peer *peer)
 
 static void on_control_dialed(void *ctx, uint64_t node_id, const struct handshake_result *result)
 {
-    on_dialed(ctx, node_id, result);
-    struct peer *peer = raftlog_members_find(ctx, node_id);
+    struct raftlog *log = ctx;
+    on_dialed(log, node_id, result);
+    struct peer *peer = raftlog_members_find(log, node_id);
     if (result->socket == NULL && peer != NULL) {
-        peers_on_dial_failure(peer);
+        /* In epoch 0 only its address tells a member from another process with its id. */
+        bool may_move = log->epoch.number > 0 || config_epoch_find(&log->epoch, node_id) == NULL;
+        peers_on_dial_failure(peer, may_move);
     } else if (peer != NULL && peer->protection != peer->connected_params.protection) {
         redial(peer); /* the peer has changed its offer, and closed the old connections */
     }

@@ -208,11 +208,7 @@ static void on_hello_epoch(struct raftlog *log, struct peer *peer, const struct 
         hello->epoch, &epoch)); /* else raftlog_peer_exchange_validate() would have refused it */
     peer->identity = epoch.identity;
     peer->excludes_us = config_epoch_find(&epoch, log->options.node_id) == NULL;
-    /* In epoch 0 only its address tells a member from another process with its id. */
-    if (log->epoch.number > 0 || peer->address.port == 0 ||
-        config_epoch_find(&log->epoch, peer->id) == NULL) {
-        peers_learn_address(peer, &address);
-    }
+    peers_learn_address(peer, &address);
     learn_epoch(log, &epoch);
 }
 

@@ -61,11 +61,11 @@ void peers_learn_address(struct peer *peer, const struct config_epoch_address *a
     }
 }
 
-void peers_on_dial_failure(struct peer *peer)
+void peers_on_dial_failure(struct peer *peer, bool may_move)
 {
     struct config_epoch_address failed = peer->address;
     peer->is_down = true;
-    if (peer->other.port != 0) {
+    if (may_move && peer->other.port != 0) {
         peer->address = peer->other;
         peer->other = failed;
     }

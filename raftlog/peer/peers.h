@@ -70,7 +70,7 @@ bool peers_is_active(const struct peer *peer, uint64_t now_ms);
 
 /* The peer may be at this address. It is tried when the present one has failed. */
 void peers_learn_address(struct peer *peer, const struct config_epoch_address *address);
-/* An attempt to dial the peer has failed. */
-void peers_on_dial_failure(struct peer *peer);
+/* An attempt to dial the peer has failed. If [may_move], the next uses its other address. */
+void peers_on_dial_failure(struct peer *peer, bool may_move);
 
 #endif

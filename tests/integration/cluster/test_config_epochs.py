@@ -140,6 +140,21 @@ class ConfigEpochs(base.ClusterTest):
         self.assert_nodes([1, 2, 3, 4, 5])
         self.assert_all_is_there()
 
+    def test_a_replacement_at_another_address_connects_before_the_first_change(self):
+        """It has its control and Raft connections, so no hello follows the change."""
+        def is_connected(i):
+            sockets = subprocess.check_output(["ss", "-tnp", "state", "established", "dst",
+                                               f"127.0.0.1:{cluster.peer_ports[i]}"], text=True)
+            return sum(f"pid={cluster.pid(3)}," in line for line in sockets.splitlines()) >= 2
+
+        cluster = self.form(3)
+        self.lose(3)
+        self.commit()
+        self.launch(3, named=[1, 2, 3], place=6)
+        self.wait(lambda: is_connected(1) and is_connected(2), 10, "node 3 does not connect")
+        cluster.ctl("replace", 3, 3)
+        self.assert_nodes([1, 2, 3])
+
     def test_dead_nodes_are_replaced_and_a_lost_majority_is_recovered(self):
         cluster = self.form(3)
         self.lose(3)
