@@ -228,6 +228,7 @@ static enum outcome handle_transport_error(struct client *client,
     if (hint[0] != '\0') {
         snprintf(client->message, sizeof client->message, "%s: %s.%s", node, client->error, hint);
         client->tls_failures++;
+        client->has_response = true;
     } else if (is_lost || !client->has_response) {
         report_error(client, node, curl_easy_strerror(code));
     }

@@ -182,6 +182,12 @@ class Rosterctl(Case):
             self.assertIn(phrase, self.ctl("topic", "describe", "t", *words, nodes=nodes,
                                            status=status))
 
+    def test_a_node_that_is_down_hides_no_tls_error(self):
+        self.begin()
+        nodes = f"https://127.0.0.1:{self.port()},https://127.0.0.1:1"
+        self.wait(lambda: "--ca-file" in self.ctl("topic", "list", "--timeout", 1, nodes=nodes,
+                                                  status=UNREACHABLE), 5, "no hint at the CA")
+
     def test_key_formats_and_token_sizes(self):
         self.begin(settings={"listener.name.admin.ssl.client.auth": "requested"})
         root, key = self.ca.client("root"), self.files / "converted"
