@@ -1,7 +1,10 @@
 #include "server/ctl/work/loop.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -236,7 +239,13 @@ static void raise_files_limit(struct worker *worker)
 int loop_run(struct worker *worker)
 {
     signal(SIGPIPE, SIG_IGN);
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
+        fprintf(stderr,
+                "rosterctl work: cannot supervise commands: PR_SET_CHILD_SUBREAPER: %s. Under "
+                "emulation, use the build for this machine's architecture.\n",
+                strerror(errno));
+        return WORK_REFUSED;
+    }
     raise_files_limit(worker);
     open_worker(worker);
     log_event(LOG_LEVEL_INFO, "working group=%s member=%s command=%s", worker->options.group,

@@ -81,6 +81,12 @@ class Supervisor(fixtures.WorkTest):
         self.assertIn("\noops\n", worker.log())
         self.assertIn("WARN no_offset", worker.log())
 
+    def test_no_join_without_a_subreaper(self):
+        worker = self.work(FOREVER, under=("env", "LSAN_OPTIONS=detect_leaks=0", "strace", "-D",
+                                           "--trace=prctl", "--inject=prctl:error=EINVAL"))
+        worker.wait_log("cannot supervise commands")
+        self.assertEqual((worker.wait(), self.coordinator.of("heartbeat")), (1, []))
+
     def test_python_needs_no_flush(self):
         self.work("""/usr/bin/python3 -c 'import time; print("offset 40"); time.sleep(600)'""",
                   under=("env", "-u", "PYTHONUNBUFFERED"))
