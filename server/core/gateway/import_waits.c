@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "rpc/base/buf.h"
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/errors.h"
 #include "server/core/containers/cow.h"
@@ -18,8 +19,10 @@ struct import_wait {
     enum import_queue queue;
     bool is_open; /* further requests may join */
     bool is_started;
-    struct request_list requests; /* if empty, only the queue position is kept for a retry */
+    struct request_list requests; /* if empty, the import is only kept for a retry */
     struct deadline due;
+    bool has_result;    /* a move has ended between two requests, */
+    struct buf refusal; /* and has succeeded if this is empty */
 };
 
 struct import_waits {
@@ -30,6 +33,11 @@ struct import_waits {
     struct table open;
     uint64_t last_number;
 };
+
+static bool is_move(const struct import_wait *wait)
+{
+    return wait->spec.kind >= IMPORT_MOVE_IN;
+}
 
 static uint64_t hash_of(const struct import_spec *spec)
 {
@@ -144,18 +152,19 @@ static void end(struct coordinator *c, struct import_wait *wait, bool has_failed
     deadline_clear(&c->deadlines, &wait->due);
     resume_requests(c, wait, has_failed);
     principal_release(wait->spec.principal);
+    buf_close(&wait->refusal);
     free(wait);
 }
 
 /* An import that times out in the queue keeps its position for one more timeout. Otherwise retries
  * would go to the back of a long queue, and the same clients would starve. It is kept only as long
  * as its first request waited, so LIMIT_IMPORT_WAITERS also bounds the imports without
- * requests. */
+ * requests. A running move is kept likewise, since a new attempt would time out again. */
 static void expire(void *ctx, struct deadline *deadline)
 {
     struct coordinator *c = ctx;
     struct import_wait *wait = container_of(deadline, struct import_wait, due);
-    if (wait->is_started) {
+    if (wait->is_started && !is_move(wait)) {
         import_waits_finish(c, wait->spec.number, true, SPAN_EMPTY);
     } else if (wait->requests.count == 0 || wait->spec.kind == IMPORT_CONFLICT_CHECK) {
         end(c, wait, true);
@@ -237,6 +246,10 @@ void import_waits_add(struct coordinator *c,
         }
         w->requests[queue]++;
         request_list_push(&wait->requests, req);
+        if (wait->has_result) {
+            import_waits_finish(c, wait->spec.number, wait->refusal.len > 0,
+                                buf_span(&wait->refusal));
+        }
     }
 }
 
@@ -253,7 +266,7 @@ bool import_waits_next(struct coordinator *c,
     if (wait == NULL) {
         return false;
     }
-    if (wait->spec.kind != IMPORT_TAKEOVER) {
+    if (wait->spec.kind != IMPORT_TAKEOVER && !is_move(wait)) {
         close_to_joiners(w, wait); /* the result would be stale for later requests */
     }
     wait->is_started = true;
@@ -265,13 +278,12 @@ bool import_waits_next(struct coordinator *c,
 /* Answers the requests of a failed import that a retry would not help. */
 static void refuse_requests(struct coordinator *c, struct import_wait *wait, struct span refusal)
 {
-    bool is_move = wait->spec.kind >= IMPORT_MOVE_IN;
-    if (is_move ? refusal.len == 0 : !group_routes_is_kafkas(c->state, wait->spec.group)) {
+    if (is_move(wait) ? refusal.len == 0 : !group_routes_is_kafkas(c->state, wait->spec.group)) {
         return;
     }
     c->import_waits->requests[wait->queue] -= wait->requests.count;
     for (struct request *req; (req = request_list_pop(&wait->requests)) != NULL;) {
-        if (is_move) {
+        if (is_move(wait)) {
             struct request_error *response = req->handler->error(req, KAFKA_POLICY_VIOLATION);
             response->text = arena_copy(req->arena, refusal);
             reply_send(c, req, response);
@@ -281,6 +293,18 @@ static void refuse_requests(struct coordinator *c, struct import_wait *wait, str
     }
 }
 
+/* Keeps a refusal, or the success of a dry run, for the client's next request. The success of a
+ * move is not kept: another move could undo it, and repeating it needs no request to Kafka. */
+static bool keep_result(struct import_wait *wait, bool has_failed, struct span refusal)
+{
+    wait->has_result = is_move(wait) && wait->requests.count == 0 &&
+                       (has_failed ? refusal.len > 0 : wait->spec.kind >= IMPORT_CHECK_MOVE_IN);
+    if (wait->has_result && has_failed) {
+        buf_append(&wait->refusal, refusal.data, refusal.len);
+    }
+    return wait->has_result;
+}
+
 void import_waits_finish(struct coordinator *c,
                          uint64_t number,
                          bool has_failed,
@@ -288,7 +312,7 @@ void import_waits_finish(struct coordinator *c,
 {
     for (int queue = 0; queue < IMPORT_QUEUES; queue++) {
         struct import_wait *wait = sorted_array_find(&c->import_waits->by_number[queue], number);
-        if (wait == NULL) {
+        if (wait == NULL || keep_result(wait, has_failed, refusal)) {
             continue;
         }
         if (has_failed) {

@@ -4,7 +4,7 @@
  * offset sync runs the import and reports REQUEST_OFFSET_SYNC_IMPORT_DONE, and the requests are
  * handled again. They fail with COORDINATOR_LOAD_IN_PROGRESS if the import fails, if it is queued
  * or runs for longer than LIMIT_IMPORT_MS, or if LIMIT_IMPORT_WAITERS are waiting already. A retry
- * within LIMIT_IMPORT_MS keeps its position in the queue. */
+ * within LIMIT_IMPORT_MS keeps its position in the queue, or gets the result of its move. */
 #ifndef SERVER_CORE_GATEWAY_IMPORT_WAITS_H
 #define SERVER_CORE_GATEWAY_IMPORT_WAITS_H
 

@@ -159,6 +159,31 @@ class OneNode(Moves):
                       self.ctl("group", "pause", self.group, "--all"))
 
 
+class SlowKafka(Moves):
+    """Every attempt at a move takes longer than one request waits (LIMIT_IMPORT_MS)."""
+
+    def setUp(self):
+        super().setUp()
+        self.kafka.hooks["DescribeGroups"] = self.delay
+
+    def delay(self, call):
+        if self.group in call.request["groups"]:
+            time.sleep(3.2)
+
+    def test_a_dry_run_ends(self):
+        self.move("roster", dry_run=True)
+
+    def test_a_refusal_between_two_requests_is_reported_once(self):
+        self.kafka.members[self.group] = DIRECT_MEMBER
+
+        def ask_slowly():
+            answer = self.step("roster")
+            return time.sleep(1) if answer.status == 202 else answer
+        self.assertIn("old-billing", wait(ask_slowly, self.cluster.tails).json["message"])
+        del self.kafka.members[self.group], self.kafka.hooks["DescribeGroups"]
+        self.move("roster")
+
+
 class Workers(Moves):
     OPTIONS = {"workers_base": 31970}
 
@@ -218,6 +243,7 @@ class ThreeNodes(Moves):
             time.sleep(1.5)  # Its next status report lets the move pass the check before the route.
             self.cluster.kill(stale, signal.SIGSTOP)
         self.on_call("OffsetFetch", stop)
+        self.addCleanup(self.cluster.kill, stale, signal.SIGCONT)
         self.assert_refused("roster", f"node-behind node={stale}")
         self.cluster.kill(stale, signal.SIGCONT)
         self.assert_kafkas()
