@@ -1,5 +1,6 @@
 """Followers forward requests to the leader, so one address in front of the nodes is enough."""
 
+import itertools
 import signal
 import socket
 import subprocess
@@ -18,6 +19,11 @@ PROXY_PORTS = 70
 SETTINGS = {"raft.election.timeout.ms": 2000, "group.min.session.timeout.ms": 40_000,
             "shutdown.linger.ms": 0}
 HIDDEN = {"workers.advertised": "192.0.2.1:9095", "admin.advertised": "192.0.2.1:9094"}
+
+
+def has_dialed(cluster, node, peer):
+    return f"pid={cluster.processes[node].pid}," in subprocess.check_output(
+        ["ss", "-Htnp", "state", "established", f"dport = :{cluster.peer_ports[peer]}"], text=True)
 
 
 class Case(worker_api.Case):
@@ -68,10 +74,11 @@ class Forwarding(Case):
             f"{i}@peer.invalid:{port}" for i, port in cluster.peer_ports.items())})
         for i in cluster.ids:
             cluster.kill(i)
-            cluster.log(i).unlink()
         cluster.start()
-        self.wait(lambda: all(base.log_text(cluster, i).count("raftlog_peer_connected") >= 2
-                              for i in cluster.ids), 20, "the peers are not connected")
+        self.wait(lambda: all(has_dialed(cluster, i, peer)
+                              for i, peer in itertools.permutations(cluster.ids, 2)),
+                  20, "the peers are not connected")
+        base.settled(cluster)
         hosts.write_text("")
         cluster.kill(cluster.wait_leader())
         cluster.wait_agreed()
