@@ -103,6 +103,7 @@ struct request {
     bool is_transfer;
     struct span file; /* to send; null: none */
     bool is_pinned;   /* only the node client->at is asked */
+    int64_t wait_ms;  /* how long a healthy node may delay its response */
 };
 
 static void report_error(struct client *client, const char *node, const char *why)
@@ -317,7 +318,7 @@ static void pause_ms(long ms)
 static enum outcome retry(struct client *client, const struct request *request, size_t rounds)
 {
     int64_t until_ms = clock_monotonic_ms() + client->timeout_ms - client->probed_ms;
-    int64_t max_ms = ATTEMPT_MS;
+    int64_t max_ms = ATTEMPT_MS + request->wait_ms;
     client->has_response = false;
     client->is_late = false;
     client->tls_failures = 0;
@@ -478,10 +479,12 @@ static void describe_pending(const json_t *step, char text[MESSAGE_BYTES])
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,
                                        const json_t *body,
+                                       int64_t wait_ms,
                                        json_t **response)
 {
     char *text = json_dumps(body, JSON_COMPACT);
-    const struct request request = {.method = "POST", .path = path, .body = text};
+    const struct request request = {
+        .method = "POST", .path = path, .body = text, .wait_ms = wait_ms};
     int64_t began_ms = clock_monotonic_ms();
     char pending[MESSAGE_BYTES] = "";
     enum outcome outcome;
@@ -505,7 +508,8 @@ enum ctl_status client_post_until_done(struct client *client,
     client->probed_ms = 0;
     *response = NULL;
     if (outcome == TRY_NEXT && pending[0] != '\0') {
-        ctl_error("not complete after %lld s: %s\nRun the command again to continue.",
+        ctl_error("not complete after %lld s: %s\n"
+                  "Run the command again to continue, if necessary with a longer --timeout.",
                   (long long)(client->timeout_ms / 1000), pending);
         return CTL_UNKNOWN;
     }

@@ -33,10 +33,11 @@ enum ctl_status client_request(struct client *client,
                                json_t **response);
 
 /* Like client_request(), but repeats an idempotent POST while the response is 202 or lost. Returns
- * CTL_UNKNOWN if the timeout expires first. */
+ * CTL_UNKNOWN if the timeout expires first. [wait_ms] is how long the route may delay a 202. */
 enum ctl_status client_post_until_done(struct client *client,
                                        const char *path,
                                        const json_t *body,
+                                       int64_t wait_ms,
                                        json_t **response);
 
 /* Asks the one node at [host] and [port], once, and prints nothing. Returns its response, or NULL.

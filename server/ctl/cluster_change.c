@@ -17,7 +17,7 @@ static bool read_id(const char *text, int64_t *id)
 static enum ctl_status post_until_done(struct ctl *ctl, const char *path, json_t *body)
 {
     json_t *response;
-    enum ctl_status status = client_post_until_done(ctl->client, path, body, &response);
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {

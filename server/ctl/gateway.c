@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/core/limits.h"
 #include "server/ctl/client.h"
 #include "server/ctl/list.h"
 #include "server/ctl/preview.h"
@@ -152,7 +153,8 @@ enum ctl_status gateway_move(struct ctl *ctl, int argc, char **argv)
     json_t *response;
     json_t *body = json_pack("{s:s,s:b}", "to", ctl->to, "dry_run", !ctl->executes);
     char *path = client_path("/v1/gateway/groups/", argv[0], "/move");
-    enum ctl_status status = client_post_until_done(ctl->client, path, body, &response);
+    enum ctl_status status =
+        client_post_until_done(ctl->client, path, body, LIMIT_IMPORT_MS, &response);
     if (status == CTL_OK && ctl->is_json) {
         ctl_print_json(response);
     } else if (status == CTL_OK) {

@@ -38,7 +38,7 @@ static enum ctl_status post(struct ctl *ctl,
     }
     json_t *response;
     char *path = client_path("/v1/groups/", group, action);
-    enum ctl_status status = client_post_until_done(ctl->client, path, body, &response);
+    enum ctl_status status = client_post_until_done(ctl->client, path, body, 0, &response);
     json_decref(response);
     json_decref(body);
     free(path);

@@ -111,7 +111,7 @@ static enum ctl_status send_parts(struct ctl *ctl,
         json_t *response;
         json_t *part = part_of(plan, sent);
         json_t *body = json_pack("{so sb}", "offsets", part, "dry_run", present != NULL);
-        status = are_paused ? client_post_until_done(ctl->client, path, body, &response)
+        status = are_paused ? client_post_until_done(ctl->client, path, body, 0, &response)
                             : client_request(ctl->client, "POST", path, body, &response);
         if (present != NULL) {
             present_add(present, response);

@@ -162,16 +162,22 @@ class OneNode(Moves):
 class SlowKafka(Moves):
     """Every attempt at a move takes longer than one request waits (LIMIT_IMPORT_MS)."""
 
+    delay_s = 3.2
+
     def setUp(self):
         super().setUp()
         self.kafka.hooks["DescribeGroups"] = self.delay
 
     def delay(self, call):
         if self.group in call.request["groups"]:
-            time.sleep(3.2)
+            time.sleep(self.delay_s)
 
     def test_a_dry_run_ends(self):
         self.move("roster", dry_run=True)
+
+    def test_rosterctl_waits_for_each_response(self):
+        self.delay_s = 5.1  # would end between two requests that time out after 2 s
+        self.assertIn("can move", self.ctl("gateway", "move", self.group, "--to", "roster"))
 
     def test_a_refusal_between_two_requests_is_reported_once(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
