@@ -250,7 +250,30 @@ class SilentCoordinator(Case):
             self.client(name).commit(1)
 
 
-class OneNode(Case):
+class ManyGroups(Case):
+    """Has a node of its own, since the audits of these groups would slow down other tests."""
+
+    def test_a_burst_gets_through_a_slow_kafka_in_turn(self):
+        """The queue is longer than a call may wait, and stays so, since each caller asks again."""
+        self.client().fetched()
+        self.kafka.hooks["DescribeGroups"] = lambda _: time.sleep(0.06)
+        clients = [self.client(f"{self.group}-{i}") for i in range(300)]
+        served = dict.fromkeys(clients, 0)
+        # One thread asks for all. With a thread each, some are served before others have begun.
+        with selectors.DefaultSelector() as selector:
+            for client in clients:
+                selector.register(client.connection.socket, selectors.EVENT_READ, client)
+                client.begin_fetch()
+            while min(served.values()) == 0 and max(served.values()) < 3:
+                ready = wait(lambda: selector.select(1), self.cluster.tails)
+                for client in (key.data for key, _ in ready):
+                    served[client] += client.end_fetch() == -1
+                    client.begin_fetch()
+        self.kafka.hooks.clear()
+        for client in clients:  # The next test gets an empty queue.
+            client.end_fetch()
+        self.assertEqual(list(served.values()).count(0), 0)
+
     def test_takeovers_begin_5_ms_apart(self):
         first = self.client()
         first.fetched()
@@ -265,6 +288,10 @@ class OneNode(Case):
         for i in range(100):
             Client(first.connection, f"{self.group}-{i}").commit(1)
         self.assertGreater(max(asked.values()) - began, 0.48)  # A stall only adds to the time.
+
+
+class IndependentGroups(Case):
+    """These requests must succeed without a retry, so their node has no other groups to audit."""
 
     def test_a_group_with_members_at_kafka_fails_no_other_of_a_call(self):
         stuck, other = names = [self.group + end for end in "ab"]
@@ -312,6 +339,8 @@ class OneNode(Case):
         self.kafka.hooks["DescribeGroups"] = meanwhile
         self.assertEqual((client.fetch(), self.kafka.offset(other.group)), (-1, None))
 
+
+class OneNode(Case):
     def test_takeover_has_all_and_happens_once(self):
         stored = {("wide", p): (p + 1, 7, f"at {p}") for p in range(1200)}
         self.kafka.offsets[self.group] = {**stored, ("t", 0): (5, 1, "")}
@@ -358,27 +387,6 @@ class OneNode(Case):
         reply = client.call("OffsetFetch", 7, group_id="invented", topics=None)
         self.assertEqual((reply["error_code"], reply["topics"]), (0, []))
         self.assertNotIn("invented", str(client.call("ListGroups", 0)))
-
-    def test_a_burst_gets_through_a_slow_kafka_in_turn(self):
-        """The queue is longer than a call may wait, and stays so, since each caller asks again."""
-        self.client().fetched()
-        self.kafka.hooks["DescribeGroups"] = lambda _: time.sleep(0.06)
-        clients = [self.client(f"{self.group}-{i}") for i in range(300)]
-        served = dict.fromkeys(clients, 0)
-        # One thread asks for all. With a thread each, some are served before others have begun.
-        with selectors.DefaultSelector() as selector:
-            for client in clients:
-                selector.register(client.connection.socket, selectors.EVENT_READ, client)
-                client.begin_fetch()
-            while min(served.values()) == 0 and max(served.values()) < 3:
-                ready = wait(lambda: selector.select(1), self.cluster.tails)
-                for client in (key.data for key, _ in ready):
-                    served[client] += client.end_fetch() == -1
-                    client.begin_fetch()
-        self.kafka.hooks.clear()
-        for client in clients:  # The next test gets an empty queue.
-            client.end_fetch()
-        self.assertEqual(list(served.values()).count(0), 0)
 
     def test_deletions_reach_kafka(self):
         client = self.client()
