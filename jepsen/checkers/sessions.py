@@ -150,13 +150,11 @@ class Sessions:
     def _missed_round(self, ops, member, since, removed):
         """A member that does not join or sync again within the rebalance timeout is removed
         although it sends heartbeats. The rebalance cannot have begun before the last heartbeat
-        without an error."""
+        or join without an error. A commit proves nothing, since it succeeds during a rebalance."""
         if member.rebalance is None:
             return True
-        calm = max(
-            (b.call for b in member.heartbeats if b.kind == "ok" and b.ret < removed), default=since
-        )
-        calm = max([calm] + [j.call for j in member.joins if j.kind == "ok" and j.ret < removed])
+        proofs = member.heartbeats + member.joins
+        calm = max((p.call for p in proofs if p.kind == "ok" and p.ret < removed), default=since)
         return removed - calm >= member.rebalance * MS
 
     def _early(self, group, member, heard, op, removed, how):
