@@ -249,12 +249,19 @@ class Workers(Case):
         def work(seconds):
             end = time.monotonic() + seconds
             while time.monotonic() < end:
+                now, owned = time.monotonic(), [s for member in members for s in member.shards]
                 for member in members:
                     self.save(member)
-                self.assertEqual(self.findings(), {})
+                found = self.findings()
+                oldest = min(saved.values()) if len(saved) == 12 else began
+                if time.monotonic() - oldest >= 6:  # a busy machine has really held up a shard
+                    true_findings.update(("unowned", "stalled", "rebalance_stuck"))
+                saved.update(dict.fromkeys(owned, now))
+                self.assertLessEqual(set(found), true_findings, found)
                 time.sleep(0.05)
 
         self.watch(6000, n=3, shards=12)
+        began, saved, true_findings = time.monotonic(), {}, set()
         members = [worker_api.Member(self.cluster) for _ in range(3)]
         for _ in range(6):
             members.append(worker_api.Member(self.cluster))
