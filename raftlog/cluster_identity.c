@@ -3,13 +3,23 @@
 bool cluster_identity_is_disputed(const struct peers *peers, uint64_t identity)
 {
     for (size_t i = 0; i < peers->count; i++) {
-        uint64_t theirs = peers->items[i].is_down ? 0 : peers->items[i].identity;
+        uint64_t theirs = peers->items[i].identity;
         if (cluster_identity_differs(identity, theirs)) {
             return true;
         }
         identity = theirs != 0 ? theirs : identity;
     }
     return false;
+}
+
+bool cluster_identity_may_adopt(const struct peers *peers, uint64_t identity)
+{
+    for (size_t i = 0; i < peers->count; i++) {
+        if (!peers->items[i].is_known && peers->items[i].failed_dials < CLUSTER_IDENTITY_DIALS) {
+            return false;
+        }
+    }
+    return !cluster_identity_is_disputed(peers, identity);
 }
 
 static bool asks_to_join(const struct cluster_identity_node *node,

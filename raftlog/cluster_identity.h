@@ -13,6 +13,8 @@
 #include "raftlog/config_epoch.h"
 #include "raftlog/peer/peers.h"
 
+enum { CLUSTER_IDENTITY_DIALS = 3 };
+
 struct cluster_identity_node {
     uint64_t id;
     enum hello_join_state join_state;
@@ -26,8 +28,13 @@ static inline bool cluster_identity_differs(uint64_t a, uint64_t b)
     return a != 0 && b != 0 && a != b;
 }
 
-/* Whether the peers that are not down, and [identity], name more than one cluster. */
+/* Whether the peers and [identity] name more than one cluster. A peer that has become unreachable
+ * still counts, since it may be the one of the right cluster. */
 bool cluster_identity_is_disputed(const struct peers *peers, uint64_t identity);
+
+/* Whether a node with an empty disk may join this cluster: it is not disputed, and each peer has
+ * connected or has failed CLUSTER_IDENTITY_DIALS dials. */
+bool cluster_identity_may_adopt(const struct peers *peers, uint64_t identity);
 
 /* Returns HELLO_OK if the nodes may connect. Both come to the same result, except for the reason of
  * a rejection. */

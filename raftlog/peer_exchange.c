@@ -190,12 +190,8 @@ static void record_protection(struct raftlog *log,
  * epoch. */
 static void learn_epoch(struct raftlog *log, const struct config_epoch *epoch)
 {
-    bool has_tried_all = true;
-    for (size_t i = 0; i < log->peers.count; i++) {
-        has_tried_all &= log->peers.items[i].is_known || log->peers.items[i].is_down;
-    }
     if (latest_epoch(log)->identity != 0 ||
-        (has_tried_all && !cluster_identity_is_disputed(&log->peers, epoch->identity))) {
+        cluster_identity_may_adopt(&log->peers, epoch->identity)) {
         raftlog_epoch_switch_learn(log, epoch);
     }
 }

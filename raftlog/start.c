@@ -27,7 +27,7 @@ static void log_wait(struct raftlog *log)
     if (cluster_identity_is_disputed(&log->peers, 0)) {
         report_log(&log->report, RAFTLOG_ERROR,
                    "raftlog_peers_disagree: the other nodes belong to different clusters, so this "
-                   "node joins none; see their logs");
+                   "node joins none; see their logs, stop the wrong node, and restart this one");
         return;
     }
     if (!raftlog_members_has_self(log)) {

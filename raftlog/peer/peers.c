@@ -65,6 +65,7 @@ void peers_on_dial_failure(struct peer *peer, bool may_move)
 {
     struct config_epoch_address failed = peer->address;
     peer->is_down = true;
+    peer->failed_dials++;
     if (may_move && peer->other.port != 0) {
         peer->address = peer->other;
         peer->other = failed;

@@ -11,6 +11,7 @@ struct peer {
     struct config_epoch_address address; /* where it is dialed */
     struct config_epoch_address other;   /* fallback address; port 0: none */
     bool is_down;                        /* the last dial failed, and it has not connected since */
+    uint64_t failed_dials;               /* in total */
     /* Of its latest hello or status; nothing if !is_known. */
     bool is_known;
     enum hello_join_state join_state;

@@ -104,6 +104,8 @@ class FormerCluster(MistakeTest):
         self.cluster.log(2).unlink()
         self.cluster.spawn(2)
         self.wait_line(2, "raftlog_peers_disagree")
+        self.cluster.kill(1)
+        self.wait_line(2, r"(?s)node=1 [^\n]*refused.*raftlog_peers_disagree|raftlog_started")
         self.assertNotIn("raftlog_started", base.log_text(self.cluster, 2))
 
     def test_a_restore_under_the_same_id_is_another_cluster(self):

@@ -99,6 +99,20 @@ Test(epoch, nodes_with_data_connect_only_if_they_have_the_same_identity)
     }
 }
 
+Test(epoch, an_empty_node_tries_each_peer_before_it_joins)
+{
+    struct peer items[] = {{.id = 1}, {.id = 3, .is_known = true, .identity = 7}};
+    const struct peers peers = {items, 2};
+    for (int i = 0; i < CLUSTER_IDENTITY_DIALS; i++) {
+        cr_assert_not(cluster_identity_may_adopt(&peers, 7));
+        peers_on_dial_failure(&items[0], false);
+    }
+    cr_assert(cluster_identity_may_adopt(&peers, 7));
+    items[0].is_known = true;
+    items[0].identity = 8;
+    cr_assert_not(cluster_identity_may_adopt(&peers, 7));
+}
+
 Test(epoch, an_empty_initial_voter_needs_the_list_of_initial_voters_until_the_first_change)
 {
     struct config_epoch first = config_epoch_of(0, 3);
