@@ -1,11 +1,13 @@
 """gateway.groups, and moves of single groups: R32 (moves)."""
 
 import signal
+import socket
 import subprocess
 import threading
 import time
 
 import http_api
+import timing
 import worker_api
 from fake_kafka import HANG_UP, SILENCE, wait
 from programs import ROSTERCTL
@@ -162,22 +164,30 @@ class OneNode(Moves):
 class SlowKafka(Moves):
     """Every attempt at a move takes longer than one request waits (LIMIT_IMPORT_MS)."""
 
-    delay_s = 3.2
-
     def setUp(self):
         super().setUp()
         self.kafka.hooks["DescribeGroups"] = self.delay
 
     def delay(self, call):
         if self.group in call.request["groups"]:
-            time.sleep(self.delay_s)
+            time.sleep(3.2)
 
     def test_a_dry_run_ends(self):
         self.move("roster", dry_run=True)
 
     def test_rosterctl_waits_for_each_response(self):
-        self.delay_s = 5.1  # would end between two requests that time out after 2 s
-        self.assertIn("can move", self.ctl("gateway", "move", self.group, "--to", "roster"))
+        """Otherwise the result could go to a closed connection. A stall only adds to the time."""
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        silent.settimeout(timing.REPLY_S)
+        began = time.monotonic()
+        ctl = self.enterContext(subprocess.Popen(
+            [ROSTERCTL, "-b", f"127.0.0.1:{silent.getsockname()[1]}", "--timeout", "100",
+             "gateway", "move", self.group, "--to", "roster"]))
+        self.addCleanup(ctl.kill)
+        request = b""
+        while not request.startswith(b"POST"):
+            request = self.enterContext(silent.accept()[0]).makefile("rb").read()
+        self.assertGreater(time.monotonic() - began, 3)
 
     def test_a_refusal_between_two_requests_is_reported_once(self):
         self.kafka.members[self.group] = DIRECT_MEMBER
