@@ -104,6 +104,7 @@ class FormerCluster(MistakeTest):
         self.cluster.log(2).unlink()
         self.cluster.spawn(2)
         self.wait_line(2, "raftlog_peers_disagree")
+        # Node 2 must keep waiting after it has lost contact with the current cluster.
         self.cluster.kill(1)
         self.wait_line(2, r"(?s)node=1 [^\n]*refused.*raftlog_peers_disagree|raftlog_started")
         self.assertNotIn("raftlog_started", base.log_text(self.cluster, 2))
