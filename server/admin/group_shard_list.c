@@ -296,7 +296,8 @@ static json_t *show_row(const struct row *row, struct entry *entry, bool may_cha
 static void show_page(const struct listing *list)
 {
     struct exchange *exchange = list->exchange;
-    bool may_change = authz_allows(exchange, ACL_READ, ACL_GROUP, exchange->parts[0]);
+    bool may_change = authz_allows(exchange, ACL_ALTER, ACL_GROUP, exchange->parts[0]);
+    bool may_drain = authz_allows(exchange, ACL_READ, ACL_GROUP, exchange->parts[0]);
     json_t *counts = to_json_object();
     json_t *totals = to_json_object();
     for (enum shard_status status = 0; status < SHARD_STATUSES; status++) {
@@ -308,6 +309,7 @@ static void show_page(const struct listing *list)
     page_begin_object(exchange, to_json_object());
     page_set(exchange, "group", to_json_text(exchange->parts[0]));
     page_set(exchange, "may_change", json_boolean(may_change));
+    page_set(exchange, "may_drain", json_boolean(may_drain));
     page_set(exchange, "counts", counts);
     page_set(exchange, "totals", totals);
     page_begin_list(exchange, "shards");

@@ -33,8 +33,8 @@ export async function member(cluster, { member: name = '', search }) {
   const page = await readShards(path, found.member_id)
   return [
     groupCrumbs(group),
-    heading(nameOf(found), badges(found),
-      page.may_change && (['draining', 'drained'].includes(found.role) ? undrainButton : drainButton)(path, found)),
+    heading(nameOf(found), badges(found), ['draining', 'drained'].includes(found.role)
+      ? page.may_change && undrainButton(path, found) : page.may_drain && drainButton(path, found)),
     h('p.lead', PROTOCOLS[found.protocol]),
     stats({
       [search ? 'Matching shards' : 'Shards']: number(total(page.counts)),

@@ -24,6 +24,8 @@ NEEDS = (
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),
     (r"GET /v1/groups/.*|POST .*/plan", "describe group"),
     (r"DELETE /v1/groups/{group}", "delete group"),
+    (r".* /v1/groups/{group}/(pause|resume|undrain|pins/.*)", "alter group"),
+    (r"PUT /v1/groups/{group}/(settings|start)", "alter_configs group"),
     (r".* /v1/groups/.*", "read group"),
     (r"GET /v1/topics/.*", "describe topic"),
     (r"DELETE /v1/topics/{topic}", "delete topic"),
@@ -98,6 +100,12 @@ class Visibility(https_api.Case):
             self.as_root("PUT", f"/v1/topics/{topic}/shards/a", {})
         self.grant(("ann", "read", "topic", "open"), ("ann", "read", "group", "g"))
         self.join("g", ["open", "hidden-topic"])
+        for may_change in False, True:
+            page = self.send("GET", "/v1/groups/g/shards", who=bearer("ann")).json
+            self.assertEqual([each["may_change"] for each in (page, *page["shards"])],
+                             [may_change] * 2)
+            self.assertTrue(page["may_drain"])
+            self.grant(("ann", "alter", "group", "g"))
         self.as_root("POST", "/v1/groups/g/pause", {"topics": ["hidden-topic"]})
         for method, route, body, status in (
                 ("POST", "pause", {"shards": ["open/a", "missing/a"]}, 403),

@@ -56,6 +56,11 @@ class Roles(https_api.Case):
                      "group delete crawl-1 --execute"):
             self.is_denied("worker", line)
 
+        for line in ("group pause crawl-1 jobs/1", "group resume crawl-1 jobs/1",
+                     "group start crawl-1 earliest"):
+            self.is_denied("worker", line)
+            self.run_as("operator", line)
+
         for line in ("cluster status", "group list", "topic list", "group describe crawl-1",
                      "acl list",
                      "group history crawl-1", "group export crawl-1", "topic describe jobs",

@@ -31,7 +31,7 @@ class Login(https_api.Case):
         self.assertEqual(tab.texts("button"), [])
         visit(f"https://{site}/#view=shard&group=mine&shard=t/a", "Saved text")
         self.assertEqual(tab.texts("button"), [])
-        self.grant(("bob", "read", "group", "mine"))
+        self.grant(("bob", "read", "group", "mine"), ("bob", "alter", "group", "mine"))
         tab.confirm("Seek", committed="42")
         tab.until(lambda: "previous offset was 4,711" in "".join(tab.texts("dialog")))
         tab.click("dialog [name=Close]")

@@ -14,6 +14,7 @@
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/request/authorize.h"
 #include "server/core/request/reply.h"
 #include "server/core/request/state_quota.h"
 
@@ -93,6 +94,13 @@ static bool find_old(struct coordinator *c,
     if (holder == NULL && *old != NULL) {
         consumer_reply_error(c, req, KAFKA_INVALID_REQUEST,
                              SPAN_LITERAL("The member has no instance id, or another one."));
+        return false;
+    }
+    if (authorize_is_other_user(req, holder)) {
+        consumer_reply_error(
+            c, req, KAFKA_UNRELEASED_INSTANCE_ID,
+            SPAN_LITERAL(
+                "A worker of another user has or reserves this name. Choose another instance id."));
         return false;
     }
     bool is_free = holder != NULL && (holder->consumer->is_away || holder->consumer->is_classic);

@@ -12,6 +12,7 @@
 #include "server/core/group/runtime/member_id.h"
 #include "server/core/group/runtime/protocol_set.h"
 #include "server/core/group/runtime/runtime.h"
+#include "server/core/request/authorize.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
 #include "server/core/state/consumer/consumer_protocol.h"
@@ -48,8 +49,8 @@ bool classic_joiner_find_old(struct classic_joiner *joiner,
         error = KAFKA_UNKNOWN_MEMBER_ID; /* the member uses the consumer protocol */
     }
     if (!has_id && joiner->old != NULL && consumer_is_worker(joiner->old) &&
-        !joiner->old->consumer->is_away) {
-        error = KAFKA_FENCED_INSTANCE_ID; /* replacing it would violate its lease */
+        (!joiner->old->consumer->is_away || authorize_is_other_user(req, joiner->old))) {
+        error = KAFKA_FENCED_INSTANCE_ID; /* replacing it would violate its lease or reservation */
     }
     if (error != KAFKA_NONE) {
         request_reject(c, req, error);

@@ -3,7 +3,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/policy/policy_request.h"
-#include "server/core/group/runtime/session.h"
+#include "server/core/group/runtime/member_principal.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/request/authorize.h"
 #include "server/core/state/consumer/consumer_protocol.h"
@@ -253,15 +253,6 @@ static bool is_in_rack(const struct group *group, const struct member *member, s
     return is_in;
 }
 
-static bool is_other_user(const struct selection *s, const struct member *member)
-{
-    const struct member_session *session =
-        s->slot->runtime == NULL ? NULL : session_find(s->slot->runtime, member->member_id);
-    return authorize_is_other_user(s->req, member) ||
-           (session != NULL && principal_is_user(session->principal) && s->req->principal != NULL &&
-            !span_equal(session->principal->name, s->req->principal->name));
-}
-
 static struct request_error select_drains(struct selection *s)
 {
     const struct group_policy_request *request = s->request;
@@ -278,11 +269,11 @@ static struct request_error select_drains(struct selection *s)
         const struct member *member = named != NULL ? named : group->members[i];
         if (named != NULL || (request->host.len > 0 && is_on_host(member, request->host)) ||
             (request->rack.len > 0 && is_in_rack(group, member, request->rack))) {
-            has_other_user = has_other_user || is_other_user(s, member);
+            has_other_user = has_other_user || member_principal_is_other(s->req, s->slot, member);
             add(s, member->id, -1);
         }
     }
-    if (has_other_user) {
+    if (has_other_user && !request->removes) {
         return authorize_item(s->c, s->req, ACL_DELETE, ACL_GROUP, request->group_id);
     }
     return s->count == 0 ? no_member() : REQUEST_ERROR_NONE;
@@ -302,6 +293,18 @@ static bool is_for_kafka(const struct selection *s)
                               (s->request->kind != POLICY_SETTING && !group->had_workers)));
 }
 
+/* Every member has READ, so that permits only a drain. Ending one could overrule an operator. */
+static struct request_error authorize(const struct selection *s)
+{
+    const struct group_policy_request *request = s->request;
+    enum acl_operation operation = request->kind == POLICY_SETTING ? ACL_ALTER_CONFIGS
+                                   : request->kind == POLICY_DRAIN && !request->removes ? ACL_READ
+                                                                                        : ACL_ALTER;
+    return s->req->is_authorized
+               ? REQUEST_ERROR_NONE
+               : authorize_item(s->c, s->req, operation, ACL_GROUP, request->group_id);
+}
+
 struct request_error policy_select(struct coordinator *c,
                                    struct request *req,
                                    const struct group_slot *slot,
@@ -310,6 +313,10 @@ struct request_error policy_select(struct coordinator *c,
     const struct group_policy_request *request = req->body;
     struct selection s = {c, req, request, slot,
                           .common = {.kind = request->kind, .is_removed = request->removes}};
+    struct request_error denial = authorize(&s);
+    if (denial.error != KAFKA_NONE) {
+        return denial;
+    }
     if (is_for_kafka(&s)) {
         return reply_format_error(req, KAFKA_INVALID_GROUP_ID,
                                   "Kafka coordinates this group. Use Kafka's tools, or rosterctl "

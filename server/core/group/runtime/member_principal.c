@@ -74,6 +74,16 @@ void member_principal_update(struct coordinator *c, const struct request *req)
     }
 }
 
+bool member_principal_is_other(const struct request *req,
+                               const struct group_slot *slot,
+                               const struct member *member)
+{
+    struct principal **stored = find(slot, member->member_id);
+    return authorize_is_other_user(req, member) ||
+           (stored != NULL && principal_is_user(*stored) && req->principal != NULL &&
+            !span_equal((*stored)->name, req->principal->name));
+}
+
 static bool is_unauthorized(const struct coordinator *c,
                             const struct group_slot *slot,
                             const struct member *member,

@@ -21,6 +21,11 @@ void member_principal_set(const struct coordinator *c,
                           struct member_session *session,
                           struct principal *principal);
 
+/* Whether the worker or consumer is known to belong to another user than the caller. */
+bool member_principal_is_other(const struct request *req,
+                               const struct group_slot *slot,
+                               const struct member *member);
+
 /* These three add their work to [*steps] (rpc/base/yield.h). */
 
 /* Returns the session of a consumer group member that may not read the topic; else NULL. */

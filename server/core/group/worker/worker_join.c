@@ -4,11 +4,11 @@
 #include "server/core/group/consumer/consumer_member.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
+#include "server/core/group/runtime/member_principal.h"
 #include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/group/worker/departed.h"
 #include "server/core/group/worker/worker_heartbeat.h"
-#include "server/core/request/authorize.h"
 #include "server/core/state/group/group_policy.h"
 
 static struct record_consumer_member record_of(const struct worker_heartbeat *hb)
@@ -89,11 +89,10 @@ static void take_name(const struct worker_heartbeat *hb,
         pending_write_wait(c, hb->runtime, req);
     } else if (!consumer_is_worker(holder) && !holder->consumer->is_away) {
         reject_name(hb);
-    } else if (!holder->consumer->is_away && authorize_is_other_user(req, holder)) {
-        worker_reply_error(
-            hb, reply_format_error(
-                    req, KAFKA_UNRELEASED_INSTANCE_ID,
-                    "A worker of another user has this name. Stop it, or choose another name."));
+    } else if (member_principal_is_other(req, hb->runtime->slot, holder)) {
+        worker_reply_error(hb, reply_format_error(req, KAFKA_UNRELEASED_INSTANCE_ID,
+                                                  "A member of another user has or reserves this "
+                                                  "name. Remove it, or choose another name."));
     } else if (!holder->consumer->is_away && hb->request->rejoin) {
         reject_rejoin(hb, holder);
     } else if (!holder->consumer->is_away) {
