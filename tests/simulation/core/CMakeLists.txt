@@ -1,5 +1,6 @@
 # The coordinator simulation. See README.md.
 add_library(sim_core OBJECT
+    ../../unit/rpc/dump.c
     ../cluster/runner/events.c
     cluster.c
     stages.c

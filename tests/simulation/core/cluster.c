@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "rpc/base/ensure.h"
+#include "server/core/state/records/record.h"
 #include "tests/simulation/cluster/clients/standalone.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/core/pool.h"
 #include "tests/simulation/core/wire.h"
+#include "tests/unit/rpc/dump.h"
 
 static void submit(struct sim *sim, struct machine *machine);
 
@@ -165,6 +167,22 @@ static void apply_event(struct sim *sim, void *who, uint64_t what)
     catch_up(sim, machine, what);
 }
 
+static void trace_records(struct sim *sim, struct span records)
+{
+    struct reader reader = reader_of(records);
+    struct arena arena;
+    struct record record;
+    arena_init(&arena, SIZE_MAX);
+    while (sim->is_traced && record_read(&reader, &arena, &record) > 0) {
+        const struct kafka_schema *schema = record_schema(record.type);
+        struct buf text = BUF_EMPTY;
+        dump_struct(schema, record.version, record.body, &text);
+        sim_trace(sim, "%s %.*s", schema->name, (int)text.len, (const char *)text.data);
+        buf_close(&text);
+    }
+    arena_close(&arena);
+}
+
 static void apply_to_reference(struct sim *sim, struct batch *batch)
 {
     for (size_t i = 0; i < batch->count; i++) {
@@ -176,6 +194,7 @@ static void apply_to_reference(struct sim *sim, struct batch *batch)
             .stamp_ms = batch->stamp_ms,
             .records = records->data == NULL ? SPAN_EMPTY : buf_span(records),
         };
+        trace_records(sim, applied.records);
         oracle_applies(sim, applied.records);
         coordinator_apply(sim->reference, &applied, sim->now_ms);
         ensure(effects_next(coordinator_effects(sim->reference)) == NULL);

@@ -2,7 +2,7 @@
  *
  *   sim_random [KIND] FIRST COUNT         runs COUNT seeds, starting at FIRST
  *   sim_random [KIND] --fork FIRST COUNT  one process per seed; continues after a failure
- *   sim_random [KIND] --seed N [--trace]  runs one seed; --trace prints the coordinators' logs
+ *   sim_random [KIND] --seed N [--trace]  runs one seed; --trace prints the logs and the records
  *
  * KIND adds to the classic groups: --subscribers (consumer groups), --mixed (groups with both
  * protocols, and shards that are split, merged and sealed), --latest (start=latest) or --policy
