@@ -2,7 +2,7 @@
  *
  * A restarted client sends its instance id without a member id. It replaces the member with that
  * instance id under a new member id, and the old id is fenced. A stable group does not rebalance
- * unless the selected protocol changes. */
+ * unless the selected protocol changes, or the old member was revoking partitions. */
 #include <stdlib.h>
 
 #include "rpc/base/ensure.h"

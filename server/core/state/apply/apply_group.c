@@ -2,6 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/state/apply/apply.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/consumer/consumer_assignment.h"
 
 void apply_group_created(struct apply *apply, const void *body)
 {
@@ -129,6 +130,22 @@ static bool can_replace(const struct group *group,
            (by_instance_id == NULL || by_instance_id == old);
 }
 
+/* A cooperative member (KIP-429) that was assigned less than it owns must join again, since only
+ * the next generation assigns the rest. Its replacement owns nothing, and would never do so. */
+static bool is_revoking(struct state *state, const struct group *group, const struct member *member)
+{
+    if (!span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
+        return false;
+    }
+    struct arena *arena = &state->arena;
+    struct range_set owned = consumer_assignment_read(state, group, member, true, arena);
+    if (owned.count == 0) {
+        return false;
+    }
+    struct range_set assigned = consumer_assignment_read(state, group, member, false, arena);
+    return range_set_minus(arena, &owned, &assigned).count > 0;
+}
+
 void apply_member_replaced(struct apply *apply, const void *body)
 {
     const struct record_member_replaced *record = body;
@@ -155,11 +172,11 @@ void apply_member_replaced(struct apply *apply, const void *body)
     if (group_ext(group)->leader == old->id) {
         group_edit_ext(group)->leader = member->id;
     }
-    group_replace_member(&state->cow, group, old, member);
-    if (!group->has_assignment) { /* The group leader's assignment in progress refers to the old
-                                   * member id. */
+    /* The group leader's assignment in progress refers to the old member id. */
+    if (!group->has_assignment || is_revoking(state, group, old)) {
         group->is_changed = true;
     }
+    group_replace_member(&state->cow, group, old, member);
     state_update_group(state, group, group->members_count);
     apply->result.id = member->id;
 }
