@@ -65,7 +65,9 @@ static void check_shard(struct sim *sim, const struct group *group, uint64_t top
             sim_fail(sim, "%s: the paused shard is in the target", key);
         }
     }
-    if (is_owned && dict_number(dict, key_of(key, "sought", group, topic, p), 0) == INT64_MAX) {
+    /* As after a reset of an empty group's offsets, later members may commit what they like. */
+    bool is_free = is_owned || (group->members_count == 0 && !is_paused);
+    if (is_free && dict_number(dict, key_of(key, "sought", group, topic, p), 0) == INT64_MAX) {
         dict_set_number(dict, key, (int64_t)sim->oracle->ops_count);
     }
 }

@@ -8,8 +8,8 @@
 /* After each proposal: a current target has no paused shard and respects max_shards, and neither a
  * released paused shard nor a drained member is assigned again. */
 void oracle_policy_applied(struct sim *sim);
-/* For a stored commit: none that was sent before the shard's next assignment undoes a seek. Returns
- * whether it is a valid seek itself. */
+/* For a stored commit: none that was sent before the shard's next assignment, or before the group
+ * became empty, undoes a seek. Returns whether it is a valid seek itself. */
 bool oracle_policy_check_commit(struct sim *sim,
                                 const struct op *op,
                                 const struct group *group,
