@@ -65,7 +65,9 @@ static void run_simple_consumer(struct standalone *standalone)
     struct sim *sim = standalone->sim;
     char group[TEXT];
     random_group(standalone, group);
-    if (rng_per_mille(&sim->rng, 600)) {
+    /* On a paused shard its commit is a seek, and seeks end with the faults. */
+    bool may_commit = sim->stage == STAGE_CHAOS || !sim->options.has_policies || group[0] != 'c';
+    if (rng_per_mille(&sim->rng, 600) && may_commit) {
         for (int64_t n = rng_between(&sim->rng, 1, 4); n > 0; n--) {
             classic_client_commit(sim, &standalone->channel, (int16_t)rng_between(&sim->rng, 1, 10),
                                   "simple", group, -1, "", NULL, answered, standalone);
