@@ -25,8 +25,9 @@ static void take_over(struct sim *sim)
     }
     int64_t settling_ms =
         rng_per_mille(&sim->rng, 100) ? rng_below(&sim->rng, 2000) : rng_below(&sim->rng, 60);
-    cluster_take_over(sim, machine, rng_per_mille(&sim->rng, 500),
-                      is_cut ? rng_below(&sim->rng, 600) : 0, settling_ms);
+    bool is_committed = rng_per_mille(&sim->rng, 500);
+    cluster_take_over(sim, machine, is_committed, is_cut ? rng_below(&sim->rng, 600) : 0,
+                      settling_ms);
 }
 
 /* Raft elects a leader sooner or later. */

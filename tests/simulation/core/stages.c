@@ -98,8 +98,8 @@ static void run_failover_stage(struct sim *sim)
         const struct machine *next = &sim->machines[machine];
         if (next->core != NULL && !cluster_is_paused(sim, next)) {
             bool is_committed = rng_per_mille(&sim->rng, 500);
-            cluster_take_over(sim, machine, is_committed, rng_below(&sim->rng, 500),
-                              rng_below(&sim->rng, 300));
+            int64_t stale_ms = rng_below(&sim->rng, 500);
+            cluster_take_over(sim, machine, is_committed, stale_ms, rng_below(&sim->rng, 300));
         }
         run_until(sim, sim->now_ms + rng_between(&sim->rng, 1000, 6000));
     }
