@@ -82,7 +82,7 @@ class Operator:
         self.group.note("seek", shard=shard, number=offset)
         status, _ = self.call(
             "/offsets", {"offsets": [{"topic": self.group.topic, "name": shard, "offset": offset}]})
-        if status in UNKNOWN:
+        if status in UNKNOWN or status == 202:
             self.pausable.remove(shard)
         elif status < 300:
             self.group.note("sought", shard=shard, number=offset)

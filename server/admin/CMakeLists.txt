@@ -30,6 +30,7 @@ add_library(admin STATIC
     health/health.c
     health/report.c
     health/shard_status.c
+    kafka_offsets.c
     lag.c
     member.c
     metrics/exposition.c

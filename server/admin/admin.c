@@ -17,7 +17,7 @@ static void report(void *ctx)
 
 static void stopping(void *ctx)
 {
-    topic_offsets_stop(ctx);
+    kafka_offsets_stop(ctx);
 }
 
 static bool is_busy(void *ctx)

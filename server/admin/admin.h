@@ -4,15 +4,16 @@
 #define SERVER_ADMIN_ADMIN_H
 
 #include "server/admin/health/health.h"
+#include "server/admin/kafka_offsets.h"
 #include "server/admin/limits.h"
 #include "server/http/port.h"
 #include "server/http/route.h"
 
 struct admin {
     struct server *server;
-    int64_t started_ms;                                    /* by the wall clock */
-    int scrapes;                                           /* up to ADMIN_SCRAPES */
-    struct exchange *offset_lookups[ADMIN_OFFSET_LOOKUPS]; /* waiting for Kafka, or NULL */
+    int64_t started_ms; /* by the wall clock */
+    int scrapes;        /* up to ADMIN_SCRAPES */
+    struct kafka_offsets_lookup offset_lookups[ADMIN_OFFSET_LOOKUPS];
     struct port port;
     struct health health;
     const struct port *workers; /* for its metrics */

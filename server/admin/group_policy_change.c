@@ -30,23 +30,6 @@ static bool is_given(const struct exchange *exchange, const char *name)
     return value != NULL && !json_is_null(value);
 }
 
-static bool optional_text(struct exchange *exchange, const char *name, struct span *out)
-{
-    return !is_given(exchange, name) || body_text(exchange, exchange->json, name, out);
-}
-
-static bool optional_flag(struct exchange *exchange, const char *name, bool *out)
-{
-    const json_t *value = json_object_get(exchange->json, name);
-    *out = json_is_true(value);
-    if (is_given(exchange, name) && !json_is_boolean(value)) {
-        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
-                      "The field \"%s\" must be true or false.", name);
-        return false;
-    }
-    return true;
-}
-
 void group_settings_begin(struct exchange *exchange)
 {
     static const char names[] =
@@ -64,7 +47,7 @@ void group_settings_begin(struct exchange *exchange)
         int64_t value = -1;
         bool is_on = false;
         if (is_given(exchange, info->name)) {
-            if (info->is_boolean ? !optional_flag(exchange, info->name, &is_on)
+            if (info->is_boolean ? !body_flag(exchange, exchange->json, info->name, &is_on)
                                  : !body_number(exchange, exchange->json, info->name, 0, info->max,
                                                 NULL, &value)) {
                 return;
@@ -85,13 +68,15 @@ static void change_pauses(struct exchange *exchange, bool removes)
     const json_t *json = exchange->json;
     if (!body_has_only(
             exchange, json,
-            removes ? "shards topics all reason only_reason" : "shards topics all reason") ||
+            removes ? "shards topics all reason only_reason" : "shards topics all reason force") ||
         !body_texts(exchange, json, "shards", LIMIT_PAUSES, &request->shards,
                     &request->shards_count) ||
         !body_texts(exchange, json, "topics", LIMIT_PAUSES, &request->topics,
                     &request->topics_count) ||
-        !optional_flag(exchange, "all", &request->all) ||
-        !optional_text(exchange, removes ? "only_reason" : "reason", &request->reason)) {
+        !body_flag(exchange, json, "all", &request->all) ||
+        !body_flag(exchange, json, "force", &request->force) ||
+        !body_optional_text(exchange, exchange->json, removes ? "only_reason" : "reason",
+                            &request->reason)) {
         return;
     }
     if (request->all == (request->shards_count + request->topics_count > 0)) {
@@ -116,10 +101,10 @@ static void change_drains(struct exchange *exchange, bool removes)
 {
     struct group_policy_request *request = request_new(exchange, POLICY_DRAIN, removes);
     if (!body_has_only(exchange, exchange->json, "member rack host wait_for_spare") ||
-        !optional_text(exchange, "member", &request->member) ||
-        !optional_text(exchange, "rack", &request->rack) ||
-        !optional_text(exchange, "host", &request->host) ||
-        !optional_flag(exchange, "wait_for_spare", &request->wait_for_spare)) {
+        !body_optional_text(exchange, exchange->json, "member", &request->member) ||
+        !body_optional_text(exchange, exchange->json, "rack", &request->rack) ||
+        !body_optional_text(exchange, exchange->json, "host", &request->host) ||
+        !body_flag(exchange, exchange->json, "wait_for_spare", &request->wait_for_spare)) {
         return;
     }
     if ((request->member.len > 0) + (request->rack.len > 0) + (request->host.len > 0) != 1) {

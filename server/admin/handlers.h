@@ -73,6 +73,7 @@ begin_handler gateway_move_begin;
 begin_handler gateway_status_forget_begin;
 begin_handler group_delete_begin;
 begin_handler group_seek_begin;
+begin_handler group_seek_status_begin;
 begin_handler group_plan_route_begin;
 begin_handler group_remove_member_begin;
 begin_handler group_start_begin;
@@ -100,8 +101,5 @@ begin_handler users_delete_begin;
 begin_handler quotas_change_begin;
 begin_handler acl_routes_add_begin;
 begin_handler acl_routes_remove_begin;
-
-/* At shutdown, fails the requests that are waiting for Kafka. */
-void topic_offsets_stop(struct admin *admin);
 
 #endif

@@ -33,6 +33,7 @@ add_library(core STATIC
     state/apply/apply_staged.c
     state/apply/apply_topic.c
     state/apply/apply_security.c
+    state/apply/apply_seek.c
     state/apply/apply_worker.c
     state/apply/rebalance_tracker.c
     state/apply/member_upgrade.c
@@ -99,6 +100,7 @@ add_library(core STATIC
     group/consumer/job_compare.c
     group/consumer/job_loads.c
     group/consumer/job_subscriptions.c
+    group/consumer/seek_end.c
     group/consumer/strikes.c
     group/consumer/deleted_topic.c
     group/consumer/loads.c
@@ -136,6 +138,7 @@ add_library(core STATIC
     state/group/group_pause.c
     state/group/group_policy.c
     state/group/group_policy_edit.c
+    state/group/group_seek.c
     state/group/group_shards.c
     state/group/group_subscribes.c
     state/group/group_version.c
@@ -163,6 +166,7 @@ add_library(core STATIC
     state/state_check.c
     state/offsets/state_offsets.c
     state/group/rebalance_history.c
+    state/group/standalone_commits.c
     state/topic/topic.c
     state/usage.c
     state/security/user.c
@@ -207,6 +211,9 @@ add_library(core STATIC
     group/policy/policy_progress.c
     group/policy/policy_request.c
     group/policy/policy_select.c
+    group/policy/seek_request.c
+    group/policy/seek_select.c
+    group/policy/seek_status.c
     offsets/commit_check.c
     offsets/commit_records.c
     offsets/expiry.c

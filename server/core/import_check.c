@@ -1,10 +1,12 @@
 #include "server/core/import_check.h"
 
+#include "rpc/kafka/errors.h"
 #include "server/core/gateway/import_waits.h"
 #include "server/core/gateway/offset_sync_requests.h"
 #include "server/core/group/admin/linearizable_read.h"
 #include "server/core/group/consumer/consumer_heartbeat.h"
 #include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/policy/seek_request.h"
 #include "server/core/group/runtime/deletable.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/group/worker/worker_requests.h"
@@ -69,6 +71,7 @@ static bool writes_native_only(struct import_check *check)
     const struct worker_heartbeat_request *worker = request;
     const struct offset_commit_request *commit = request;
     const struct offset_delete_request *deletion = request;
+    const struct group_seek_request *seek = request;
     int32_t i = 0;
     switch (check->req->api_key) {
         case API_JoinGroup:
@@ -84,6 +87,11 @@ static bool writes_native_only(struct import_check *check)
                 i++;
             }
             return i == deletion->topics_count;
+        case SHARD_REQUEST_GroupSeek:
+            while (i < seek->offsets_count && is_native(check, seek->offsets[i].topic, NULL)) {
+                i++;
+            }
+            return i == seek->offsets_count;
         default:
             while (i < commit->topics_count &&
                    is_native(check, commit->topics[i].name, &commit->topics[i].topic_id)) {
@@ -407,6 +415,19 @@ static bool intercept_commit(struct import_check *check,
            wait_for_import(check, kind);
 }
 
+/* Neither an invalid seek nor a dry run triggers a takeover. The latter shows Kafka's offsets. */
+static bool intercept_seek(struct import_check *check, const struct group_seek_request *request)
+{
+    struct seek_state seek;
+    select_group(check, request->group_id);
+    enum import_kind kind = import_for_write(check, false, true);
+    if (kind == IMPORT_TAKEOVER && request->validate_only) {
+        kind = check->req->moved == 0 ? import_for_read(check) : IMPORT_NONE;
+    }
+    return kind != IMPORT_NONE && seek_select(check->c, check->req, &seek).error == KAFKA_NONE &&
+           wait_for_import(check, kind);
+}
+
 /* Whether a request for a single group belongs to Kafka. HTTP clients need not be in gateway.groups
  * to use Roster's own topics. */
 static bool is_for_kafka(struct import_check check)
@@ -422,8 +443,8 @@ static bool is_for_kafka(struct import_check check)
         return false;
     }
     select_group(&check, name);
-    bool may_create = req->api_key == WORKER_REQUEST_WorkerHeartbeat ||
-                      (req->api_key == API_OffsetCommit && req->is_operator);
+    bool may_create =
+        req->api_key == WORKER_REQUEST_WorkerHeartbeat || req->api_key == SHARD_REQUEST_GroupSeek;
     return !may_create || check.stage != CUTOVER_NONE ||
            group_routes_kind(check.c->state, name) != GROUP_ROUTE_NONE ||
            !writes_native_only(&check);
@@ -452,6 +473,8 @@ static bool intercept(struct coordinator *c, struct request *req, struct buf *mi
             return worker->version == 0 && intercept_worker(&check, worker);
         case API_OffsetCommit:
             return intercept_commit(&check, commit);
+        case SHARD_REQUEST_GroupSeek:
+            return intercept_seek(&check, req->body);
         case REQUEST_OFFSET_SYNC_TXN_CHECK:
             return intercept_write(&check, commit->group_id, false,
                                    commit->generation_id_or_member_epoch < 0);

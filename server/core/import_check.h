@@ -15,7 +15,8 @@
      (key) == (int)API_DescribeGroups || (key) == (int)API_ConsumerGroupDescribe ||                \
      (key) == (int)API_DeleteGroups || (key) == (int)REQUEST_READ ||                               \
      (key) == (int)API_Heartbeat || (key) == (int)API_SyncGroup || (key) == (int)API_LeaveGroup || \
-     (key) == (int)REQUEST_OFFSET_SYNC_TXN_CHECK || (key) == (int)REQUEST_OFFSET_SYNC_TXN_MARK)
+     (key) == (int)REQUEST_OFFSET_SYNC_TXN_CHECK || (key) == (int)REQUEST_OFFSET_SYNC_TXN_MARK ||  \
+     (key) == (int)SHARD_REQUEST_GroupSeek)
 
 /* Passes the request to its handler, now or after the import, or responds with an error. */
 request_fn import_check_handle;

@@ -77,6 +77,16 @@ enum {
     LIMIT_PAUSE_REASON_BYTES = 256,     /* also a pin's member: INVALID_REQUEST */
     LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
 
+    /* A seek (state/group/group_seek.h). Apply uses the first three. */
+    LIMIT_SEEK_SHARDS = 500,      /* INVALID_REQUEST */
+    LIMIT_SEEK_ID_BYTES = 64,     /* INVALID_REQUEST */
+    LIMIT_SEEK_MS = 600000,       /* its timeout: INVALID_REQUEST */
+    LIMIT_SEEK_MARGIN_MS = 30000, /* none: what the default timeout adds to those of the owners */
+
+    /* Standalone consumers (state/group/standalone_commits.h). */
+    LIMIT_STANDALONE_INTERVAL_S = 900, /* none: commits that are further apart are unrelated */
+    LIMIT_STANDALONE_GRACE_S = 5, /* none: they have stopped after two intervals and this time */
+
     /* Warm-up before a handover. */
     LIMIT_PREPARE_MS = 3600000, /* INVALID_REQUEST */
     LIMIT_PREPARE_SHARDS = 100, /* none: shards that a worker is asked to prepare at a time */
@@ -215,6 +225,8 @@ enum {
 /* The latest offset that ListOffsets reports when there is no upper bound. It is not a real offset,
  * so committing it fails with OFFSET_OUT_OF_RANGE. */
 #define OFFSET_UNBOUNDED (INT64_MAX - 1)
+/* An offset expires at the time of its commit plus its retention. The sum must not overflow. */
+#define OFFSET_RETENTION_MAX_MS ((int64_t)1 << 60)
 
 /* The values are bits. */
 enum limits_migration { MIGRATION_DISABLED = 0, MIGRATION_UPGRADE = 1, MIGRATION_DOWNGRADE = 2 };

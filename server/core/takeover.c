@@ -4,6 +4,7 @@
 #include "server/core/takeover.h"
 #include "server/core/group/classic/rebalance.h"
 #include "server/core/group/runtime/pending_write.h"
+#include "server/core/state/group/group_seek.h"
 
 void takeover_start(struct coordinator *c)
 {
@@ -32,7 +33,8 @@ void takeover_scan(struct coordinator *c)
             return;
         }
         groups++;
-        if (slot->committed->members_count > 0 || slot->committed->pending_count > 0) {
+        if (slot->committed->members_count > 0 || slot->committed->pending_count > 0 ||
+            group_seek_is_waiting(slot->committed)) {
             sessions += TAKEOVER_GROUP_SESSIONS + slot->committed->members_count;
             runtime_mark_dirty(c, runtime_of(c, slot));
             check_size(c, slot);

@@ -42,6 +42,7 @@ add_executable(rosterctl
     quota.c
     recover.c
     restore.c
+    seek_report.c
     suggestion.c
     table.c
     topic_describe.c

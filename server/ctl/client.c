@@ -476,10 +476,11 @@ static void describe_pending(const json_t *step, char text[MESSAGE_BYTES])
     }
 }
 
-enum ctl_status client_post_until_done(struct client *client,
+static enum ctl_status post_repeatedly(struct client *client,
                                        const char *path,
                                        const json_t *body,
                                        int64_t wait_ms,
+                                       bool polls,
                                        json_t **response)
 {
     char *text = json_dumps(body, JSON_COMPACT);
@@ -493,7 +494,7 @@ enum ctl_status client_post_until_done(struct client *client,
         json_t *step = peek(client, outcome);
         long status = 0;
         curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
-        bool goes_on = outcome == LOST || (outcome == DONE && status == 202);
+        bool goes_on = outcome == LOST || (polls && outcome == DONE && status == 202);
         if (goes_on) {
             describe_pending(step, pending);
         }
@@ -507,13 +508,31 @@ enum ctl_status client_post_until_done(struct client *client,
     free(text);
     client->probed_ms = 0;
     *response = NULL;
-    if (outcome == TRY_NEXT && pending[0] != '\0') {
-        ctl_error("not complete after %lld s: %s\n"
-                  "Run the command again to continue, if necessary with a longer --timeout.",
-                  (long long)(client->timeout_ms / 1000), pending);
+    if (polls && outcome == TRY_NEXT && pending[0] != '\0') {
+        ctl_error(
+            "not complete after %lld s: %s\n"
+            "Run the command again to continue, if necessary with a longer --timeout.",
+            (long long)(client->timeout_ms / 1000), pending);
         return CTL_UNKNOWN;
     }
     return outcome == DONE ? read_response(client, true, response) : report(client, outcome);
+}
+
+enum ctl_status client_post_until_done(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       int64_t wait_ms,
+                                       json_t **response)
+{
+    return post_repeatedly(client, path, body, wait_ms, true, response);
+}
+
+enum ctl_status client_post_idempotent(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       json_t **response)
+{
+    return post_repeatedly(client, path, body, 0, false, response);
 }
 
 json_t *client_get_from(struct client *client, const char *host, int port, const char *path)

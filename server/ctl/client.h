@@ -40,6 +40,12 @@ enum ctl_status client_post_until_done(struct client *client,
                                        int64_t wait_ms,
                                        json_t **response);
 
+/* The same, but a 202 is final. After CTL_UNREACHABLE the outcome is unknown. */
+enum ctl_status client_post_idempotent(struct client *client,
+                                       const char *path,
+                                       const json_t *body,
+                                       json_t **response);
+
 /* Asks the one node at [host] and [port], once, and prints nothing. Returns its response, or NULL.
  */
 json_t *client_get_from(struct client *client, const char *host, int port, const char *path);

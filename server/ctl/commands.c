@@ -13,6 +13,12 @@
 #define NO_OPTIONS {0}
 #define WATCH {"watch", "", "repeats the command every two seconds", FIELD(watches, bool), 'w'}
 #define EXECUTE FLAG(executes, "execute", "makes the change, which is otherwise only shown")
+#define FORCE_STANDALONE \
+    FLAG(is_forced, "force", "proceeds despite recent commits without a member")
+#define SEEK_OPTIONS EXECUTE, \
+    FLAG(removes_owner, "remove-owner", "removes the shards' owners, as remove-member does"), \
+    FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside a Kafka topic's log"), \
+    FORCE_STANDALONE
 #define FORCE_NODES \
     FLAG(is_forced, "force", "may leave two nodes, or one that has never connected to the leader")
 #define NEW_PASSWORD \

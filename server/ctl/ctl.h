@@ -55,6 +55,10 @@ struct ctl {
     bool is_manual;
     bool executes;
     bool is_forced;
+    bool removes_owner;
+    bool allows_out_of_range;
+    bool shows_status;
+    bool cancels;
     bool is_plaintext;
 };
 
@@ -148,6 +152,9 @@ void ctl_print_json(const json_t *json);
 /* Reports a success: "group crawlers deleted", or as JSON {"group": "crawlers", "deleted":
  * true}. */
 void ctl_print_done(const struct ctl *ctl, const char *what, const char *name, const char *done);
+
+/* Formats a member with Unix milliseconds as 2026-12-01T04:30:00Z, valid until the next call. */
+const char *ctl_time(const json_t *object, const char *name);
 
 /* Returns a member of a JSON object as text, and "-" if it is null or missing. Numbers are written
  * to one of a few static buffers, which are used in turn. */

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "server/ctl/client.h"
 #include "server/ctl/ctl.h"
@@ -225,12 +224,7 @@ static void print_policy(const json_t *policy)
         json_t *pause = json_array_get(pauses, i);
         const char *shard = json_string_value(json_object_get(pause, "shard"));
         const char *topic = json_string_value(json_object_get(pause, "topic"));
-        time_t since_s = json_integer_value(json_object_get(pause, "since_ms")) / 1000;
-        struct tm utc = {0};
-        char since[64];
-        gmtime_r(&since_s, &utc);
-        strftime(since, sizeof since, "%FT%TZ", &utc);
-        json_object_set_new(pause, "since", json_string(since));
+        json_object_set_new(pause, "since", json_string(ctl_time(pause, "since_ms")));
         json_object_set_new(pause, "scope",
                             json_string(shard != NULL   ? shard
                                         : topic != NULL ? topic

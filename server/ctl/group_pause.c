@@ -1,26 +1,17 @@
-/* rosterctl group pause and group resume, and the pause of a seek. */
-#include "server/ctl/group_pause.h"
-
+/* rosterctl group pause and group resume */
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/ctl/client.h"
-#include "server/ctl/plan.h"
-
-#define SEEK_REASON "seek"
-
-/* So many of the longest names fit into the default of admin.request.max.bytes. */
-enum { SEEK_SHARDS = 100 };
 
 /* [scope] lists topics and shards. If it is empty, the whole group is meant. */
 static enum ctl_status post(struct ctl *ctl,
                             const char *group,
                             const char *action,
-                            const json_t *scope,
-                            const char *reason)
+                            const json_t *scope)
 {
     json_t *body =
-        json_pack("{ss*}", strcmp(action, "/pause") == 0 ? "reason" : "only_reason", reason);
+        json_pack("{ss* so*}", "reason", ctl->reason, "force", ctl->is_forced ? json_true() : NULL);
     if (body == NULL) {
         ctl_error("the reason is not valid UTF-8");
         return CTL_USAGE;
@@ -68,7 +59,7 @@ static enum ctl_status run(struct ctl *ctl,
         }
     }
     if (status == CTL_OK) {
-        status = post(ctl, argv[0], action, scope, ctl->reason);
+        status = post(ctl, argv[0], action, scope);
     }
     if (status == CTL_OK && (ctl->is_json || ctl->is_all)) {
         ctl_print_done(ctl, "group", argv[0], done);
@@ -88,38 +79,4 @@ enum ctl_status group_pause_run(struct ctl *ctl, int argc, char **argv)
 enum ctl_status group_resume_run(struct ctl *ctl, int argc, char **argv)
 {
     return run(ctl, argc, argv, "/resume", "resumed");
-}
-
-json_t *group_pause_scope(const json_t *plan, const json_t *reasons)
-{
-    json_t *shards = json_array();
-    json_t *topics = json_array();
-    json_t *seen = json_object();
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
-        const char *topic = ctl_text(row, "topic");
-        const char *reason = json_string_value(json_array_get(reasons, i));
-        if (reason != NULL && strcmp(reason, SEEK_REASON) != 0) {
-            continue;
-        }
-        json_array_append_new(shards, json_sprintf("%s/%s", topic, plan_shard(row)));
-        if (json_object_get(seen, topic) == NULL) {
-            json_object_set_new(seen, topic, json_true());
-            json_array_append_new(topics, json_string(topic));
-        }
-    }
-    bool are_many = json_array_size(shards) > SEEK_SHARDS;
-    json_decref(seen);
-    json_decref(are_many ? shards : topics);
-    return are_many ? topics : shards;
-}
-
-enum ctl_status group_pause_begin(struct ctl *ctl, const char *group, const json_t *scope)
-{
-    return json_array_size(scope) == 0 ? CTL_OK : post(ctl, group, "/pause", scope, SEEK_REASON);
-}
-
-enum ctl_status group_pause_end(struct ctl *ctl, const char *group, const json_t *scope)
-{
-    return json_array_size(scope) == 0 ? CTL_OK : post(ctl, group, "/resume", scope, SEEK_REASON);
 }

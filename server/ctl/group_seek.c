@@ -220,6 +220,13 @@ enum ctl_status group_seek_run(struct ctl *ctl, int argc, char **argv)
 {
     struct seek seek = {.ctl = ctl, .group = argv[0]};
     int first_scope = ctl->to_datetime != NULL ? 1 : 2;
+    if (ctl->shows_status || ctl->cancels) {
+        if (argc > 1 || ctl->to_datetime != NULL || ctl->removes_owner) {
+            ctl_error("usage: rosterctl group seek GROUP --status|--cancel");
+            return CTL_USAGE;
+        }
+        return plan_run_latest(ctl, seek.group);
+    }
     if (argc < first_scope) {
         ctl_error("usage: rosterctl group seek GROUP TO|--to-datetime TIME [TOPIC[/P]...]");
         return CTL_USAGE;

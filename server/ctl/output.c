@@ -1,6 +1,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "rpc/base/buf.h"
 #include "rpc/base/ensure.h"
@@ -108,4 +109,14 @@ const char *ctl_text(const json_t *object, const char *name)
     at = (at + 1) % TEXTS;
     snprintf(texts[at], TEXT_BYTES, "%lld", (long long)json_integer_value(value));
     return texts[at];
+}
+
+const char *ctl_time(const json_t *object, const char *name)
+{
+    static char text[64];
+    time_t seconds = json_integer_value(json_object_get(object, name)) / 1000;
+    struct tm utc = {0};
+    gmtime_r(&seconds, &utc);
+    strftime(text, sizeof text, "%FT%TZ", &utc);
+    return text;
 }

@@ -3,25 +3,18 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
 
+#include "rpc/base/ensure.h"
 #include "server/core/limits.h"
 #include "server/ctl/client.h"
-#include "server/ctl/group_pause.h"
-#include "server/ctl/table.h"
+#include "server/ctl/seek_report.h"
+#include "server/system/clock.h"
 
-/* One request fits HTTP_PAGE_ITEMS and the default of admin.request.max.bytes. */
-enum { PART_OFFSETS = 500, PART_BYTES = 60000 };
+enum { PART_BYTES = 60000 }; /* one request fits the default of admin.request.max.bytes */
+enum { POLL_MS = 200, QUIET_MS = 1000 /* a shorter wait is not reported */ };
 enum { PLACE_BYTES = LIMIT_TOPIC_NAME_BYTES + LIMIT_SHARD_NAME_BYTES + 2 }; /* of TOPIC/SHARD */
-
-/* What a dry run has found. The lists are in the order of the plan. */
-struct present {
-    json_t *offsets;
-    json_t *metadata;
-    json_t *names;
-    json_t *pause_reasons;
-    bool has_members;
-    bool is_new; /* the group does not exist */
-};
 
 json_int_t plan_number(const char *text)
 {
@@ -62,7 +55,7 @@ static json_t *part_of(const json_t *plan, size_t from)
 {
     json_t *part = json_array();
     size_t bytes = 0;
-    for (size_t i = from; i < json_array_size(plan) && i - from < PART_OFFSETS; i++) {
+    for (size_t i = from; i < json_array_size(plan) && i - from < LIMIT_SEEK_SHARDS; i++) {
         bytes += json_dumpb(json_array_get(plan, i), NULL, 0, JSON_COMPACT);
         if (bytes > PART_BYTES && i > from) {
             break;
@@ -70,149 +63,6 @@ static json_t *part_of(const json_t *plan, size_t from)
         json_array_append(part, json_array_get(plan, i));
     }
     return part;
-}
-
-static void present_close(struct present *present)
-{
-    json_decref(present->offsets);
-    json_decref(present->metadata);
-    json_decref(present->names);
-    json_decref(present->pause_reasons);
-}
-
-static void present_add(struct present *present, const json_t *response)
-{
-    json_array_extend(present->offsets, json_object_get(response, "committed"));
-    json_array_extend(present->metadata, json_object_get(response, "metadata"));
-    json_array_extend(present->names, json_object_get(response, "names"));
-    json_array_extend(present->pause_reasons, json_object_get(response, "pause_reasons"));
-    present->is_new = json_is_true(json_object_get(response, "is_new"));
-    present->has_members = json_is_true(json_object_get(response, "has_members"));
-}
-
-/* A dry run replaces [present]. With NULL the plan is carried out. If the shards [are_paused], a
- * dry run waits for their release, and a write whose response is lost can be repeated. */
-static enum ctl_status send_parts(struct ctl *ctl,
-                                  const char *group,
-                                  const json_t *plan,
-                                  bool are_paused,
-                                  struct present *present)
-{
-    char *path = client_path("/v1/groups/", group, "/offsets");
-    enum ctl_status status = CTL_OK;
-    if (present != NULL) {
-        present_close(present);
-        *present = (struct present){.offsets = json_array(),
-                                    .metadata = json_array(),
-                                    .names = json_array(),
-                                    .pause_reasons = json_array()};
-    }
-    for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
-        json_t *response;
-        json_t *part = part_of(plan, sent);
-        json_t *body = json_pack("{so sb}", "offsets", part, "dry_run", present != NULL);
-        status = are_paused ? client_post_until_done(ctl->client, path, body, 0, &response)
-                            : client_request(ctl->client, "POST", path, body, &response);
-        if (present != NULL) {
-            present_add(present, response);
-        } else if (status != CTL_OK && sent > 0) {
-            ctl_error("the first %zu of %zu offsets were set; repeat the command for the rest",
-                      sent, json_array_size(plan));
-            status = CTL_UNKNOWN;
-        }
-        sent += json_array_size(part);
-        json_decref(response);
-        json_decref(body);
-    }
-    free(path);
-    return status;
-}
-
-/* Returns the replaced offsets as an input for `group import`. */
-static json_t *undo_of(const json_t *plan, const struct present *present)
-{
-    json_t *rows = json_array();
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        if (json_is_integer(json_array_get(present->offsets, i))) {
-            json_t *row = plan_add(rows, json_array_get(plan, i),
-                                   json_integer_value(json_array_get(present->offsets, i)));
-            if (json_string_length(json_array_get(present->metadata, i)) > 0) {
-                json_object_set(row, "metadata", json_array_get(present->metadata, i));
-            }
-        }
-    }
-    return json_pack("{so}", "offsets", rows);
-}
-
-/* Prints a shell command that restores the replaced offsets. */
-static void print_undo(const char *group, const json_t *plan, const struct present *present)
-{
-    json_t *undo = undo_of(plan, present);
-    const json_t *rows = json_object_get(undo, "offsets");
-    size_t count = json_array_size(rows);
-    if (count > 0) {
-        printf("To undo this%s, run:\n\nrosterctl group import '",
-               count < json_array_size(plan) ? " for the shards that had an offset" : "");
-        for (const char *ch = group; *ch != '\0'; ch++) {
-            fputs(*ch == '\'' ? "'\\''" : (char[]){*ch, '\0'}, stdout);
-        }
-        puts("' - --execute <<'EOF'\n{\"offsets\": [");
-    }
-    for (size_t i = 0; i < count; i++) {
-        json_dumpf(json_array_get(rows, i), stdout, 0);
-        puts(i + 1 < count ? "," : "\n]}\nEOF");
-    }
-    json_decref(undo);
-}
-
-static void print_table(const char *group, const json_t *plan)
-{
-    struct table table;
-    table_open(&table, plan_has_names(plan) ? "GROUP TOPIC SHARD OLD-OFFSET NEW-OFFSET"
-                                            : "GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET");
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        const json_t *row = json_array_get(plan, i);
-        table_cell(&table, group);
-        table_cell(&table, ctl_text(row, "topic"));
-        table_cell(&table, plan_shard(row));
-        table_cell(&table, ctl_text(row, "previous"));
-        table_cell(&table, ctl_text(row, "offset"));
-    }
-    table_print(&table);
-    table_close(&table);
-}
-
-static void print(const struct ctl *ctl,
-                  const char *group,
-                  json_t *plan,
-                  const struct present *present)
-{
-    for (size_t i = 0; i < json_array_size(plan); i++) {
-        json_t *row = json_array_get(plan, i);
-        json_object_set(row, "previous", json_array_get(present->offsets, i));
-    }
-    if (ctl->is_json) {
-        json_t *json = json_pack("{sb sb sO so}", "executed", ctl->executes, "is_new",
-                                 present->is_new, "offsets", plan, "undo", undo_of(plan, present));
-        ctl_print_json(json);
-        json_decref(json);
-        return;
-    }
-    print_table(group, plan);
-    putchar('\n');
-    if (present->is_new && ctl->executes) {
-        printf("The group %s is new.\n", group);
-    } else if (present->is_new) {
-        printf("There is no group %s yet, so this would make it; rosterctl group list lists all.\n",
-               group);
-    }
-    puts(ctl->executes ? "The offsets are set."
-                       : "Nothing was changed. Add --execute to set these offsets.");
-    if (ctl->executes) {
-        print_undo(group, plan, present);
-    } else if (present->has_members) {
-        puts("The group has members, so the shards will be paused for the change.");
-    }
 }
 
 /* Takes out rows that repeat an earlier one. False: two rows of one partition differ. */
@@ -248,13 +98,13 @@ static bool drop_repeated(json_t *plan)
 
 /* One row may have a shard's name, and another its number. The node notices that only if they are
  * in the same part. */
-static bool names_each_once(const json_t *plan, const struct present *present)
+static bool names_each_once(const json_t *plan)
 {
     json_t *seen = json_object();
     bool is_good = true;
     for (size_t i = 0; i < json_array_size(plan) && is_good; i++) {
         char key[PLACE_BYTES];
-        const char *name = json_string_value(json_array_get(present->names, i));
+        const char *name = json_string_value(json_object_get(json_array_get(plan, i), "name"));
         if (name == NULL) {
             continue;
         }
@@ -272,77 +122,169 @@ static bool names_each_once(const json_t *plan, const struct present *present)
     return is_good;
 }
 
-/* Whether the group has members, or a pause that may be left from an interrupted seek. */
-static bool needs_pause(const struct present *present)
+/* ---- Running it ---- */
+
+static bool has_status(const json_t *seek, const char *status)
 {
-    bool is_needed = present->has_members;
-    for (size_t i = 0; i < json_array_size(present->pause_reasons); i++) {
-        is_needed |= json_is_string(json_array_get(present->pause_reasons, i));
-    }
-    return is_needed;
+    return strcmp(ctl_text(seek, "status"), status) == 0;
 }
 
-static enum ctl_status set_offsets(struct ctl *ctl,
-                                   const char *group,
-                                   json_t *plan,
-                                   bool are_paused,
-                                   const struct present *present)
+/* Says whom the seek waits for, unless that owner is a key of [reported]. */
+static void report_wait(const struct ctl *ctl, const json_t *seek, json_t *reported)
 {
-    enum ctl_status status = send_parts(ctl, group, plan, are_paused, NULL);
-    if (status == CTL_OK) {
-        print(ctl, group, plan, present);
-    } else if (status == CTL_UNKNOWN && !ctl->is_json) {
-        print_undo(group, plan, present); /* a second run may no longer see these offsets */
+    size_t i;
+    json_t *row;
+    json_array_foreach(json_object_get(seek, "offsets"), i, row)
+    {
+        const char *owner = json_string_value(json_object_get(row, "owner"));
+        if (owner == NULL) {
+            continue;
+        }
+        if (json_object_get(reported, owner) == NULL) {
+            ctl_error(
+                "waiting for %s to release %s/%s, until %s at the latest. %s", owner,
+                ctl_text(row, "topic"), plan_shard(row), ctl_time(seek, "deadline_ms"),
+                ctl->removes_owner
+                    ? "It was removed, and keeps the shard until it stops or its session ends."
+                    : "If it hangs, repeat the seek with --remove-owner.");
+            json_object_set_new(reported, owner, json_true());
+        }
+        return;
     }
-    fflush(stdout);
+}
+
+/* Replaces [*seek] with its latest description until it has ended. CTL_OK: it is done. */
+static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **seek)
+{
+    char *path = client_path("/v1/groups/", group, "/seek");
+    json_t *id = json_incref(json_object_get(*seek, "id"));
+    json_t *reported = json_object();
+    enum ctl_status status = CTL_OK;
+    int64_t quiet_until_ms = clock_monotonic_ms() + QUIET_MS;
+    while (status == CTL_OK && has_status(*seek, "waiting")) {
+        if (clock_monotonic_ms() >= quiet_until_ms) {
+            report_wait(ctl, *seek, reported);
+        }
+        usleep(POLL_MS * 1000);
+        json_decref(*seek);
+        if (client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
+            status = CTL_UNKNOWN;
+        } else if (!json_equal(id, json_object_get(*seek, "id"))) {
+            ctl_error("another seek has replaced or followed this one");
+            status = CTL_UNKNOWN;
+        }
+    }
+    if (status == CTL_OK && !has_status(*seek, "done")) {
+        ctl_error("the seek %s. It changed no offset, and its pause has ended.",
+                  has_status(*seek, "expired") ? "expired before its shards were released"
+                                               : "was cancelled, or one of its shards was resumed");
+        status = CTL_REFUSED;
+    }
+    json_decref(reported);
+    json_decref(id);
+    free(path);
     return status;
 }
 
-/* Owners commit as they release, so the replaced offsets are read again after the pause. */
-static enum ctl_status set_under_pause(struct ctl *ctl,
-                                       const char *group,
-                                       json_t *plan,
-                                       struct present *present)
+/* Takes the reference to [part]. The id makes the request safe to repeat. */
+static json_t *request_of(const struct ctl *ctl, json_t *part, bool is_dry_run)
 {
-    json_t *scope = group_pause_scope(plan, present->pause_reasons);
-    enum ctl_status status = group_pause_begin(ctl, group, scope);
-    bool may_be_paused = json_array_size(scope) > 0 && (status == CTL_OK || status == CTL_UNKNOWN);
-    if (status == CTL_OK) {
-        status = send_parts(ctl, group, plan, true, present);
+    unsigned long long id;
+    ensure(getrandom(&id, sizeof id, 0) == sizeof id);
+    json_t *body =
+        json_pack("{so so sb sb sb sb}", "offsets", part, "id", json_sprintf("%016llx", id),
+                  "dry_run", is_dry_run, "remove_owner", ctl->removes_owner, "allow_out_of_range",
+                  ctl->allows_out_of_range, "force", ctl->is_forced);
+    int64_t timeout_ms = ctl->timeout_s * 1000;
+    if (timeout_ms > 0) {
+        json_object_set_new(body, "timeout_ms",
+                            json_integer(timeout_ms < LIMIT_SEEK_MS ? timeout_ms : LIMIT_SEEK_MS));
     }
-    if (status == CTL_OK) {
-        status = set_offsets(ctl, group, plan, true, present);
+    return body;
+}
+
+/* Sends the plan in parts, and fills the report with those that have succeeded. */
+static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct seek_report *report)
+{
+    char *path = client_path("/v1/groups/", report->group, "/offsets");
+    enum ctl_status status = CTL_OK;
+    json_array_clear(report->rows);
+    for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
+        json_t *seek;
+        json_t *part = part_of(plan, sent);
+        json_t *body = request_of(ctl, part, !report->is_done);
+        status = client_post_idempotent(ctl->client, path, body, &seek);
+        if (!report->is_done) {
+            report->is_new = json_is_true(json_object_get(seek, "is_new"));
+            report->has_members = json_is_true(json_object_get(seek, "has_members"));
+        } else if (status == CTL_OK) {
+            status = await_end(ctl, report->group, &seek);
+        }
+        if (status == CTL_OK) {
+            json_array_extend(report->rows, json_object_get(seek, "offsets"));
+        }
+        sent += json_array_size(part);
+        json_decref(seek);
+        json_decref(body);
     }
-    if (status == CTL_OK) {
-        status = group_pause_end(ctl, group, scope);
+    free(path);
+    return status;
+}
+
+static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
+{
+    report->is_done = true;
+    enum ctl_status status = send_parts(ctl, plan, report);
+    size_t done = json_array_size(report->rows);
+    if (done > 0) {
+        seek_report_print(ctl, report); /* a second run would no longer see the old offsets */
+        fflush(stdout);
     }
-    if (status != CTL_OK && may_be_paused) {
-        ctl_error("the shards stay paused; repeat the command, or run rosterctl group resume");
+    if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
+        ctl_error("the outcome is unknown; rosterctl group seek %s --status shows the latest seek",
+                  report->group);
         status = CTL_UNKNOWN;
     }
-    json_decref(scope);
+    if (done < json_array_size(plan) && (done > 0 || status == CTL_OK)) {
+        ctl_error("only %zu of %zu offsets were set; %s", done, json_array_size(plan),
+                  status == CTL_OK ? "the other shards were deleted meanwhile"
+                                   : "repeat the command for the rest");
+        status = CTL_UNKNOWN;
+    }
     return status;
 }
 
 enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan)
 {
-    struct present present = {0};
-    enum ctl_status status =
-        drop_repeated(plan) ? send_parts(ctl, group, plan, false, &present) : CTL_USAGE;
-    if (status == CTL_OK && !names_each_once(plan, &present)) {
+    struct seek_report report = {.group = group, .rows = json_array()};
+    enum ctl_status status = drop_repeated(plan) ? send_parts(ctl, plan, &report) : CTL_USAGE;
+    if (status == CTL_OK && !names_each_once(report.rows)) {
         status = CTL_USAGE;
     }
-    for (size_t i = 0; i < json_array_size(present.names); i++) {
-        if (json_is_string(json_array_get(present.names, i))) {
-            json_object_set(json_array_get(plan, i), "name", json_array_get(present.names, i));
-        }
+    if (status == CTL_OK) {
+        status = ctl->executes ? execute(ctl, plan, &report) : seek_report_print(ctl, &report);
     }
-    if (status == CTL_OK && !ctl->executes) {
-        print(ctl, group, plan, &present);
+    json_decref(report.rows);
+    return status;
+}
+
+enum ctl_status plan_run_latest(struct ctl *ctl, const char *group)
+{
+    json_t *seek;
+    char *path = client_path("/v1/groups/", group, "/seek");
+    enum ctl_status status =
+        client_request(ctl->client, ctl->cancels ? "DELETE" : "GET", path, NULL, &seek);
+    if (status == CTL_OK && ctl->cancels) {
+        ctl_print_done(ctl, "seek", ctl_text(seek, "id"), ctl_text(seek, "status"));
     } else if (status == CTL_OK) {
-        status = needs_pause(&present) ? set_under_pause(ctl, group, plan, &present)
-                                       : set_offsets(ctl, group, plan, false, &present);
+        ctl_error("the latest seek began at %s", ctl_time(seek, "began_ms"));
+        status = await_end(ctl, group, &seek);
     }
-    present_close(&present);
+    if (status == CTL_OK && !ctl->cancels) {
+        seek_report_print(
+            ctl, &(struct seek_report){group, json_object_get(seek, "offsets"), .is_done = true});
+    }
+    json_decref(seek);
+    free(path);
     return status;
 }

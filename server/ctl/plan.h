@@ -18,7 +18,9 @@ bool plan_has_names(const json_t *plan);
 json_t *plan_add(json_t *plan, const json_t *row, json_int_t offset);
 
 /* Validates the whole plan with a dry run, applies it if --execute was given, and prints the old
- * and new offsets and the undo. If the group has members, the shards are paused meanwhile. */
+ * and new offsets and the undo. A large plan takes several seeks, each of which is atomic. */
 enum ctl_status plan_run(struct ctl *ctl, const char *group, json_t *plan);
+/* Waits for the group's latest seek and prints it likewise, or with --cancel cancels it. */
+enum ctl_status plan_run_latest(struct ctl *ctl, const char *group);
 
 #endif

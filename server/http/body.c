@@ -53,6 +53,27 @@ bool body_text(struct exchange *exchange, const json_t *object, const char *name
     return true;
 }
 
+bool body_optional_text(struct exchange *exchange,
+                        const json_t *object,
+                        const char *name,
+                        struct span *out)
+{
+    const json_t *value = json_object_get(object, name);
+    return value == NULL || json_is_null(value) || body_text(exchange, object, name, out);
+}
+
+bool body_flag(struct exchange *exchange, const json_t *object, const char *name, bool *out)
+{
+    const json_t *value = json_object_get(object, name);
+    *out = json_is_true(value);
+    if (value != NULL && !json_is_null(value) && !json_is_boolean(value)) {
+        respond_error(exchange, 400, KAFKA_INVALID_REQUEST,
+                      "The field \"%s\" must be true or false.", name);
+        return false;
+    }
+    return true;
+}
+
 bool body_texts(struct exchange *exchange,
                 const json_t *object,
                 const char *name,

@@ -17,6 +17,15 @@ bool body_has_only(struct exchange *exchange, const json_t *object, const char *
 /* The member must be there. [out] borrows from the exchange. */
 bool body_text(struct exchange *exchange, const json_t *object, const char *name, struct span *out);
 
+/* The same, but a member that is missing or null leaves [out] unchanged. */
+bool body_optional_text(struct exchange *exchange,
+                        const json_t *object,
+                        const char *name,
+                        struct span *out);
+
+/* A boolean, which is false if the member is missing or null. */
+bool body_flag(struct exchange *exchange, const json_t *object, const char *name, bool *out);
+
 /* A list of strings, which borrow from the exchange. It is empty if the member is missing. */
 bool body_texts(struct exchange *exchange,
                 const json_t *object,

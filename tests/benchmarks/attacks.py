@@ -1313,7 +1313,9 @@ ROUTES = (
     ("GET", "/v1/groups/{group}", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/offsets", "rich", "?limit=500", None),
     ("POST", "/v1/groups/{group}/offsets", "rich", "", lambda e, i: {
-        "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)]}),
+        "offsets": [{"topic": e.wide[0], "partition": p, "offset": 1} for p in range(500)],
+        "force": True}),
+    *((method, "/v1/groups/{group}/seek", "rich", "", None) for method in ("GET", "DELETE")),
     ("GET", "/v1/groups/{group}/shards", "rich", "?limit=500&sort=-name&search=/", None),
     ("GET", "/v1/groups/{group}/owners", "crowd", "?limit=500", None),
     ("GET", "/v1/groups/{group}/history", "crowd", "", None),

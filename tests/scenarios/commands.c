@@ -94,6 +94,8 @@ static const struct {
     {"names", SHARD_REQUEST_ShardNames},
     {"start", SHARD_REQUEST_ShardStart},
     {"policy", SHARD_REQUEST_GroupPolicy},
+    {"seek", SHARD_REQUEST_GroupSeek},
+    {"seek_status", SHARD_REQUEST_GroupSeekStatus},
     {"copy", REQUEST_OFFSET_SYNC_COPY},
     {"mirrored", REQUEST_OFFSET_SYNC_MIRRORED},
     {"release", REQUEST_OFFSET_SYNC_RELEASE},

@@ -1,5 +1,5 @@
 // The buttons that change a group. [path] is the group's path in the API.
-import { RequestError, post, read } from './api.js'
+import { RequestError, call, post, read } from './api.js'
 import { resetCharts } from './chart.js'
 import { button, nameOf, number } from './components.js'
 import { confirm, field } from './dialog.js'
@@ -49,54 +49,46 @@ export async function readShard(path, id, query) {
   return page
 }
 
-// Pauses the shard, and waits for its release. Returns it with its owner's final commit, or
-// null if the user cancels.
-async function awaitRelease(path, id, { report, isCanceled }) {
-  for (;;) {
-    const { isPending } = await post(`${path}/pause`, { shards: [id], reason: 'seek' })
-    const [shard] = (await readShard(path, id, { stale: false })).shards
-    if (isCanceled()) return null
-    if (!isPending) return shard
-    report(`Waiting for ${shard.owner?.name ?? 'the group'} to release the shard…`)
-    await new Promise(resolve => setTimeout(resolve, POLL_MS))
-  }
-}
-
 // JSON.stringify() cannot write a BigInt.
-function setOffset(path, { shard }, { committed, metadata }) {
+function beginSeek(path, { shard }, { committed, metadata, remove }) {
   const [topic, name] = shard.split('/')
-  const fields = JSON.stringify({ topic, name, metadata: metadata ?? '' }).slice(1)
-  return post(`${path}/offsets`, `{"offsets":[{"offset":${BigInt(committed)},${fields}]}`)
+  const fields = JSON.stringify({ topic, name, metadata }).slice(1)
+  return post(`${path}/offsets`, `{"remove_owner":${Boolean(remove)},"offsets":[{"offset":${BigInt(committed)},${fields}]}`)
 }
 
-// Pauses the shard, waits for its release, sets the offset, and resumes. An earlier pause stays.
-async function seek(path, shard, to, dialog) {
-  const wasPaused = pausesOf(await read(`${path}/policy`, { stale: false }), shard).length > 0
-  const resume = () => wasPaused || post(`${path}/resume`, { ...selector(shard), only_reason: 'seek' })
-  let old
-  try {
-    old = await awaitRelease(path, shard.shard, dialog)
-    if (old) await setOffset(path, shard, to)
-    await resume()
-  } catch (error) {
-    if (!(error instanceof RequestError)) {
-      throw new Error(`${error.message} The shard may still be paused: check its offset, then resume it.` +
-        (old ? ` The offset before the seek was ${old.committed}.` : ''))
+// The server runs the seek, so a failed poll, as during a failover, changes nothing.
+async function awaitEnd(path, state, { report, isCanceled }) {
+  const { id } = state
+  while (state.status === 'waiting' && state.id === id) {
+    if (isCanceled()) return call(`v1/${path}/seek`, { method: 'DELETE' })
+    report(`Waiting for ${state.offsets[0]?.owner ?? 'the group'} to release the shard, ` +
+      `until ${new Date(state.deadline_ms).toLocaleTimeString()} at the latest…`)
+    await new Promise(resolve => setTimeout(resolve, POLL_MS))
+    try {
+      state = await call(`v1/${path}/seek`)
+    } catch (error) {
+      if (error instanceof RequestError) throw error
     }
-    await resume()
-    throw error
   }
-  resetCharts()
-  if (old) offerUndo(path, old, to, wasPaused)
+  if (state.id !== id) throw new Error('Another seek has replaced or followed this one. Check the offset.')
+  if (state.status !== 'done') throw new Error(`The seek is ${state.status}. Nothing was changed.`)
+  if (state.offsets.length === 0) throw new Error('The shard was deleted.')
+  return state
 }
 
-const offerUndo = (path, old, to, isPaused) => confirm({
-  title: `${old.shard} was set to ${number(BigInt(to.committed))}`,
-  text: [old.committed === null ? 'It had no offset before.' : `The previous offset was ${number(old.committed)}.`,
-    old.metadata && ` The saved text was "${old.metadata}".`, isPaused && ' The shard stays paused.'],
+async function seek(path, shard, to, dialog) {
+  const { status, offsets: [result] } = await awaitEnd(path, await beginSeek(path, shard, to), dialog)
+  resetCharts()
+  if (status === 'done') offerUndo(path, shard, result)
+}
+
+const offerUndo = (path, shard, { offset, previous, previous_metadata: metadata, stays_paused: isPaused }) => confirm({
+  title: `${shard.shard} was set to ${number(offset)}`,
+  text: [previous === null ? 'It had no offset before.' : `The previous offset was ${number(previous)}.`,
+    metadata && ` The saved text was "${metadata}".`, isPaused && ' The shard stays paused.'],
   dismiss: 'Close',
-  verb: old.committed !== null && 'Undo',
-  run: (_, dialog) => seek(path, old, old, dialog),
+  verb: previous !== null && 'Undo',
+  run: (_, dialog) => seek(path, shard, { committed: previous, metadata }, dialog),
 })
 
 export const seekButton = (path, shard) => button('Seek', () => confirm({
@@ -106,6 +98,8 @@ export const seekButton = (path, shard) => button('Seek', () => confirm({
     field('New offset', 'committed',
       { required: true, pattern: '\\d{1,19}', inputmode: 'numeric', placeholder: shard.committed }),
     field('New saved text (replaces the current one)', 'metadata'),
+    shard.owner && field(`Remove the owner, ${shard.owner.name}: it loses all its shards, and a hung worker is killed`,
+      'remove', { type: 'checkbox' }),
   ],
   verb: 'Seek',
   run: (to, dialog) => seek(path, shard, to, dialog),

@@ -6,9 +6,6 @@
 #include "server/core/state/consumer/consumer_group.h"
 #include "server/core/state/records/record.h"
 
-/* A row expires at the time of its commit plus its retention. The sum must not overflow. */
-#define RETENTION_MAX_MS ((int64_t)1 << 60)
-
 static void fill_offset(struct record_offset *offset,
                         const struct offset_commit_request_partition *requested)
 {
@@ -87,26 +84,12 @@ static int64_t put_topic(struct coordinator *c,
     return added;
 }
 
-/* An operator's offsets in native topics, set before the group's first member, may be meant for
- * workers and do not expire. A later commit by a Kafka client restores the normal retention. */
-static int64_t retention_of(const struct coordinator *c,
-                            const struct request *req,
-                            const struct group *group,
-                            const struct commit *commit)
+static int64_t retention_of(const struct offset_commit_request *request)
 {
-    const struct offset_commit_request *request = req->body;
-    if (req->is_operator && (group == NULL || span_is_empty(group_protocol_type(group)))) {
-        for (int32_t i = 0; i < request->topics_count; i++) {
-            if (commit->topics[i] != 0 &&
-                !state_topic_by_id(c->state, commit->topics[i])->is_kafkas) {
-                return RETENTION_MAX_MS;
-            }
-        }
-    }
     int64_t requested_ms = request->retention_time_ms;
-    return requested_ms < 0                  ? -1
-           : requested_ms < RETENTION_MAX_MS ? requested_ms
-                                             : RETENTION_MAX_MS;
+    return requested_ms < 0                         ? -1
+           : requested_ms < OFFSET_RETENTION_MAX_MS ? requested_ms
+                                                    : OFFSET_RETENTION_MAX_MS;
 }
 
 /* Returns how many of the offsets are new to the group. */
@@ -122,7 +105,7 @@ static int64_t fill_record(struct coordinator *c,
     record->group = commit->group;
     record->member = commit->member;
     record->generation = request->generation_id_or_member_epoch;
-    record->retention_ms = retention_of(c, req, group, commit);
+    record->retention_ms = retention_of(request);
     record->topics = arena_alloc(req->arena, sizeof *record->topics * count);
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct record_topic_offsets *topic = &record->topics[record->topics_count];

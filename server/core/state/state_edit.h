@@ -235,6 +235,12 @@ void group_shards_drop(struct cow *cow, struct group_shards *shards); /* accepts
 /* Aborts if a set is not sorted, or if the hash is wrong. */
 void group_shards_check(const struct group *group);
 
+/* ---- group/group_seek.c ---- */
+
+/* Replaces the group's seek with a deep copy of the valid [from], which may borrow from it. */
+void group_seek_set(struct cow *cow, struct group *group, const struct seek_state *from);
+void group_seek_drop(struct cow *cow, struct group_seek *seek); /* accepts NULL */
+
 /* ---- group/group_policy_edit.c ---- */
 
 /* Replaces the group's policy with a deep copy of the valid [rules]. */

@@ -1,6 +1,7 @@
 #include "server/core/state/state_size.h"
 
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
 
 _Static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
                    sizeof(struct span) == STATE_SIZE_NAME,
@@ -66,6 +67,7 @@ int64_t state_size_of_members(const struct group *group)
     size += group->members_count * overhead(consumer != NULL);
     size += (int64_t)group->pending_count * STATE_SIZE_MEMBER;
     size += group_ext(group)->policy == NULL ? 0 : group_ext(group)->policy->size;
+    size += group_ext(group)->seek == NULL ? 0 : group_ext(group)->seek->size;
     if (shards != NULL) {
         size += state_size_of_ranges(group_shards_ranges(shards), 0);
     }

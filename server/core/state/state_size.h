@@ -27,6 +27,8 @@ enum {
     STATE_SIZE_OWNER = 12,    /* each partition in such a range */
     STATE_SIZE_USER = 256,
     STATE_SIZE_RULE = 96, /* a setting, pause, pin or drain */
+    STATE_SIZE_SEEK = 192,
+    STATE_SIZE_SEEK_SHARD = 48,
 };
 
 static inline int64_t state_size_of_topic(struct span name, int64_t partitions)

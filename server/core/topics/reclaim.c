@@ -7,6 +7,7 @@
 #include "server/core/group/runtime/member_principal.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/topic/shard_names.h"
 #include "server/core/topics/shard_requests.h"
@@ -131,7 +132,9 @@ static int32_t filter(struct coordinator *c,
     struct record_shards_cleared record = {group->id, topic->id, r->partitions, 0};
     int32_t kept = 0;
     r->scan.work -= GROUP_WORK;
-    if (is_unrelated(r, group, topic->id, count)) {
+    bool is_in_seek = group_seek_names_deleted(group, topic);
+    r->scan.work -= group_seek_of(group) == NULL ? 0 : group_seek_of(group)->shards_count;
+    if (!is_in_seek && is_unrelated(r, group, topic->id, count)) {
         return count;
     }
     for (int32_t i = 0; i < count; i++) {
@@ -141,7 +144,7 @@ static int32_t filter(struct coordinator *c,
             continue;
         }
         shards[kept++] = shards[i];
-        if (offsets_find(&group->offsets, topic->id, partition) != NULL ||
+        if (is_in_seek || offsets_find(&group->offsets, topic->id, partition) != NULL ||
             group_shards_is_skipped(group, topic->id, partition) ||
             group_policy_find(group, POLICY_PAUSE, topic->id, partition) != NULL ||
             group_policy_find(group, POLICY_PIN, topic->id, partition) != NULL) {

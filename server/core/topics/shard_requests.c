@@ -117,7 +117,9 @@ struct request_error shard_requests_check_group(struct coordinator *c,
                                                 struct request *req,
                                                 struct span name)
 {
-    if (span_is_empty(name) || name.len > LIMIT_GROUP_ID_BYTES) {
+    /* As in Kafka, the group with the empty id can have offsets, but no members. */
+    if ((span_is_empty(name) && req->api_key != SHARD_REQUEST_GroupSeek) ||
+        name.len > LIMIT_GROUP_ID_BYTES) {
         return reply_format_error(req, KAFKA_INVALID_GROUP_ID, "A group id has 1 to %d bytes.",
                                   LIMIT_GROUP_ID_BYTES);
     }

@@ -174,7 +174,8 @@ static void query_batch(struct log_ends *ends)
         if (topic == NULL || (*ends->at)->round != ends->round) {
             forget(ends, ends->at);
             ends->at_partition = 0;
-        } else if ((ends->at_partition += offset_query_add(query, topic, ends->at_partition)) ==
+        } else if ((ends->at_partition +=
+                    offset_query_add(query, topic, ends->at_partition, topic->partitions_count)) ==
                    topic->partitions_count) {
             ends->at = &(*ends->at)->next;
             ends->at_partition = 0;

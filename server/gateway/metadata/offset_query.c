@@ -27,7 +27,8 @@ struct query_state {
     struct server *server;
     struct kafka_client *kafka;
     struct arena arena;
-    struct table by_name; /* struct offset_query_range */
+    struct table by_name;                     /* struct offset_query_range */
+    struct offset_query_partition *next_part; /* the first unused one */
     struct kafka_request *metadata;
     bool is_retry;                   /* Metadata is retried once after a timeout */
     struct leader_request *requests; /* one per known broker */
@@ -45,6 +46,7 @@ struct offset_query *offset_query_new(struct server *server,
     *q = (struct query_state){.query.capacity = capacity, .server = server, .kafka = kafka};
     arena_init(&q->arena, SIZE_MAX);
     q->query.ranges = arena_alloc_raw(&q->arena, (size_t)ranges * sizeof *q->query.ranges);
+    q->next_part = arena_alloc_raw(&q->arena, (size_t)capacity * sizeof *q->next_part);
     return &q->query;
 }
 
@@ -67,24 +69,28 @@ void offset_query_free(struct offset_query *query)
     free(q);
 }
 
-int32_t offset_query_add(struct offset_query *query, const struct topic *topic, int32_t first)
+int32_t offset_query_add(struct offset_query *query,
+                         const struct topic *topic,
+                         int32_t first,
+                         int32_t end)
 {
     struct query_state *q = (struct query_state *)query;
-    int32_t left = topic->partitions_count - first;
-    struct offset_query_range *range = &query->ranges[query->ranges_count];
-    *range = (struct offset_query_range){.topic = topic->id,
-                                         .name = arena_copy(&q->arena, topic->name),
-                                         .uuid = topic->uuid,
-                                         .count = left < query->capacity ? left : query->capacity};
-    range->parts = arena_alloc_raw(&q->arena, (size_t)range->count * sizeof *range->parts);
-    for (int32_t i = 0; i < range->count; i++) {
-        range->parts[i] = (struct offset_query_partition){
+    int32_t count = end - first < query->capacity ? end - first : query->capacity;
+    if (query->ranges_count == 0 || query->ranges[query->ranges_count - 1].topic != topic->id) {
+        struct offset_query_range *range = &query->ranges[query->ranges_count++];
+        *range = (struct offset_query_range){.topic = topic->id,
+                                             .name = arena_copy(&q->arena, topic->name),
+                                             .uuid = topic->uuid,
+                                             .parts = q->next_part};
+        table_put(&q->by_name, key_hash(range->name), range);
+    }
+    for (int32_t i = 0; i < count; i++) {
+        *q->next_part++ = (struct offset_query_partition){
             .partition = first + i, .leader = -1, .error = KAFKA_REQUEST_TIMED_OUT};
     }
-    table_put(&q->by_name, key_hash(range->name), range);
-    query->ranges_count++;
-    query->capacity -= range->count;
-    return range->count;
+    query->ranges[query->ranges_count - 1].count += count;
+    query->capacity -= count;
+    return count;
 }
 
 static bool has_name(const void *item, const void *key)
@@ -97,11 +103,27 @@ static struct offset_query_range *range_of(const struct query_state *q, struct s
     return table_find(&q->by_name, key_hash(name), has_name, &name);
 }
 
+static int compare_part(const void *key, const void *item)
+{
+    int32_t a = *(const int32_t *)key;
+    int32_t b = ((const struct offset_query_partition *)item)->partition;
+    return (a > b) - (a < b);
+}
+
 static struct offset_query_partition *part_of(const struct offset_query_range *range,
                                               int32_t partition)
 {
-    int64_t at = (int64_t)partition - range->parts[0].partition;
-    return at >= 0 && at < range->count ? &range->parts[at] : NULL;
+    return bsearch(&partition, range->parts, (size_t)range->count, sizeof *range->parts,
+                   compare_part);
+}
+
+const struct offset_query_partition *offset_query_find(const struct offset_query *query,
+                                                       const struct topic *topic,
+                                                       int32_t partition)
+{
+    const struct offset_query_range *range =
+        range_of((const struct query_state *)query, topic->name);
+    return range == NULL || range->topic != topic->id ? NULL : part_of(range, partition);
 }
 
 /* ---- ListOffsets ---- */

@@ -17,7 +17,7 @@ struct offset_query_partition {
     int64_t offsets[OFFSET_QUERY_TIMES]; /* per timestamp; -1: no record at or after it */
 };
 
-/* Consecutive partitions of one topic. */
+/* Partitions of one topic, in ascending order. */
 struct offset_query_range {
     uint64_t topic; /* topic.id */
     struct span name;
@@ -46,9 +46,16 @@ struct offset_query *offset_query_new(struct server *server,
 /* Cancels a running query without calling done(). Accepts NULL. */
 void offset_query_free(struct offset_query *query);
 
-/* Adds the topic's partitions from [first] on, up to the capacity, and returns how many. Add each
- * topic at most once. */
-int32_t offset_query_add(struct offset_query *query, const struct topic *topic, int32_t first);
+/* Adds the topic's partitions from [first] to before [end], up to the capacity, and returns how
+ * many. Add a topic's partitions in ascending order, without another topic in between. */
+int32_t offset_query_add(struct offset_query *query,
+                         const struct topic *topic,
+                         int32_t first,
+                         int32_t end);
+/* NULL: the query does not have this partition. */
+const struct offset_query_partition *offset_query_find(const struct offset_query *query,
+                                                       const struct topic *topic,
+                                                       int32_t partition);
 /* The query must not be empty. done() is called in a later loop iteration. */
 void offset_query_begin(struct offset_query *query, void (*done)(void *ctx), void *ctx);
 

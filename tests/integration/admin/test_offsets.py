@@ -157,9 +157,9 @@ class Offsets(http_api.AdminTest):
                 client.receive()
         self.assertRegex(rows(self.ctl("group", "describe", "g"))[2][-2], r"^(9|1\d)\.\dm$")
         self.cluster.kill(self.cluster.wait_leader())
-        self.assertIn("no offset at that time", self.seek(minute(0), status=REFUSED))
+        self.assertIn("no offset at that time", self.seek(minute(0), "--force", status=REFUSED))
         for n, offset in ((1, 20), (3, 30), (4, 40)):  # the last one undoes the seeks
-            self.seek(minute(n))
+            self.seek(minute(n), "--force")
             self.assertEqual(self.stored(), {0: offset, 1: 7})
 
     def test_export_and_import(self):
@@ -239,7 +239,7 @@ class Offsets(http_api.AdminTest):
             self.assertEqual(client.commit("g", {("jobs", 0): UNBOUNDED}),
                              {("jobs", 0): OFFSET_OUT_OF_RANGE})
         self.assertEqual(self.stored(), {})
-        self.assertEqual(post(good, *wide[1:]), 204)
+        self.assertEqual(post(good, *wide[1:]), 200)
         self.assertEqual(self.stored(), {0: UNBOUNDED - 1} | dict.fromkeys(range(1, 500), 1))
 
     def test_the_group_without_a_name(self):

@@ -162,8 +162,11 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                                  ("PUT", pin, named, 204), ("POST", "pause", {"all": True}, 202),
                                  ("POST", "drain", named, 202)):
             self.assertEqual((ask(*request), ask(*request, "streams")), (status, 409), request)
-        dry_run = {**body_for("POST", "/offsets", "old"), "dry_run": True}
-        self.assertEqual(ask("POST", "offsets", dry_run), 202)
+        seek = body_for("POST", "/offsets", "old")
+        self.assertEqual([ask("POST", "offsets", seek), ask("GET", "seek", None),
+                          ask("DELETE", "seek", None), ask("POST", "offsets", seek, "streams"),
+                          ask("POST", "offsets", seek, "seeded"),
+                          ask("DELETE", "seek", None, "seeded")], [202, 200, 200, 409, 200, 409])
         successor = consumers.Member(cluster, "steered", "successor", ("old",))
         self.addCleanup(successor.close)
         consumers.settle([member, successor], 0)
@@ -191,7 +194,8 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
         for method, path, _, _ in operations(self.api):
             if method == "GET":
                 found = self.ask(cluster, leader, method, path)
-                self.assertEqual(found.status, 409 if path == "/node/backup" else 200)
+                errors = {"/node/backup": 409, "/v1/groups/{group}/seek": 404}
+                self.assertEqual(found.status, errors.get(path, 200))
                 self.ask(cluster, leader, method, path, group="idle", topic="old")
                 self.ask(cluster, leader, method, path, group="assigned")
         for change, shards in (("end", [(0, 1), (1, 2), (2, 3)]), ("split", [(0, 100)]),
@@ -216,7 +220,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                 ("POST", "/v1/users", 201, {}),
                 ("PUT", "/v1/users/{user}/password", 204, {"user": "new"}),
                 ("DELETE", "/v1/users/{user}", 204, {"user": "new"}),
-                ("POST", "/v1/groups/{group}/offsets", 204, {"group": "gone"}),
+                ("POST", "/v1/groups/{group}/offsets", 200, {"group": "gone"}),
                 ("PUT", "/v1/topics/{topic}/partitions", 204, {"topic": "new"}),
                 ("DELETE", "/v1/topics/{topic}", 204, {"topic": "new"}),
                 ("PUT", "/v1/groups/{group}/start", 204, {"group": "to come"}),

@@ -49,7 +49,7 @@ class Seek(http_api.AdminTest):
         done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g",
                          *words)
         self.assertEqual(done.returncode, status, done)
-        return done.stdout + done.stderr
+        return done.stderr + done.stdout
 
     def reasons(self):
         policy = http_api.send(self.cluster.admin_ports[1], "GET", "/v1/groups/g/policy").json
@@ -80,22 +80,23 @@ class Seek(http_api.AdminTest):
         self.load(undo.removesuffix("EOF\n"))
         self.expect({0: 50, 1: 50, 2: 50})
 
-    def test_a_seek_resumes_only_the_pauses_of_seeks(self):
+    def test_a_seek_keeps_earlier_pauses_whatever_their_reason(self):
         self.consume(partitions=3, consumers=1)
         self.ctl("pause", "jobs/0", "--reason", "bad record")
         self.ctl("pause", "jobs:1", "--reason", "seek")
         self.expect({2: 50})
         self.assertEqual(self.reasons(), ["bad record", "seek"])
-        self.ctl("seek", 7, "--execute")
-        self.expect({1: 7, 2: 7})
+        self.assertIn("stay paused", self.ctl("seek", 7, "--execute"))
+        self.expect({2: 7})
+        self.assertEqual(self.reasons(), ["bad record", "seek"])
         self.ctl("resume", "--all")
         self.expect({0: 7, 1: 7, 2: 7})
 
     def test_a_seek_of_many_shards_keeps_other_pauses(self):
-        self.consume(partitions=102, consumers=1)
+        self.consume(partitions=502, consumers=1)
         self.ctl("pause", "jobs/0")
         self.ctl("seek", 7, "--execute")
-        self.expect(dict.fromkeys(range(1, 102), 7))
+        self.expect(dict.fromkeys(range(1, 502), 7))
 
     def test_the_undo_has_the_metadata(self):
         self.cluster.create_topic("jobs", 2)
@@ -103,6 +104,23 @@ class Seek(http_api.AdminTest):
         self.load(json.dumps(before))
         self.assertEqual(json.loads(self.ctl("seek", 7, "jobs", "--execute", "-o", "json"))["undo"],
                          before)
+
+    def test_consumers_that_use_assign_must_be_stopped(self):
+        def is_rejected(verb, *words):
+            consumer.commit()
+            done = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group", verb, "g",
+                             *words)
+            return done.returncode == REFUSED and "must be stopped" in done.stderr
+
+        self.cluster.create_topic("jobs", 1)
+        consumer = kafka.KafkaConsumer(bootstrap_servers=self.cluster.bootstrap(), group_id="g",
+                                       api_version=(2, 1, 0), enable_auto_commit=False)
+        consumer.assign([kafka.TopicPartition("jobs", 0)])
+        consumer.seek(kafka.TopicPartition("jobs", 0), 50)
+        for words in ("seek", 7, "jobs", "--execute"), ("pause", "jobs"):
+            self.wait(lambda: is_rejected(*words), WAIT_S, f"{words[0]} is accepted")
+            self.ctl(*words, "--force")
+        consumer.close()
 
     def test_mistakes_pause_nothing(self):
         self.consume(partitions=1, consumers=1)

@@ -224,6 +224,33 @@ class MetadataSync(unittest.TestCase):
                       self.ctl("group", "seek", "g", "end", "--execute", status=1))
         self.until(lambda: self.offsets("lag") == [7, None, 7])
 
+    def test_an_offset_outside_the_log_is_rejected(self):
+        def list_offsets(call):
+            response = self.kafka.answer(call)
+            for asked, told in zip(call.request["topics"], response["topics"]):
+                for part, answer in zip(asked["partitions"], told["partitions"]):
+                    is_end = part["timestamp"] == -1
+                    answer["offset"] = 3000 if is_end else 100 + part["partition_index"]
+            return response
+
+        def seek(offset, *words, status=0):
+            return self.ctl("group", "seek", "g", str(offset), "jobs/2", "jobs/0", "--execute",
+                            *words, status=status)
+
+        self.begin({"gateway.metadata.timeout.ms": 600_000})
+        self.kafka.hooks["ListOffsets"] = list_offsets
+        for inside, outside in (102, 101), (3000, 3001):
+            seek(inside)
+            self.assertIn("jobs/2, which ranges from 102 to 3000", seek(outside, status=1))
+            self.assertEqual(self.offsets("committed"), [inside, None, inside])
+        export = self.cluster.node_dir(1) / "export"
+        export.write_text("jobs,0,500\njobs,1,0\n")
+        self.assertIn("from 101 to 3000", self.ctl("group", "import", "g", export, status=1))
+        self.kafka.hooks["ListOffsets"] = lambda call: HANG_UP
+        self.assertIn("did not return the offset range", seek(500, status=1))
+        seek(0, "--allow-out-of-range")
+        self.assertEqual(self.offsets("committed"), [0, None, 0])
+
     def test_expired_records_and_a_group_that_moved_out_give_no_finding(self):
         def list_offsets(call):
             response = self.kafka.answer(call)
@@ -239,7 +266,7 @@ class MetadataSync(unittest.TestCase):
 
         self.begin({"health.threshold.ms": 240, "gateway.log.ends.interval.ms": 500})
         self.kafka.hooks["ListOffsets"] = list_offsets
-        self.ctl("group", "seek", "g", "5", "jobs", "--execute")
+        self.ctl("group", "seek", "g", "5", "jobs", "--execute", "--allow-out-of-range")
         self.until(lambda: self.offsets("start") == [7, 9, 9])
         member = groups.Member(self.cluster, "g", "m", ["jobs"], session_ms=600_000).open()
         self.addCleanup(member.close)

@@ -13,6 +13,7 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/request/reply.h"
 #include "server/core/state/consumer/consumer_owners.h"
+#include "server/core/state/group/group_seek.h"
 
 static void resume_due(void *ctx, struct deadline *deadline)
 {
@@ -48,6 +49,7 @@ void consumer_runtime_arm(struct coordinator *c, struct group_runtime *runtime)
     deadline_init(&cg->resume, resume_due);
     deadline_init(&cg->target_due, target_due);
     deadline_init(&cg->patterns_due, patterns_due);
+    deadline_init(&cg->seek.due, NULL);
     cg->runtime = runtime;
     cg->batch.number = 1;
     cg->counted_epoch = runtime->slot->committed->generation;
@@ -105,6 +107,7 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
     deadline_clear(&c->deadlines, &cg->resume);
     deadline_clear(&c->deadlines, &cg->target_due);
     deadline_clear(&c->deadlines, &cg->patterns_due);
+    deadline_clear(&c->deadlines, &cg->seek.due);
     placement_reset(c, &cg->placement);
     balance_close(c, &cg->balance);
     failures_close(c, &cg->failures);
@@ -124,7 +127,8 @@ void consumer_runtime_free(struct coordinator *c, struct group_runtime *runtime)
 bool consumer_runtime_is_idle(const struct group_runtime *runtime)
 {
     const struct consumer_runtime *cg = runtime->consumer;
-    return count_requests(cg) + cg->batch.records.len == 0;
+    return count_requests(cg) + cg->batch.records.len == 0 &&
+           !group_seek_is_waiting(runtime->slot->committed);
 }
 
 /* ---- Delayed requests ---- */
@@ -252,6 +256,7 @@ bool consumer_runtime_process(struct coordinator *c, struct group_runtime *runti
     long_poll_check_group(c, runtime);
     bool may_propose = !deadline_is_set(&runtime->retry);
     if (may_propose) {
+        seek_end_if_due(c, runtime);
         consumer_compute_process(c, runtime);
     }
     if (runtime->pending_writes == 0) {

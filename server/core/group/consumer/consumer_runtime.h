@@ -14,6 +14,7 @@
 #include "server/core/group/consumer/failures.h"
 #include "server/core/group/consumer/job.h"
 #include "server/core/group/consumer/placement.h"
+#include "server/core/group/consumer/seek_end.h"
 #include "server/core/group/consumer/strikes.h"
 #include "server/core/group/consumer/subscription_scan.h"
 #include "server/core/group/runtime/runtime.h"
@@ -68,6 +69,7 @@ struct consumer_runtime {
     struct strikes strikes;
     struct placement placement;
     struct subscription_scan scan;
+    struct seek_timer seek;
 
     /* The target (target.h). */
     struct deadline target_due;     /* the assignment interval is over */

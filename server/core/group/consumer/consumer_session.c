@@ -55,9 +55,9 @@ static int32_t worker_session_ms(const struct coordinator *c, const struct membe
     return min > member->session_timeout_ms ? min : member->session_timeout_ms;
 }
 
-static int32_t session_ms(const struct coordinator *c,
-                          const struct member_session *session,
-                          const struct member *member)
+int32_t consumer_session_timeout_ms(const struct coordinator *c,
+                                    const struct member_session *session,
+                                    const struct member *member)
 {
     if (member->consumer->worker != NULL) {
         return worker_session_ms(c, member);
@@ -75,7 +75,8 @@ void consumer_session_touch(struct coordinator *c,
 {
     session->consumer->is_unanswered = false;
     session->consumer->heard_ms = c->now_ms;
-    deadline_set(&c->deadlines, &session->expiry, c->now_ms + session_ms(c, session, member));
+    deadline_set(&c->deadlines, &session->expiry,
+                 c->now_ms + consumer_session_timeout_ms(c, session, member));
 }
 
 void consumer_session_extend(struct coordinator *c,
@@ -83,7 +84,8 @@ void consumer_session_extend(struct coordinator *c,
                              const struct member *member)
 {
     deadline_set(&c->deadlines, &session->expiry,
-                 c->now_ms + session_ms(c, session, member) + 2 * LIMIT_PROPOSAL_TIMEOUT_MS);
+                 c->now_ms + consumer_session_timeout_ms(c, session, member) +
+                     2 * LIMIT_PROPOSAL_TIMEOUT_MS);
 }
 
 /* The client did not revoke its partitions within the rebalance timeout, so it is removed. */
@@ -148,7 +150,8 @@ void consumer_session_arm(struct coordinator *c,
     session->consumer->began_ms = c->now_ms;
     session->consumer->heard_ms = -1;
     session->consumer->is_inherited = false;
-    if (consumer_is_fenced(member) && member->session_timeout_ms > session_ms(c, session, member)) {
+    if (consumer_is_fenced(member) &&
+        member->session_timeout_ms > consumer_session_timeout_ms(c, session, member)) {
         session_touch(c, session, member->session_timeout_ms); /* a classic client chose its own */
     }
     consumer_session_arm_revoke(c, session, member);
@@ -175,8 +178,9 @@ static bool is_excused(const struct coordinator *c,
 {
     const struct consumer_session *consumer = session->consumer;
     bool saw_outage = consumer->is_inherited || consumer->began_ms < c->serving_ms;
-    int64_t grace_ms =
-        saw_outage && cause != CAUSE_CRASH ? session_ms(c, session, session_member(session)) : 0;
+    int64_t grace_ms = saw_outage && cause != CAUSE_CRASH
+                           ? consumer_session_timeout_ms(c, session, session_member(session))
+                           : 0;
     return consumer->heard_ms < c->serving_ms + grace_ms;
 }
 

@@ -17,6 +17,10 @@ int16_t consumer_session_identify(struct coordinator *c,
 int32_t consumer_session_stale_leader_ms(const struct coordinator *c);
 /* Duration of a worker's lease, counted from when it sent the heartbeat, R24 (worker leases). */
 int32_t consumer_session_lease_ms(const struct coordinator *c, const struct member *member);
+/* How long the member's session lasts without a heartbeat. */
+int32_t consumer_session_timeout_ms(const struct coordinator *c,
+                                    const struct member_session *session,
+                                    const struct member *member);
 
 /* Restarts the session timeout. Call when the client is answered. */
 void consumer_session_touch(struct coordinator *c,

@@ -15,20 +15,12 @@
 
 enum { AUDITED_RULES_MAX = 5 };
 
-static bool is_for_seek(const struct policy_rule *pause)
-{
-    return span_equal(pause->text, SPAN_LITERAL("seek"));
-}
-
-/* A repeated pause keeps its first reason and time. A seek lifts its own pause when it ends, so
- * that one cannot stand for another. [old] has the same key, or is NULL. */
-static bool is_new_pause(const struct group *group,
-                         const struct policy_rule *pause,
-                         const struct policy_rule *old)
+/* A repeated pause keeps its first reason and time. It replaces the pause of a seek, which would
+ * end with that. */
+static bool is_new_pause(const struct group *group, const struct policy_rule *pause)
 {
     const struct policy_rule *widest = group_policy_pause(group, pause->subject, pause->partition);
-    return widest == NULL ||
-           (is_for_seek(widest) && !is_for_seek(pause) && (old == NULL || is_for_seek(old)));
+    return widest == NULL || widest->is_for_seek;
 }
 
 /* A repeated drain may only shorten its wait. */
@@ -41,7 +33,7 @@ static bool is_change(const struct group *group, const struct policy_rule *rule)
     }
     switch (rule->kind) {
         case POLICY_PAUSE:
-            return is_new_pause(group, rule, old);
+            return is_new_pause(group, rule);
         case POLICY_DRAIN:
             return old == NULL || rule->value < old->value;
         default:
@@ -101,20 +93,33 @@ static struct audit *audit_of(struct coordinator *c,
     return audit;
 }
 
-/* The batch is proposed at once, so that no other request decides on the old policy. */
+bool policy_add_record(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       struct request *req,
+                       enum record_type type,
+                       const void *record,
+                       enum rebalance_cause cause)
+{
+    if (!batch_may_bump_epoch(runtime)) {
+        wait_for_epoch(c, runtime, req);
+        return false;
+    }
+    if (!batch_add(c, runtime, req, NULL, type, record)) {
+        return false;
+    }
+    runtime->consumer->batch.cause = cause;
+    req->is_audited = true;
+    return true;
+}
+
 static void propose(struct coordinator *c,
                     struct group_runtime *runtime,
                     struct request *req,
                     struct record_group_policy *record)
 {
-    if (!batch_may_bump_epoch(runtime)) {
-        wait_for_epoch(c, runtime, req);
-        return;
-    }
     record->epoch = batch_next_epoch(runtime);
-    if (batch_add(c, runtime, req, NULL, RECORD_GROUP_POLICY, record)) {
-        runtime->consumer->batch.cause = group_policy_cause(record->rules);
-        req->is_audited = true;
+    if (policy_add_record(c, runtime, req, RECORD_GROUP_POLICY, record,
+                          group_policy_cause(record->rules))) {
         batch_propose(c, runtime, audit_of(c, req, runtime->slot->committed, record));
     }
 }

@@ -24,4 +24,22 @@ struct group_policy_response *policy_progress(struct coordinator *c,
                                               const struct group *group,
                                               struct policy_rules selected);
 
+/* ---- Shared with seeks ---- */
+
+/* The caller's name as a pause stores it; null if anonymous. */
+struct span policy_user(const struct request *req);
+/* Returns NON_EMPTY_GROUP while standalone consumers commit to the group. Call it after a read
+ * barrier, whose timestamp it takes for the current time. [slot] may be NULL. */
+struct request_error policy_check_standalone(struct coordinator *c,
+                                             struct request *req,
+                                             const struct group_slot *slot);
+/* Adds a record that raises the group epoch to the batch. False: the request waits or has failed.
+ * Otherwise call batch_propose() at once, so that no other request decides on the old policy. */
+bool policy_add_record(struct coordinator *c,
+                       struct group_runtime *runtime,
+                       struct request *req,
+                       enum record_type type,
+                       const void *record,
+                       enum rebalance_cause cause);
+
 #endif

@@ -197,6 +197,31 @@ static struct request_error extend_resume(struct selection *s)
     return REQUEST_ERROR_NONE;
 }
 
+struct span policy_user(const struct request *req)
+{
+    struct span user = principal_is_user(req->principal) ? req->principal->name : SPAN_NULL;
+    user.len = user.len < LIMIT_USER_NAME_BYTES ? user.len : LIMIT_USER_NAME_BYTES;
+    return user;
+}
+
+struct request_error policy_check_standalone(struct coordinator *c,
+                                             struct request *req,
+                                             const struct group_slot *slot)
+{
+    int64_t left_s =
+        slot == NULL || slot->committed->members_count > 0
+            ? 0
+            : standalone_commits_left_s(&slot->standalone, state_totals(c->state)->stamp_ms);
+    if (left_s == 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    return reply_format_error(req, KAFKA_NON_EMPTY_GROUP,
+                              "Commits without a member are arriving. Consumers that use assign(), "
+                              "as Flink does, ignore a pause or a seek, and must be stopped. If "
+                              "they are, wait %lld s or use --force. Nothing was changed.",
+                              (long long)left_s);
+}
+
 static struct request_error select_pauses(struct selection *s)
 {
     if (s->request->reason.len > LIMIT_PAUSE_REASON_BYTES) {
@@ -206,13 +231,15 @@ static struct request_error select_pauses(struct selection *s)
     s->common.text = s->request->reason;
     if (!s->request->removes) {
         s->common.value = s->request->wall_ms;
-        s->common.user = principal_is_user(s->req->principal) ? s->req->principal->name : SPAN_NULL;
-        if (s->common.user.len > LIMIT_USER_NAME_BYTES) {
-            s->common.user.len = LIMIT_USER_NAME_BYTES;
-        }
+        s->common.user = policy_user(s->req);
     }
     struct request_error failure = select_named(s);
-    return failure.error == KAFKA_NONE && s->request->removes ? extend_resume(s) : failure;
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    return s->request->removes ? extend_resume(s)
+           : s->request->force ? REQUEST_ERROR_NONE
+                               : policy_check_standalone(s->c, s->req, s->slot);
 }
 
 static struct request_error select_pins(struct selection *s)

@@ -33,7 +33,7 @@ apply_fn apply_group_created, apply_member_pending, apply_pending_removed, apply
     apply_consumer_removed, apply_consumer_fenced, apply_consumer_target, apply_consumer_current,
     apply_consumer_patterns, apply_group_downgraded, apply_consumer_imbalance, apply_forward_only;
 
-apply_fn apply_part, apply_group_policy;
+apply_fn apply_part, apply_group_policy, apply_seek_begun, apply_seek_ended;
 apply_fn apply_kafka_cluster, apply_kafka_topic, apply_kafka_forgotten;
 apply_fn apply_quota, apply_acl, apply_user;
 apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_shards_freed,
@@ -76,6 +76,13 @@ void apply_offset_sync_forgotten(struct state *state);
 void apply_put_offsets(struct state *state,
                        struct group_slot *slot,
                        const struct record_offsets *record);
+/* The same for a commit without a member, which it protects from members' earlier commits: R31
+ * (seeks). */
+void apply_put_seek(struct state *state,
+                    struct group_slot *slot,
+                    const struct record_offsets *record);
+/* Replaces the group's seek with the valid [from], without its deleted shards. */
+void apply_store_seek(struct state *state, struct group_slot *slot, const struct seek_state *from);
 /* Call before an offset changes from [before] (NULL: none) to [offset] (-1: removed). Fires
  * state_events.shards_changed if the offset crosses the end of a sealed shard. A move backwards
  * also bumps the shard's version, which cancels a retirement in flight: R5 (conditional

@@ -366,6 +366,9 @@ void apply_offsets_pending(struct apply *apply, const void *body)
         return;
     }
     each_item(item, record->topics, record->topics_count, mark_item);
+    if (slot->committed->members_count == 0) {
+        standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
+    }
     struct group_cutover cutover = *group_cutover_of(slot->committed);
     cutover.transacts = true;
     set_cutover(state, slot, cutover);

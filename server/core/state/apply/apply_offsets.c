@@ -185,6 +185,18 @@ void apply_put_offsets(struct state *state,
     }
 }
 
+void apply_put_seek(struct state *state,
+                    struct group_slot *slot,
+                    const struct record_offsets *record)
+{
+    apply_put_offsets(state, slot, record);
+    if (group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {
+        for (int32_t i = 0; i < record->topics_count; i++) {
+            group_policy_note_seek(state, state_edit_group(state, slot), record->topics[i].topic);
+        }
+    }
+}
+
 static const struct offset_row *find_row(const struct group_slot *slot,
                                          uint64_t topic,
                                          uint64_t partition)
@@ -316,11 +328,13 @@ void apply_offsets(struct apply *apply, const void *body)
         apply->result.error = KAFKA_POLICY_VIOLATION;
         return;
     }
-    apply_put_offsets(state, slot, &own);
-    if (own.member == 0 && group_policy_rules(slot->committed, POLICY_PAUSE).count > 0) {
-        for (int32_t i = 0; i < own.topics_count; i++) {
-            group_policy_note_seek(state, state_edit_group(state, slot), own.topics[i].topic);
-        }
+    if (own.member != 0) {
+        apply_put_offsets(state, slot, &own);
+        return;
+    }
+    apply_put_seek(state, slot, &own);
+    if (slot->committed->members_count == 0) {
+        standalone_commits_add(&slot->standalone, state->totals.stamp_ms);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
 #include "server/core/state/apply/apply.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/topic/shard_labels.h"
 
 /* The time of the batch, clamped so that adding LIMIT_SHARD_REST_MS cannot overflow. */
@@ -182,6 +183,9 @@ void apply_shards_cleared(struct apply *apply, const void *body)
     }
     if (group_policy_prune(apply->state, group)) {
         state_account_group(apply->state, group, group->members_count);
+    }
+    if (group_seek_names_deleted(group, topic)) {
+        apply_store_seek(apply->state, slot, group_seek_of(group));
     }
     if (passed_count > 0) {
         struct range_set shards = range_set_of_unsorted(arena, passed, passed_count);

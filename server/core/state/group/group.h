@@ -23,6 +23,7 @@
 #include "server/core/state/group/group_cutover.h"
 #include "server/core/state/group/group_shards.h"
 #include "server/core/state/group/member.h"
+#include "server/core/state/group/standalone_commits.h"
 #include "server/core/state/offsets/offsets.h"
 #include "server/core/state/records/record.h"
 
@@ -42,6 +43,7 @@ struct group_ext {
     struct pending_member *pending;
     struct group_shards *shards;       /* group/group_shards.h; NULL: nothing */
     struct group_policy *policy;       /* group/group_policy.h; NULL: no rules */
+    struct group_seek *seek;           /* group/group_seek.h; NULL: none */
     struct rebalance_history *history; /* NULL: empty */
     struct group_cutover *cutover;     /* group_cutover_of(); each version has its own */
     uint64_t members_hash; /* sum over members and pending ids; included in group.hash */
@@ -110,9 +112,10 @@ struct group_runtime;
 /* A stable handle to the newest version of a group, valid until the group is deleted. */
 struct group_slot {
     const struct group *committed;
-    /* Leader-only state. The replicated state never depends on it. */
+    /* Node-local data. The replicated state never depends on it. */
     struct group_runtime *runtime; /* group/runtime/runtime.h; NULL: there is none */
     uint32_t place;                /* slot in state.group_rows */
+    struct standalone_commits standalone;
 };
 
 enum group_phase { GROUP_EMPTY, GROUP_PREPARING, GROUP_COMPLETING, GROUP_STABLE };

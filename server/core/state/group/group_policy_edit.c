@@ -44,7 +44,9 @@ bool group_policy_fits(struct policy_rules rules)
 {
     int32_t counts[POLICY_KINDS] = {0};
     for (int32_t i = 0; i < rules.count; i++) {
-        counts[rules.at[i].kind]++;
+        if (!rules.at[i].is_for_seek) { /* LIMIT_SEEK_SHARDS bounds those */
+            counts[rules.at[i].kind]++;
+        }
     }
     return counts[POLICY_PAUSE] <= LIMIT_PAUSES && counts[POLICY_PIN] <= LIMIT_PINS &&
            counts[POLICY_DRAIN] <= LIMIT_DRAINS;
@@ -91,7 +93,8 @@ static struct group_policy *policy_new(const struct cow *cow,
         policy->size += state_size_of_rule(&rule);
         hash = hash_word(hash, (uint64_t)rule.kind << 32 | (uint32_t)rule.partition);
         hash = hash_word(hash_word(hash, rule.subject), (uint64_t)rule.value);
-        hash = hash_word(hash, (uint64_t)rule.is_retained << 32 | (uint32_t)rule.epoch);
+        hash = hash_word(hash, (uint64_t)rule.is_for_seek << 33 | (uint64_t)rule.is_retained << 32 |
+                                   (uint32_t)rule.epoch);
         hash = hash_span(hash_span(hash, rule.text), rule.user);
     }
     policy->count = rules.count;

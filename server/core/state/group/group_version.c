@@ -3,6 +3,7 @@
 #include "rpc/base/ensure.h"
 #include "server/core/containers/hash.h"
 #include "server/core/state/consumer/consumer_edit.h"
+#include "server/core/state/group/group_seek.h"
 
 uint64_t group_hash(const struct group *group)
 {
@@ -22,6 +23,7 @@ uint64_t group_hash(const struct group *group)
         hash_end(hash) + ext->members_hash + group_cutover_hash(group->id, group_cutover_of(group));
     sum += ext->shards == NULL ? 0 : ext->shards->hash;
     sum += ext->policy == NULL ? 0 : ext->policy->hash;
+    sum += ext->seek == NULL ? 0 : ext->seek->hash;
     return group->consumer == NULL ? sum : sum + consumer_group_hash(group);
 }
 
@@ -83,6 +85,7 @@ void group_drop(struct cow *cow, struct group *group)
     }
     group_shards_drop(cow, group_ext(group)->shards);
     group_policy_drop(cow, group_ext(group)->policy);
+    group_seek_drop(cow, group_ext(group)->seek);
     blob_drop(cow, group_ext(group)->protocol_type);
     blob_drop(cow, group_ext(group)->protocol_name);
     group_index_free(group);

@@ -1,4 +1,5 @@
 #include "server/core/limits.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/snapshot/consumer_rows.h"
 #include "server/core/state/snapshot/restore.h"
@@ -70,7 +71,8 @@ bool restore_group(struct snapshot_reader *r, const void *body)
     struct state *state = r->state;
     struct policy_rules policy = {row->policy, row->policy_count};
     if (!restore_has_new_id(r, row->id) || row->generation < 0 || !group_policy_are_valid(policy) ||
-        row->cutover_stage > CUTOVER_TAKEN) {
+        row->cutover_stage > CUTOVER_TAKEN || row->seek_count > 1 ||
+        (row->seek_count == 1 && !group_seek_is_valid(row->seek))) {
         return false;
     }
     struct group *group = group_new(&state->cow, row->id, row->name);
@@ -83,6 +85,9 @@ bool restore_group(struct snapshot_reader *r, const void *body)
     group->is_changed = row->is_changed;
     group->had_workers = row->had_workers;
     group_policy_set(&state->cow, group, policy);
+    if (row->seek_count == 1) {
+        group_seek_set(&state->cow, group, row->seek);
+    }
     if (row->leader != 0 || row->empty_since_ms != -1) {
         group_edit_ext(group)->leader = row->leader;
         group_edit_ext(group)->empty_since_ms = row->empty_since_ms;

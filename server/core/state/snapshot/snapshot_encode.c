@@ -4,6 +4,7 @@
 #include "rpc/base/ensure.h"
 #include "rpc/kafka/codec.h"
 #include "server/core/containers/hash.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/group/rebalance_history.h"
 #include "server/core/state/kafka_cluster.h"
 #include "server/core/state/snapshot/consumer_rows.h"
@@ -211,6 +212,8 @@ static void put_group(struct encoding *e, const struct group *group)
         .had_workers = group->had_workers,
         .policy = (struct policy_rule *)(uintptr_t)group_policy_all(group).at,
         .policy_count = group_policy_all(group).count,
+        .seek = (struct seek_state *)(uintptr_t)group_seek_of(group),
+        .seek_count = group_seek_of(group) != NULL,
         .leader = group_ext(group)->leader,
         .starts_latest = shards->starts_latest,
         .granted = ranges_write(&e->arena, granted.at, granted.count),

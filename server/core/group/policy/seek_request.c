@@ -1,0 +1,293 @@
+#include "server/core/group/policy/seek_request.h"
+
+#include "rpc/kafka/errors.h"
+#include "server/core/group/consumer/consumer_runtime.h"
+#include "server/core/group/consumer/consumer_session.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/migration/migration.h"
+#include "server/core/group/runtime/pending_write.h"
+#include "server/core/group/worker/shard_id.h"
+#include "server/core/handlers.h"
+#include "server/core/request/audit.h"
+#include "server/core/request/authorize.h"
+#include "server/core/request/read_barrier.h"
+#include "server/core/request/state_quota.h"
+
+/* ---- Checks ---- */
+
+/* As in Kafka, READ suffices to set the offsets of a stopped group. */
+static struct request_error authorize(struct coordinator *c,
+                                      struct request *req,
+                                      const struct group *group,
+                                      const struct seek_state *seek)
+{
+    const struct group_seek_request *request = req->body;
+    if (group->members_count == 0) {
+        return REQUEST_ERROR_NONE;
+    }
+    struct request_error denial = authorize_item(c, req, ACL_ALTER, ACL_GROUP, group->name);
+    for (int32_t i = 0; i < seek->shards_count && denial.error == KAFKA_NONE; i++) {
+        if (request->remove_owner &&
+            authorize_is_other_user(req, seek_owner(group, &seek->shards[i]))) {
+            return authorize_item(c, req, ACL_DELETE, ACL_GROUP, group->name);
+        }
+    }
+    return denial;
+}
+
+/* A seek may replace a waiting one if it would overwrite all of its offsets anyway. */
+static struct request_error check_waiting(struct coordinator *c,
+                                          struct request *req,
+                                          const struct group *group,
+                                          const struct seek_state *seek)
+{
+    const struct seek_state *other = group_seek_of(group);
+    for (int32_t i = 0; group_seek_is_waiting(group) && i < other->shards_count; i++) {
+        if (group_seek_topic(c->state, &other->shards[i]) != NULL &&
+            !group_seek_has_shard(seek, &other->shards[i])) {
+            return reply_format_error(req, KAFKA_REASSIGNMENT_IN_PROGRESS,
+                                      "A seek of other shards is in progress. Nothing was changed. "
+                                      "Wait for it with rosterctl group seek %.*s --status, or end "
+                                      "it with --cancel.",
+                                      REPLY_SPAN(group->name));
+        }
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+/* The new metadata is stored in the seek, and later changes places with the old. */
+static struct request_error reserve_quota(struct coordinator *c,
+                                          struct request *req,
+                                          const struct group *group,
+                                          const struct seek_state *seek)
+{
+    struct span name = ((const struct group_seek_request *)req->body)->group_id;
+    struct request_error failure = shard_requests_check_group(c, req, name);
+    int64_t offsets = (int64_t)state_totals(c->state)->offsets;
+    for (int32_t i = 0; i < seek->shards_count && failure.error == KAFKA_NONE; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        if (offsets_find(&group->offsets, shard->topic, shard->partition) != NULL) {
+            continue;
+        }
+        if (++offsets > c->limits.offsets_max) {
+            c->counters.limit_offsets++;
+            return (struct request_error){
+                KAFKA_POLICY_VIOLATION,
+                SPAN_LITERAL("The offsets exceed coordinator.max.offsets. Nothing was changed.")};
+        }
+        failure = state_quota_reserve_offset(c, req, STATE_QUOTA_NEW, name,
+                                             state_size_of_offset(shard->metadata));
+    }
+    const struct group_seek *old = group_ext(group)->seek;
+    return failure.error != KAFKA_NONE
+               ? failure
+               : state_quota_reserve(
+                     c, req, group->members_count > 0 ? STATE_QUOTA_MEMBERS : STATE_QUOTA_METADATA,
+                     name, group_seek_size(seek) - (old == NULL ? 0 : old->size));
+}
+
+/* ---- Beginning a seek ---- */
+
+/* Long enough for an owner that hangs to lose the shard: it learns of the revocation within one
+ * session, is fenced after its rebalance timeout, and keeps the shard for another session. */
+static int32_t default_timeout_ms(const struct coordinator *c,
+                                  struct group_runtime *runtime,
+                                  const struct seek_state *seek)
+{
+    int64_t longest_ms = 0;
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
+        if (owner != NULL) {
+            int64_t session_ms = consumer_session_timeout_ms(c, session_of(runtime, owner), owner);
+            int64_t ms = owner->rebalance_timeout_ms + 2 * session_ms;
+            longest_ms = ms > longest_ms ? ms : longest_ms;
+        }
+    }
+    longest_ms += LIMIT_SEEK_MARGIN_MS;
+    return longest_ms < LIMIT_SEEK_MS ? (int32_t)longest_ms : LIMIT_SEEK_MS;
+}
+
+static struct audit *audit_of(struct coordinator *c,
+                              struct request *req,
+                              const struct record_seek_begun *record)
+{
+    const struct group_seek_request *request = req->body;
+    const struct seek_shard *first = record->shards;
+    struct shard_id id = {state_topic_by_id(c->state, first->topic), first->partition};
+    struct audit *audit = audit_new(c, req, NULL);
+    if (record->group == 0) {
+        struct record_group_created created = {request->group_id, state_quota_creator(c, req)};
+        record_append(&audit->records, RECORD_GROUP_CREATED, &created);
+    }
+    audit_add(audit, 0, RECORD_SEEK_BEGUN, record,
+              "group_seek group=%s id=%s changes=%d shard=%s offset=%lld remove_owner=%s",
+              effect_text(&c->effects, request->group_id), effect_text(&c->effects, record->id),
+              record->shards_count, effect_text(&c->effects, shard_id_write(req->arena, id)),
+              (long long)first->offset, request->remove_owner ? "yes" : "no");
+    return audit;
+}
+
+static void set_at_once(struct coordinator *c,
+                        struct proposal *proposal,
+                        const struct apply_result *apply_results,
+                        int count)
+{
+    const struct apply_result *result = &apply_results[count - 1];
+    c->counters.groups_created += count > 1 && apply_results[0].id != 0;
+    audit_settle(proposal->data, result->error);
+    audit_free(proposal->data);
+    if (result->error == KAFKA_NONE) {
+        seek_end_applied(c, state_group_by_id(c->state, result->group));
+    }
+    if (proposal->req != NULL) { /* it finds its seek, or a member that has joined meanwhile */
+        request_dispatch(c, proposal->req);
+    }
+}
+
+/* Responds to the request or delays it, unless this returns an error. */
+static struct request_error begin(struct coordinator *c,
+                                  struct request *req,
+                                  struct group_slot *slot,
+                                  const struct group *group,
+                                  const struct seek_state *seek)
+{
+    const struct group_seek_request *request = req->body;
+    struct record_seek_begun record = {.group = group->id,
+                                       .id = seek->id,
+                                       .user = policy_user(req),
+                                       .shards = seek->shards,
+                                       .shards_count = seek->shards_count};
+    bool waits =
+        group_seek_is_waiting(group) || group_seek_progress(c->state, group, seek) != SEEK_DONE;
+    struct request_error failure = waits            ? upgrade_check_policy(c, slot, req)
+                                   : request->force ? REQUEST_ERROR_NONE
+                                                    : policy_check_standalone(c, req, slot);
+    if (failure.error != KAFKA_NONE) {
+        return failure;
+    }
+    if (request->validate_only) {
+        seek_respond(c, req, group, seek);
+    } else if (!waits && !wait_is_allowed(c, req, LIMIT_PROPOSAL_TIMEOUT_MS)) {
+        reply_timed_out(c, req);
+    } else if (!waits) {
+        audit_propose(c, audit_of(c, req, &record), req, set_at_once);
+    } else if (group->consumer == NULL) {
+        return upgrade_for_policy(c, slot, req);
+    } else {
+        struct group_runtime *runtime = runtime_of(c, slot);
+        record.epoch = batch_next_epoch(runtime);
+        record.timeout_ms =
+            seek->timeout_ms > 0 ? seek->timeout_ms : default_timeout_ms(c, runtime, seek);
+        if (policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, &record, CAUSE_PAUSE)) {
+            batch_propose(c, runtime, audit_of(c, req, &record));
+        }
+    }
+    return REQUEST_ERROR_NONE;
+}
+
+/* ---- Once it has begun ---- */
+
+/* Removes the owners as an operator's LeaveGroup does (group/consumer/fencing.h). The shards are
+ * paused, so a retry finds no new owner. Returns whether all owners are fenced. */
+static bool remove_owners(struct coordinator *c, struct group_runtime *runtime)
+{
+    const struct group *group = runtime->slot->committed;
+    const struct seek_state *seek = group_seek_of(group);
+    bool are_fenced = true;
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct member *owner = seek_owner(group, &seek->shards[i]);
+        if (owner == NULL || consumer_is_fenced(owner)) {
+            continue;
+        }
+        are_fenced = false;
+        struct member_session *session = session_of(runtime, owner);
+        /* A removal in the batch of a rejoin would name the previous incarnation. */
+        if (session->removal == CAUSE_NONE && runtime->rejoin_batch == 0) {
+            session_schedule_removal(c, session, CAUSE_OPERATOR);
+        }
+    }
+    return are_fenced;
+}
+
+static bool is_same_seek(const struct coordinator *c,
+                         const struct group_seek_request *request,
+                         const struct seek_state *seek)
+{
+    bool is_same = request->offsets_count == seek->shards_count;
+    for (int32_t i = 0; is_same && i < seek->shards_count; i++) {
+        const struct group_seek_request_offset *item = &request->offsets[i];
+        const struct topic *topic = group_seek_topic(c->state, &seek->shards[i]);
+        is_same = topic == NULL ||
+                  (span_equal(item->topic, topic->name) && item->offset == seek->shards[i].offset &&
+                   seek_partition(item, topic) == seek->shards[i].partition);
+    }
+    return is_same;
+}
+
+/* Responds to the request or delays it, unless this returns an error. */
+static struct request_error continue_seek(struct coordinator *c,
+                                          struct request *req,
+                                          struct group_slot *slot)
+{
+    const struct group_seek_request *request = req->body;
+    const struct seek_state *seek = group_seek_of(slot->committed);
+    if (!is_same_seek(c, request, seek)) {
+        return (struct request_error){
+            KAFKA_DUPLICATE_RESOURCE,
+            SPAN_LITERAL("The group's latest seek has this id, but other offsets. Use a new id.")};
+    }
+    if (request->remove_owner && seek->status == SEEK_WAITING) {
+        struct request_error denial = authorize(c, req, slot->committed, seek);
+        if (denial.error != KAFKA_NONE) {
+            return denial;
+        }
+        if (!remove_owners(c, runtime_of(c, slot))) {
+            pending_write_wait(c, slot->runtime, req);
+            return REQUEST_ERROR_NONE;
+        }
+    }
+    seek_respond(c, req, slot->committed, seek);
+    return REQUEST_ERROR_NONE;
+}
+
+/* ---- The request ---- */
+
+static struct request_error decide(struct coordinator *c, struct request *req)
+{
+    static const struct group missing;
+    const struct group_seek_request *request = req->body;
+    struct group_slot *slot = state_group(c->state, request->group_id);
+    const struct group *group = slot == NULL ? &missing : slot->committed;
+    if (!request->validate_only && group_seek_of(group) != NULL &&
+        span_equal(group_seek_of(group)->id, request->id)) {
+        return continue_seek(c, req, slot);
+    }
+    struct seek_state seek;
+    struct request_error failure = seek_select(c, req, &seek);
+    if (failure.error == KAFKA_NONE) {
+        failure = authorize(c, req, group, &seek);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = check_waiting(c, req, group, &seek);
+    }
+    if (failure.error == KAFKA_NONE) {
+        failure = reserve_quota(c, req, group, &seek);
+    }
+    return failure.error == KAFKA_NONE ? begin(c, req, slot, group, &seek) : failure;
+}
+
+void seek_request_handle(struct coordinator *c, struct request *req)
+{
+    if (read_barrier_delays(c, req)) {
+        return; /* a deposed leader must not report old offsets, or miss the seek of a retry */
+    }
+    struct request_error failure = decide(c, req);
+    if (failure.error != KAFKA_NONE) {
+        shard_requests_refuse(c, req, failure);
+    }
+}
+
+void *seek_request_error(struct request *req, int16_t error)
+{
+    return group_policy_error(req, error);
+}

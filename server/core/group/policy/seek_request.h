@@ -1,0 +1,29 @@
+/* The requests GroupSeek, which begins a seek (state/group/group_seek.h), and GroupSeekStatus,
+ * which describes or cancels the latest one. Their bodies are in shard_requests.def.
+ *
+ * GroupSeek is handled again after each write: the group is upgraded, the seek begins, and its
+ * owners are removed. It does not wait for the shards' release. A request with the id of the
+ * group's latest seek is a retry, and sets nothing again. */
+#ifndef SERVER_CORE_GROUP_POLICY_SEEK_REQUEST_H
+#define SERVER_CORE_GROUP_POLICY_SEEK_REQUEST_H
+
+#include "server/core/group/policy/policy_request.h"
+#include "server/core/state/group/group_seek.h"
+
+/* The partition that [item] names in its topic. It need not exist, and may be negative. */
+int32_t seek_partition(const struct group_seek_request_offset *item, const struct topic *topic);
+/* Resolves, authorizes and validates the offsets of a GroupSeek, without regard to its group. The
+ * shards of [*seek] are in the request's order and arena. */
+struct request_error seek_select(struct coordinator *c,
+                                 struct request *req,
+                                 struct seek_state *seek);
+
+/* The member of a consumer group that holds the shard, or NULL. */
+const struct member *seek_owner(const struct group *group, const struct seek_shard *shard);
+/* Responds with the seek, without deleted shards and topics that the user may not describe. */
+void seek_respond(struct coordinator *c,
+                  struct request *req,
+                  const struct group *group,
+                  const struct seek_state *seek);
+
+#endif

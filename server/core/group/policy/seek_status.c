@@ -1,0 +1,98 @@
+/* GroupSeekStatus, and the response that it shares with GroupSeek. */
+#include "rpc/kafka/errors.h"
+#include "server/core/group/consumer/wait.h"
+#include "server/core/group/policy/seek_request.h"
+#include "server/core/handlers.h"
+#include "server/core/request/audit.h"
+#include "server/core/request/authorize.h"
+#include "server/core/request/read_barrier.h"
+#include "server/core/state/group/rebalance_history.h"
+#include "server/core/state/topic/shard_names.h"
+
+const struct member *seek_owner(const struct group *group, const struct seek_shard *shard)
+{
+    return group->consumer == NULL ? NULL : consumer_owner(group, shard->topic, shard->partition);
+}
+
+void seek_respond(struct coordinator *c,
+                  struct request *req,
+                  const struct group *group,
+                  const struct seek_state *seek)
+{
+    struct group_seek_response *response = reply_new(req, group_seek_response_schema());
+    response->id = arena_copy(req->arena, seek->id);
+    response->status = seek->status;
+    response->began_ms = seek->began_ms;
+    response->deadline_ms = seek->began_ms + seek->timeout_ms;
+    response->is_new = group->id == 0;
+    response->has_members = group->members_count > 0;
+    response->offsets =
+        reply_elements(req, group_seek_response_offset_schema(), seek->shards_count);
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        struct seek_shard shard = seek->shards[i];
+        const struct topic *topic = group_seek_topic(c->state, &shard);
+        if (topic == NULL || !authorize_allows(c, req, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
+            continue;
+        }
+        if (seek->status != SEEK_DONE) {
+            const struct offset_row *row =
+                offsets_find(&group->offsets, topic->id, shard.partition);
+            shard.previous = row == NULL ? -1 : row->offset;
+            shard.metadata = row == NULL ? SPAN_EMPTY : offset_row_metadata(row);
+        }
+        const struct member *owner =
+            seek->status == SEEK_WAITING ? seek_owner(group, &shard) : NULL;
+        const struct policy_rule *pause = group_policy_pause(group, topic->id, shard.partition);
+        struct span name = shard_names_label(topic, shard.partition).name;
+        response->offsets[response->offsets_count++] = (struct group_seek_response_offset){
+            .topic = arena_copy(req->arena, topic->name),
+            .partition = shard.partition,
+            .name = name.len == 0 ? SPAN_NULL : arena_copy(req->arena, name),
+            .offset = shard.offset,
+            .previous = shard.previous,
+            .previous_metadata = arena_copy(req->arena, shard.metadata),
+            .owner =
+                owner == NULL ? SPAN_NULL : arena_copy(req->arena, rebalance_history_name(owner)),
+            .stays_paused = pause != NULL && !pause->is_for_seek,
+        };
+    }
+    reply_send(c, req, response);
+}
+
+static void cancel(struct coordinator *c, struct group_runtime *runtime, struct request *req)
+{
+    const struct group *group = runtime->slot->committed;
+    struct record_seek_ended record = {group->id, batch_next_epoch(runtime), .cancels = true};
+    if (policy_add_record(c, runtime, req, RECORD_SEEK_ENDED, &record, CAUSE_RESUME)) {
+        struct audit *audit = audit_new(c, req, NULL);
+        audit_add(audit, 0, RECORD_SEEK_ENDED, &record, "group_seek_cancel group=%s id=%s",
+                  effect_text(&c->effects, group->name),
+                  effect_text(&c->effects, group_seek_of(group)->id));
+        batch_propose(c, runtime, audit);
+    }
+}
+
+void seek_status_handle(struct coordinator *c, struct request *req)
+{
+    const struct group_seek_request *request = req->body;
+    struct group_slot *slot = state_group(c->state, request->group_id);
+    if (read_barrier_delays(c, req) ||
+        (request->cancels && authorize_rejects(c, req, ACL_ALTER, ACL_GROUP, request->group_id))) {
+        return;
+    }
+    if (slot == NULL || group_seek_of(slot->committed) == NULL) {
+        shard_requests_refuse(c, req,
+                              reply_format_error(req, KAFKA_RESOURCE_NOT_FOUND,
+                                                 "There is no group \"%.*s\" that has had a seek.",
+                                                 REPLY_SPAN(request->group_id)));
+    } else if (request->cancels && group_seek_is_waiting(slot->committed)) {
+        cancel(c, runtime_of(c, slot), req);
+    } else {
+        seek_respond(c, req, slot->committed, group_seek_of(slot->committed));
+    }
+}
+
+void *seek_status_error(struct request *req, int16_t error)
+{
+    return group_policy_error(req, error);
+}

@@ -1,0 +1,169 @@
+/* Records seek_begun and seek_ended: state/group/group_seek.h. */
+#include <stdlib.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/core/limits.h"
+#include "server/core/state/apply/apply_consumer.h"
+#include "server/core/state/group/group_seek.h"
+
+/* Returns a writable copy, in which deleted shards have no topic. */
+static struct seek_state without_deleted(struct state *state, const struct seek_state *from)
+{
+    struct seek_state seek = *from;
+    seek.shards = arena_alloc_raw(&state->arena, (size_t)seek.shards_count * sizeof *seek.shards);
+    for (int32_t i = 0; i < seek.shards_count; i++) {
+        seek.shards[i] = from->shards[i];
+        if (group_seek_topic(state, &from->shards[i]) == NULL) {
+            seek.shards[i].topic = 0;
+        }
+    }
+    return seek;
+}
+
+void apply_store_seek(struct state *state, struct group_slot *slot, const struct seek_state *from)
+{
+    struct seek_state seek = without_deleted(state, from);
+    struct group *group = state_edit_group(state, slot);
+    group_seek_set(&state->cow, group, &seek);
+    state_account_group(state, group, group->members_count);
+}
+
+/* Commits the seek's offsets, and stores it as done with those that it has replaced. */
+static void complete(struct apply *apply, struct group_slot *slot, const struct seek_state *from)
+{
+    struct seek_state seek = without_deleted(apply->state, from);
+    struct arena *arena = &apply->state->arena;
+    const struct group *group = slot->committed;
+    size_t count = (size_t)seek.shards_count;
+    struct record_offset *offsets = arena_alloc(arena, count * sizeof *offsets);
+    struct record_offsets commit = {.group = group->id, .generation = -1, .retention_ms = -1};
+    commit.topics = arena_alloc(arena, count * sizeof *commit.topics);
+    for (size_t i = 0; i < count; i++) {
+        struct seek_shard *shard = &seek.shards[i];
+        const struct topic *topic = group_seek_topic(apply->state, shard);
+        if (topic == NULL) {
+            continue;
+        }
+        /* Before the group's first member, offsets in Roster's own topics may be meant for workers,
+         * and so do not expire. A Kafka client's commit restores the normal retention. */
+        if (!topic->is_kafkas && span_is_empty(group_protocol_type(group))) {
+            commit.retention_ms = OFFSET_RETENTION_MAX_MS;
+        }
+        offsets[i] = (struct record_offset){(uint64_t)shard->partition, shard->offset,
+                                            .leader_epoch = -1, .commit_ms = -1, shard->metadata};
+        commit.topics[commit.topics_count++] = (struct record_topic_offsets){
+            .topic = topic->id, .offsets = &offsets[i], .offsets_count = 1};
+        const struct offset_row *row = offsets_find(&group->offsets, topic->id, shard->partition);
+        shard->previous = row == NULL ? -1 : row->offset;
+        shard->metadata = row == NULL ? SPAN_EMPTY : arena_copy(arena, offset_row_metadata(row));
+    }
+    apply_put_seek(apply->state, slot, &commit);
+    seek.status = SEEK_DONE;
+    apply_store_seek(apply->state, slot, &seek);
+}
+
+/* A shard that is already paused gets no pause of the seek, and so stays paused after it. */
+static void add_pauses(struct apply *apply,
+                       const struct group *group,
+                       const struct record_seek_begun *record)
+{
+    struct record_group_policy pauses = {.group = group->id, .epoch = record->epoch};
+    pauses.rules =
+        arena_alloc(&apply->state->arena, (size_t)record->shards_count * sizeof *pauses.rules);
+    for (int32_t i = 0; i < record->shards_count; i++) {
+        const struct seek_shard *shard = &record->shards[i];
+        if (group_policy_pause(group, shard->topic, shard->partition) == NULL) {
+            pauses.rules[pauses.rules_count++] = (struct policy_rule){
+                .kind = POLICY_PAUSE,
+                .subject = shard->topic,
+                .partition = shard->partition,
+                .value = apply->state->totals.stamp_ms,
+                .text = SPAN_LITERAL("seek"),
+                .user = record->user,
+                .is_for_seek = true,
+            };
+        }
+    }
+    if (pauses.rules_count > 0) {
+        qsort(pauses.rules, (size_t)pauses.rules_count, sizeof *pauses.rules, group_policy_compare);
+        apply_group_policy(apply, &pauses);
+    }
+}
+
+static void remove_pauses(struct apply *apply, const struct group *group, int32_t epoch)
+{
+    struct policy_rules pauses = group_policy_rules(group, POLICY_PAUSE);
+    struct record_group_policy resume = {.group = group->id, .epoch = epoch};
+    resume.rules = arena_alloc(&apply->state->arena, (size_t)pauses.count * sizeof *resume.rules);
+    for (int32_t i = 0; i < pauses.count; i++) {
+        const struct policy_rule *pause = &pauses.at[i];
+        if (pause->is_for_seek) {
+            resume.rules[resume.rules_count++] = (struct policy_rule){
+                POLICY_PAUSE, pause->subject, pause->partition, .is_removed = true};
+        }
+    }
+    if (resume.rules_count > 0) {
+        apply_group_policy(apply, &resume);
+    }
+}
+
+void apply_seek_begun(struct apply *apply, const void *body)
+{
+    const struct record_seek_begun *record = body;
+    struct state *state = apply->state;
+    struct seek_state seek = {.id = record->id,
+                              .began_ms = state->totals.stamp_ms,
+                              .timeout_ms = record->timeout_ms,
+                              .shards = record->shards,
+                              .shards_count = record->shards_count};
+    bool waits = record->epoch != 0;
+    struct group_slot *slot =
+        waits ? apply_find_consumer(apply, record->group)
+              : apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    if (slot == NULL) {
+        return;
+    }
+    const struct group *group = slot->committed;
+    if (!group_seek_is_valid(&seek)) {
+        apply->result.error = KAFKA_INVALID_REQUEST;
+    } else if (group_seek_of(group) != NULL && span_equal(group_seek_of(group)->id, seek.id)) {
+        /* A retry was decided while the first record was in flight. It would destroy the undo. */
+        apply->result.error = KAFKA_DUPLICATE_RESOURCE;
+    } else if (waits) {
+        add_pauses(apply, group, record);
+        if (apply->result.error == KAFKA_NONE) {
+            apply_store_seek(state, slot, &seek);
+        }
+    } else if (group_seek_is_waiting(group) ||
+               group_seek_progress(state, group, &seek) != SEEK_DONE) {
+        apply->result.error = KAFKA_NON_EMPTY_GROUP;
+    } else {
+        complete(apply, slot, &seek);
+    }
+}
+
+void apply_seek_ended(struct apply *apply, const void *body)
+{
+    const struct record_seek_ended *record = body;
+    struct state *state = apply->state;
+    struct group_slot *slot = apply_find_consumer(apply, record->group);
+    if (slot == NULL || !apply_consumer_can_raise(apply, slot->committed, record->epoch, true)) {
+        return;
+    }
+    if (!group_seek_is_waiting(slot->committed)) {
+        apply->result.error = KAFKA_RESOURCE_NOT_FOUND;
+        return;
+    }
+    struct seek_state seek = *group_seek_of(slot->committed);
+    enum seek_status progress =
+        record->cancels ? SEEK_CANCELLED : group_seek_progress(state, slot->committed, &seek);
+    /* After a long outage or a restore, nobody expects the offsets to change any more. */
+    bool is_late = state->totals.stamp_ms > seek.began_ms + seek.timeout_ms;
+    if (progress == SEEK_DONE && !is_late) {
+        complete(apply, slot, &seek);
+    } else {
+        seek.status = progress == SEEK_CANCELLED ? SEEK_CANCELLED : SEEK_EXPIRED;
+        apply_store_seek(state, slot, &seek);
+    }
+    remove_pauses(apply, slot->committed, record->epoch);
+}

@@ -1,0 +1,118 @@
+#include "server/core/state/group/group_seek.h"
+
+#include "server/core/limits.h"
+#include "server/core/state/group/group_pause.h"
+#include "server/core/state/state_edit.h"
+#include "server/core/state/state_size.h"
+#include "server/core/state/topic/shard_names.h"
+
+bool group_seek_is_valid(const struct seek_state *seek)
+{
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        if (shard->partition < 0 || shard->offset < 0 || shard->offset >= OFFSET_UNBOUNDED) {
+            return false;
+        }
+    }
+    return seek->shards_count > 0 && seek->shards_count <= LIMIT_SEEK_SHARDS &&
+           seek->id.len <= LIMIT_SEEK_ID_BYTES && seek->status >= 0 &&
+           seek->status < SEEK_STATUSES && seek->timeout_ms >= 0 &&
+           seek->timeout_ms <= LIMIT_SEEK_MS && seek->began_ms >= 0 &&
+           seek->began_ms <= INT64_MAX - LIMIT_SEEK_MS;
+}
+
+int64_t group_seek_size(const struct seek_state *seek)
+{
+    int64_t size = STATE_SIZE_SEEK + (int64_t)seek->id.len;
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        size += STATE_SIZE_SEEK_SHARD + (int64_t)seek->shards[i].metadata.len;
+    }
+    return size;
+}
+
+bool group_seek_has_shard(const struct seek_state *seek, const struct seek_shard *shard)
+{
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        if (seek->shards[i].topic == shard->topic &&
+            seek->shards[i].partition == shard->partition) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_live(const struct topic *topic, const struct seek_shard *shard)
+{
+    return shard->partition < topic->partitions_count &&
+           shard_names_phase(topic, shard->partition) == SHARD_LIVE;
+}
+
+const struct topic *group_seek_topic(const struct state *state, const struct seek_shard *shard)
+{
+    const struct topic *topic = state_topic_by_id(state, shard->topic);
+    return topic != NULL && is_live(topic, shard) ? topic : NULL;
+}
+
+bool group_seek_names_deleted(const struct group *group, const struct topic *topic)
+{
+    const struct seek_state *seek = group_seek_of(group);
+    for (int32_t i = 0; seek != NULL && i < seek->shards_count; i++) {
+        if (seek->shards[i].topic == topic->id && !is_live(topic, &seek->shards[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum seek_status group_seek_progress(const struct state *state,
+                                     const struct group *group,
+                                     const struct seek_state *seek)
+{
+    enum seek_status status = SEEK_DONE;
+    for (int32_t i = 0; i < seek->shards_count && group->members_count > 0; i++) {
+        const struct seek_shard *shard = &seek->shards[i];
+        if (group_seek_topic(state, shard) == NULL ||
+            group_pause_is_released(group, shard->topic, shard->partition)) {
+            continue;
+        }
+        if (group_policy_pause(group, shard->topic, shard->partition) == NULL) {
+            return SEEK_CANCELLED;
+        }
+        status = SEEK_WAITING;
+    }
+    return status;
+}
+
+void group_seek_drop(struct cow *cow, struct group_seek *seek)
+{
+    if (seek != NULL) {
+        cow_drop(cow, seek, seek->cow_epoch);
+    }
+}
+
+void group_seek_set(struct cow *cow, struct group *group, const struct seek_state *from)
+{
+    _Static_assert(sizeof(struct group_seek) <= STATE_SIZE_SEEK &&
+                       sizeof(struct seek_shard) <= STATE_SIZE_SEEK_SHARD,
+                   "a seek is allocated with its accounted size");
+    int64_t size = group_seek_size(from);
+    struct group_seek *seek = memory_new((size_t)size);
+    uint8_t *strings = (uint8_t *)(seek->shards + from->shards_count);
+    *seek = (struct group_seek){.size = size, .cow_epoch = cow->current, .state = *from};
+    seek->state.id = memory_put(&strings, from->id);
+    seek->state.shards = seek->shards;
+    uint64_t hash = hash_span(hash_word(hash_begin(RECORD_SEEK_BEGUN), group->id), from->id);
+    hash = hash_word(hash, (uint64_t)from->status << 32 | (uint32_t)from->timeout_ms);
+    hash = hash_word(hash, (uint64_t)from->began_ms);
+    for (int32_t i = 0; i < from->shards_count; i++) {
+        struct seek_shard shard = from->shards[i];
+        shard.metadata = memory_put(&strings, shard.metadata);
+        seek->shards[i] = shard;
+        hash = hash_word(hash_word(hash, shard.topic), (uint64_t)shard.partition);
+        hash = hash_word(hash_word(hash, (uint64_t)shard.offset), (uint64_t)shard.previous);
+        hash = hash_span(hash, shard.metadata);
+    }
+    seek->hash = hash_end(hash);
+    group_seek_drop(cow, group_ext(group)->seek);
+    group_edit_ext(group)->seek = seek;
+}

@@ -1,0 +1,81 @@
+"""A seek past the record on which a worker hangs, while its caller and the leader die."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+import http_api
+import worker_api
+from programs import OK, REFUSED, ROSTERCTL, rosterctl
+
+LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "rpc/clients/python"
+WORKER = """
+import sys, threading, roster
+
+def work(shard):
+    if shard.name == "0" and shard.offset == 5:
+        print("hangs", flush=True)
+        threading.Event().wait()
+    while shard.is_mine():
+        shard.sleep(1)
+
+roster.Worker(roster.Client(sys.argv[1:]), "g", ["jobs"], work, name="w", session_ms=20000,
+              release_ms=500000).run()
+"""
+
+
+class HungOwner(worker_api.Case):
+    def seek_words(self, *words):
+        nodes = ",".join(f"127.0.0.1:{port}" for port in self.cluster.admin_ports.values())
+        return ["-b", nodes, "group", "seek", "g", *words]
+
+    def seek(self, *words, status=OK):
+        done = rosterctl(*self.seek_words(*words))
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout + done.stderr
+
+    def spawn(self, *command):
+        process = self.enterContext(subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+            env={**os.environ, "PYTHONPATH": str(LIBRARY)}))
+        self.addCleanup(process.kill)
+        return process
+
+    def interrupt_seek(self, *words):
+        """Returns what the command has said about its wait."""
+        caller = self.spawn(ROSTERCTL, *self.seek_words("6", "jobs/0", "--execute", *words))
+        line = caller.stderr.readline()
+        caller.kill()
+        return line
+
+    def pauses(self):
+        leader = self.cluster.wait_leader()
+        return http_api.get(self.cluster, leader, "/v1/groups/g/policy").json["pauses"]
+
+    def test_the_seek_outlives_its_caller_and_the_leader(self):
+        self.cluster = self.start(3)
+        self.cluster.create_topic("jobs", 2)
+        self.seek("5", "jobs", "--execute")
+        worker = self.spawn(sys.executable, "-c", WORKER,
+                            *map(self.cluster.workers, self.cluster.ids))
+        self.assertEqual(worker.stdout.readline(), "hangs\n")
+        self.assertRegex(self.seek("6", "jobs/0", "--remove-owner"),
+                         r"(?s)remove w, which also loses jobs/1\..*process is killed")
+
+        self.assertRegex(self.interrupt_seek(), r"waiting for w to release jobs/0, until 2\S+Z")
+        self.assertEqual(len(self.pauses()), 1)
+        self.seek("--cancel")
+        self.assertEqual(self.pauses(), [])
+        self.assertIn("was cancelled", self.seek("--status", status=REFUSED))
+
+        self.interrupt_seek("--remove-owner")
+        self.cluster.kill(self.cluster.wait_leader())
+        self.assertRegex(self.seek("--status"), r'(?s)jobs +0 +5 +6\n.*"offset": 5}')
+        self.assertEqual(self.pauses(), [])
+        self.wait(lambda: worker.poll() is not None, 30, "the hung worker still runs")
+
+
+if __name__ == "__main__":
+    unittest.main()
