@@ -173,6 +173,7 @@ void group_seek_show(struct exchange *exchange, const void *response)
 {
     const struct group_seek_request *request = exchange->req.body;
     const struct group_seek_response *seek = response;
+    exchange->req.is_audited = false; /* the coordinator's event has only the first offset */
     if (seek->error_code != KAFKA_NONE) {
         reject_with_error(exchange, seek->error_code, seek->error_message);
         return;

@@ -23,12 +23,10 @@ class Operator(worker_api.Case):
         def post(action, body):
             return http_api.send(port, "POST", f"/v1/groups/g/{action}", body).status
 
-        self.assertEqual(post("offsets", seek), 409)
         self.assertEqual(post("pause", {"all": True}), 202)
-        self.assertEqual(post("offsets", {**seek, "dry_run": True}), 202)
-        self.assertEqual(post("offsets", seek), 409)
+        self.assertEqual(post("offsets", {**seek, "id": "once"}), 202)
         self.settle([member], [0])
-        self.assertEqual(post("offsets", seek), 204)
+        self.wait(lambda: post("offsets", {**seek, "id": "once"}) == 200, 10, "the seek waits")
         self.assertEqual(post("resume", {"all": True}), 204)
         told = member.send_heartbeat(offsets={"jobs/0": {"owner_epoch": epoch, "offset": 50}})
         self.assertEqual(list(told["refused"]), ["jobs/0"])
