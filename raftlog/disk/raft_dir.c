@@ -23,7 +23,10 @@ static int inspect_metadata(const char *path,
                             struct buf *bytes,
                             struct raft_dir *found)
 {
-    int rv = raft_files_read(path, name, bytes);
+    /* A killed process may have left its write in the page cache. A later power loss could then
+     * leave zeros in a new file, and libraft rejects those even in the older of the two. */
+    int rv = raft_files_sync_file(path, name);
+    rv = rv == 0 ? raft_files_read(path, name, bytes) : rv;
     if (rv == 0 && bytes->len == METADATA_LEN && bytes_le64(bytes->data) == 1 &&
         bytes_le64(bytes->data + 8) > found->metadata_version) {
         found->metadata_version = bytes_le64(bytes->data + 8);

@@ -36,7 +36,7 @@ struct raft_dir {
     char unused[RAFT_FILES_NAME_LEN];
 };
 
-/* 0, or a negative errno, with the file that could not be read. */
+/* 0, or a negative errno, with the file that could not be read. Makes the metadata durable. */
 int raft_dir_inspect(const char *path, struct raft_dir *found);
 
 /* Removes the unused segments that raft_dir_inspect() has found in a directory that is not

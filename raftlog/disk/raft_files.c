@@ -224,13 +224,22 @@ int raft_files_remove(const char *path, const char *name)
     return rv;
 }
 
-int raft_files_sync(const char *path)
+static int sync_and_close(int fd)
 {
-    int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0) {
+    if (fd < 0) {
         return -errno;
     }
-    int rv = fsync(dir) == 0 ? 0 : -errno;
-    close(dir);
+    int rv = fsync(fd) == 0 ? 0 : -errno;
+    close(fd);
     return rv;
+}
+
+int raft_files_sync(const char *path)
+{
+    return sync_and_close(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+}
+
+int raft_files_sync_file(const char *path, const char *name)
+{
+    return sync_and_close(open_to_read(path, name));
 }

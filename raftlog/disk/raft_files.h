@@ -69,5 +69,7 @@ int raft_files_remove_all(const char *path);
 
 /* Makes durable what was created, renamed and removed in the directory. */
 int raft_files_sync(const char *path);
+/* Makes the content of a file durable. */
+int raft_files_sync_file(const char *path, const char *name);
 
 #endif

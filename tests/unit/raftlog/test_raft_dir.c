@@ -7,6 +7,7 @@
 #include "directory.h"
 #include "raftlog/disk/raft_dir.h"
 #include "segment_bytes.h"
+#include "syncs.h"
 #include "tests/unit/rpc/leaks.h"
 
 TestSuite(raft_dir, .fini = leaks_abort);
@@ -54,6 +55,24 @@ static struct raft_dir inspect(void)
     struct raft_dir found;
     cr_assert_eq(raft_dir_inspect(directory, &found), 0);
     return found;
+}
+
+/* The process that wrote it may have been killed before the write reached the disk. */
+Test(raft_dir, metadata_is_synced_before_it_is_used)
+{
+    const char *const names[] = {"metadata1", "metadata2"};
+    directory_new();
+    for (size_t i = 0; i < 2; i++) {
+        char path[128];
+        struct raft_dir found;
+        snprintf(path, sizeof path, "%s/%s", directory, names[i]);
+        write_metadata(names[i], i + 1, 7);
+        syncs_fail(path);
+        cr_assert_eq(raft_dir_inspect(directory, &found), -EIO);
+        cr_assert_str_eq(found.file, names[i]);
+        syncs_fail(NULL);
+    }
+    directory_remove();
 }
 
 Test(raft_dir, term_is_that_of_the_newest_metadata)
