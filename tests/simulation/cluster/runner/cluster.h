@@ -91,8 +91,9 @@ void supervisor_continue(struct sim *sim, int machine);
  * their data would wait for each other forever. A power failure can also force a rejoin, if a later
  * batch was written completely and an earlier one was not. */
 bool supervisor_may_damage(const struct sim *sim, int machine);
-/* Returns whether one more node may lose its power: no other disk has lost anything. */
-bool supervisor_may_power_off(const struct sim *sim, int machine);
+/* Whether the node may lose its power or fail a write: no other disk has lost anything. A torn
+ * write can look like corruption, and two nodes that have lost data wait for an operator. */
+bool supervisor_may_tear_writes(const struct sim *sim, int machine);
 void supervisor_damage(struct sim *sim, int machine);
 /* Records that the segment at [path] was damaged. The node must detect that, and not vote as if it
  * never had those entries. */

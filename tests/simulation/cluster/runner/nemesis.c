@@ -44,7 +44,7 @@ static void crash(struct sim *sim)
 static void lose_power(struct sim *sim)
 {
     int node = victim(sim);
-    if (supervisor_may_power_off(sim, node - 1)) {
+    if (supervisor_may_tear_writes(sim, node - 1)) {
         node_lose_power(node);
     }
 }
@@ -53,7 +53,7 @@ static void end_in_some_step(struct sim *sim)
 {
     int node = victim(sim);
     unsigned steps = (unsigned)rng_between(&sim->rng, 1, 60);
-    if (rng_per_mille(&sim->rng, 500) && supervisor_may_power_off(sim, node - 1)) {
+    if (rng_per_mille(&sim->rng, 500) && supervisor_may_tear_writes(sim, node - 1)) {
         node_lose_power_at_step(node, steps);
     } else {
         node_kill_at_step(node, steps);
@@ -93,7 +93,7 @@ static void storm(struct sim *sim)
         if (node == spared) {
             continue;
         }
-        if (is_power && supervisor_may_power_off(sim, node - 1)) {
+        if (is_power && supervisor_may_tear_writes(sim, node - 1)) {
             node_lose_power(node);
         } else {
             node_kill(node);
@@ -229,6 +229,9 @@ static void fail_disk(struct sim *sim)
     unsigned operations = some[rng_below(&sim->rng, 8)];
     unsigned after = (unsigned)rng_between(&sim->rng, 1, 40);
     unsigned times = (unsigned)rng_between(&sim->rng, 1, 5);
+    if (!supervisor_may_tear_writes(sim, node - 1)) {
+        operations &= ~(unsigned)DISK_WRITE;
+    }
     disk_fail(node, operations, after, times, rng_per_mille(&sim->rng, 500) ? 1000 : 300);
     later(sim, heal_disk, node);
 }

@@ -40,7 +40,7 @@ static unsigned all_of(const struct sim *sim)
 static unsigned draw_target(struct sim *sim)
 {
     struct rng *rng = &sim->cluster->reconfig.rng;
-    bool is_alone = supervisor_may_power_off(sim, -1) && rng_per_mille(rng, 300);
+    bool is_alone = supervisor_may_tear_writes(sim, -1) && rng_per_mille(rng, 300);
     for (;;) {
         unsigned change_target = (unsigned)rng_between(rng, 1, all_of(sim));
         if (is_alone ? __builtin_popcount(change_target) == 1
@@ -90,7 +90,8 @@ static void request_change(const struct sim *sim, struct raftlog *log)
     uint64_t remove[MACHINES_MAX];
     struct raftlog_change change = {.add = add, .remove = remove, .nodes_max = MACHINES_MAX};
     char message[300];
-    change.is_forced = !supervisor_may_power_off(sim, -1); /* nobody may have met an emptied node */
+    change.is_forced =
+        !supervisor_may_tear_writes(sim, -1); /* nobody may have met an emptied node */
     for (int i = 0; i < sim->machines_count; i++) {
         if ((wanted >> i & 1) != 0) {
             add[change.add_count++] = (uint64_t)i + 1;

@@ -233,7 +233,7 @@ void supervisor_continue(struct sim *sim, int machine)
 
 /* ---- Damage ---- */
 
-bool supervisor_may_power_off(const struct sim *sim, int machine)
+bool supervisor_may_tear_writes(const struct sim *sim, int machine)
 {
     for (int i = 0; i < sim->machines_count; i++) {
         if (sim->cluster->is_damaged[i] && i != machine) {
@@ -250,13 +250,19 @@ bool supervisor_may_damage(const struct sim *sim, int machine)
             return false;
         }
     }
-    return supervisor_may_power_off(sim, machine) && sim->position > 0 &&
+    return supervisor_may_tear_writes(sim, machine) && sim->position > 0 &&
            reconfig_tolerates_disk_loss(sim);
 }
 
 void supervisor_damage(struct sim *sim, int machine)
 {
     sim->cluster->is_damaged[machine] = true;
+    for (int i = 0; i < sim->machines_count; i++) {
+        if (!supervisor_may_tear_writes(sim, i)) { /* cancels the faults that are still to come */
+            disk_fail_no_more(i + 1);
+            node_lose_power_at_step(i + 1, 0);
+        }
+    }
 }
 
 void supervisor_expect_detection(struct sim *sim, int machine, const char *path)
