@@ -96,7 +96,8 @@ void worker_oracle_check_idle(struct sim *sim, int64_t since_ms);
 /* During the chaos stage, crashes workers and sends admin requests for the group and its shards. */
 void worker_nemesis_start(struct sim *sim);
 void worker_nemesis_make_shards(struct sim *sim);
-/* Removes all pauses, drains and max_shards, so that each shard must get an owner. */
+/* Removes all pauses, drains and max_shards, so that each shard must get an owner. That also
+ * clears strikes and ejections. */
 void worker_nemesis_lift_policy(struct sim *sim);
 
 extern const struct workload workload_workers;

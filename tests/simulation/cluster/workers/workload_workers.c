@@ -75,7 +75,9 @@ static void run_recovery_stage(struct sim *sim)
         worker_crash(sim, &worker_set.workers[i], false);
         run_for(sim, 2 * session_ms + 2000, since_ms);
     }
-    run_for(sim, sim->options.has_policies ? POLICY_ADMIN_DELAY_MS_MAX : 0, since_ms);
+    /* A failover ends ejections too, after which load balancing rightly moves shards. */
+    worker_nemesis_lift_policy(sim);
+    run_for(sim, 2 * session_ms + POLICY_ADMIN_DELAY_MS_MAX, since_ms);
     uint64_t handovers = worker_set.handovers;
     if (sim->faults->dead == 0) {
         node_kill(tap_leader(sim) + 1);
