@@ -1,5 +1,5 @@
 /* ApiVersions (18), v0-5: says which APIs this node serves, and in which versions. Clients ask this
- * before anything else. Any node answers, in any state.
+ * before anything else. Any node responds.
  *
  * Version notes
  *   v3  the name and the version of the client's software. INVALID_REQUEST if their form is not
@@ -102,6 +102,11 @@ void api_versions_handle(const struct local_context *ctx,
     } else {
         ctx->memo->library = library_named(request->client_software_name);
         out->response = answer_all(req);
+        /* R20 (follower responses). After this response, librdkafka may choose this node for the
+         * Metadata that precedes a join. It retries only there, and then waits five minutes. Older
+         * clients take a disconnect for an old broker, and a gateway serves Kafka's topics even
+         * without a leader. */
+        out->needs_current_state = req->api_version >= 3 && ctx->id_base == 0;
     }
 }
 

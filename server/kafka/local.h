@@ -42,9 +42,9 @@ struct local_reply {
     /* A struct <api>_response in the request's arena. NULL: close the connection after earlier
      * responses. */
     const void *response;
-    /* The response implies that something does not exist. Clients act on that whatever the error
-     * code: Java consumers drop the topic and rebalance. A node that has not caught up therefore
-     * closes the connection instead. */
+    /* A node that has not caught up closes the connection instead of responding. Set it if the
+     * response implies that something does not exist. Clients act on that whatever the error code:
+     * Java consumers drop the topic and rebalance. */
     bool needs_current_state;
     /* If positive, delays the response. Shutdown or a pipelined request ends the delay. */
     int32_t hold_ms;

@@ -7,6 +7,8 @@ import signal
 import time
 import unittest
 
+import confluent_kafka
+
 import base
 import groups
 import timing
@@ -116,6 +118,36 @@ class Followers(base.ClusterTest):
                               "it does not know the topic")
             self.assertEqual(found, "error 0")
             base.settled(cluster)
+
+    def test_librdkafka_avoids_a_node_that_has_not_caught_up(self):
+        """R20 (follower responses): a consumer whose Metadata fails before its join waits five
+        minutes. Each picks its node at random, so there are many."""
+        cluster = self.start(3)
+        cluster.create_topic("jobs", 1)
+        base.settled(cluster)
+        behind = next(i for i in cluster.ids if i != cluster.wait_leader())
+        cluster.kill(behind)
+        secret = cluster.directory / "other.secret"
+        secret.touch(mode=0o600)
+        secret.write_text("with this secret a node never reaches its peers\n")
+        cluster.reconfigure({"peer.secret.file": secret})
+        cluster.restart(behind)
+        consumers = [confluent_kafka.Consumer({"bootstrap.servers": cluster.bootstrap(),
+                                               "group.id": f"g{i}", "log_level": 0})
+                     for i in range(36)]
+
+        def are_assigned():
+            for consumer in consumers:
+                consumer.poll(0)
+            return all(consumer.assignment() for consumer in consumers)
+
+        try:
+            for consumer in consumers:
+                consumer.subscribe(["jobs"])
+            self.wait(are_assigned, 15, "a consumer has no partition")
+        finally:
+            for consumer in consumers:
+                consumer.close()
 
     @staticmethod
     def look_for(cluster, node, topic):

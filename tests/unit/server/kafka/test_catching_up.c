@@ -93,6 +93,19 @@ Test(catching_up, it_does_not_count_the_partitions_of_a_topic)
     cr_assert_null(ask_metadata("jobs"));
 }
 
+Test(catching_up, it_rejects_the_handshake_except_of_old_clients_and_at_a_gateway)
+{
+    struct api_versions_request request = {.client_software_name = SPAN_LITERAL("librdkafka"),
+                                           .client_software_version = SPAN_LITERAL("2"),
+                                           .node_id = -1};
+    cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 3, &request));
+    f.ctx.has_caught_up = false;
+    cr_assert_null(fixture_ask(&f, API_ApiVersions, 3, &request));
+    cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 2, &request));
+    f.ctx.id_base = 1000;
+    cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 3, &request));
+}
+
 Test(catching_up, it_denies_no_topic_id)
 {
     struct fetch_request_topic asked = {.topic_id = {{1}},
