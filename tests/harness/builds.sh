@@ -5,7 +5,7 @@ shipped=$PWD/.build/shipped # clang, with the options of a release
 
 deploy/need gcc libc6-dev cmake ninja-build pkg-config libraft-dev libuv1-dev liblz4-dev libssl-dev \
     libpcre2-dev libhttp-parser-dev libjansson-dev libcjose-dev libcurl4-openssl-dev libcriterion-dev curl python3 \
-    python3-kafka python3-pyflakes procps iproute2 strace libfaketime tzdata
+    python3-kafka python3-confluent-kafka python3-pyflakes procps iproute2 strace libfaketime tzdata
 
 # CI compiles the server several times. With the cache, a machine compiles only what has changed
 # since its last run, wherever the clone lies.
@@ -50,4 +50,13 @@ build_for() { # BUILD OPTION...
     if ctest --test-dir "$build" -N "$@" | grep -q 'admin\.command_line'; then deploy/need zsh fish; fi
     mapfile -t targets < <(programs "$build" "$@")
     [ ${#targets[@]} -eq 0 ] || ninja -C "$build" "${targets[@]}"
+}
+
+# The tests of the codec and the core, and the simulations, built as shipped. Without sanitizers they
+# run more seeds and measure memory. It also builds the programs that Kafka clients are tested with.
+shipped_tests() {
+    local tests='^(scenario_|rpc|core|sim|random)' targets
+    mapfile -t targets < <(programs "$shipped" -R "$tests")
+    nice -n 19 ninja -C "$shipped" rosterd rosterctl "${targets[@]}"
+    nice -n 19 ctest --test-dir "$shipped" --output-on-failure --no-tests=error -j 2 -R "$tests"
 }
