@@ -34,7 +34,8 @@ int64_t state_size_of_member(const struct member *member)
         return 0;
     }
     return overhead(member->consumer != NULL) + member_bytes(member) -
-           (int64_t)member_assignment(member).len;
+           (int64_t)member_assignment(member).len +
+           (consumer_is_worker(member) ? STATE_SIZE_WORKER : 0);
 }
 
 int64_t state_size_of_record(const struct record_consumer_member *record)
@@ -50,7 +51,7 @@ int64_t state_size_of_record(const struct record_consumer_member *record)
         bytes +=
             STATE_SIZE_PROTOCOL + record->protocols[i].name.len + record->protocols[i].metadata.len;
     }
-    return STATE_SIZE_MEMBER + (int64_t)bytes;
+    return STATE_SIZE_MEMBER + (record->capacity != 0 ? STATE_SIZE_WORKER : 0) + (int64_t)bytes;
 }
 
 int64_t state_size_of_assignments(const struct consumer_group *consumer)
@@ -79,5 +80,6 @@ int64_t state_size_of_members(const struct group *group)
         size += state_size_of_text(pattern->regex.len) +
                 (int64_t)pattern->topics_count * STATE_SIZE_NAME;
     }
+    size += (int64_t)consumer->workers_count * STATE_SIZE_WORKER;
     return size + state_size_of_assignments(consumer);
 }

@@ -147,6 +147,7 @@ static void install(struct coordinator *c, struct group_runtime *runtime, struct
 {
     struct placement *placement = &runtime->consumer->placement;
     placement_reset(c, placement);
+    plan = plan == NULL ? NULL : plan_compact(plan);
     placement->plan = plan;
     int64_t due_ms =
         plan == NULL ? PLAN_NEVER : plan_due_ms(plan, delay_of(runtime->slot->committed));

@@ -1,6 +1,7 @@
 #include "server/core/group/consumer/plan.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/core/containers/cow.h"
 #include "server/core/containers/key_hash.h"
@@ -23,6 +24,49 @@ void plan_release(struct plan *plan)
         arena_close(&plan->arena);
         free(plan);
     }
+}
+
+/* Copies [size] bytes to [*at], and advances it. */
+static void *put(uint8_t **at, const void *from, size_t size)
+{
+    *at += size;
+    return size == 0 ? NULL : memcpy(*at - size, from, size);
+}
+
+static void put_set(uint8_t **at, struct range_set *set)
+{
+    set->ranges = put(at, set->ranges, (size_t)set->count * sizeof *set->ranges);
+    set->cap = set->count;
+}
+
+static size_t due_bytes(const struct plan_member *member)
+{
+    return (size_t)range_set_partitions(&member->incoming) * sizeof *member->incoming_due_ms;
+}
+
+struct plan *plan_compact(struct plan *plan)
+{
+    size_t members_bytes = (size_t)plan->members_count * sizeof *plan->members;
+    size_t bytes = sizeof *plan + members_bytes;
+    for (int32_t i = 0; i < plan->members_count; i++) {
+        const struct plan_member *member = &plan->members[i];
+        bytes += (size_t)(member->shards.count + member->incoming.count) * sizeof(struct range) +
+                 due_bytes(member);
+    }
+    uint8_t *at = memory_new(bytes);
+    struct plan *copy = put(&at, plan, sizeof *plan);
+    copy->references = 1;
+    arena_init(&copy->arena, SIZE_MAX);
+    copy->members = put(&at, plan->members, members_bytes);
+    for (int32_t i = 0; i < copy->members_count; i++) {
+        struct plan_member *member = &copy->members[i];
+        put_set(&at, &member->shards);
+        put_set(&at, &member->incoming);
+        member->incoming_due_ms = put(&at, member->incoming_due_ms, due_bytes(member));
+        member->ready = (struct range_set){0};
+    }
+    plan_release(plan);
+    return copy;
 }
 
 struct plan_member plan_identify(const struct member *member)

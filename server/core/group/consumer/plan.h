@@ -47,6 +47,9 @@ struct plan {
 /* A plan with one reference and zeroed members. */
 struct plan *plan_new(int32_t members_count);
 void plan_release(struct plan *plan); /* accepts NULL */
+/* Releases a finished plan, and returns a copy in one allocation, since an arena would be the
+ * largest part of a small group. Of the range sets, it keeps only [shards] and [incoming]. */
+struct plan *plan_compact(struct plan *plan);
 
 /* An entry in which only the member's identity is set. */
 struct plan_member plan_identify(const struct member *member);

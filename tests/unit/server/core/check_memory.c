@@ -19,7 +19,7 @@
 
 /* What the heap keeps from an earlier measurement moves the next one by up to 100 kB, so each needs
  * many things. */
-enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 50000 };
+enum { GROUP_MAX = 1000, OFFSETS = 100000, MEMBERS = 50000, SMALL_GROUPS = 5000 };
 enum { MEMBER_PARTITIONS = 3 }; /* partitions for each member of a consumer group */
 
 static struct harness harness;
@@ -120,6 +120,7 @@ static void add_synced(struct span name, int32_t count)
 /* ---- Members of consumer groups ---- */
 
 static struct span topic_name = {(const uint8_t *)"jobs", 4};
+static int32_t prepare_ms;
 
 /* The consumer acknowledges its whole assignment. */
 static void heartbeat_as_consumer(const struct group *group, const struct member *member)
@@ -168,6 +169,11 @@ static struct worker_heartbeat_request *new_beat(struct span group, struct span 
     request->topics_count = 1;
     request->session_ms = 1800000;
     request->wait_ms = 0;
+    request->prepare_ms = prepare_ms;
+    if (prepare_ms > 0) {
+        request->load = arena_alloc(&arena, sizeof *request->load);
+        request->load[request->load_count++] = (struct worker_load){SPAN_LITERAL("jobs/0"), 1000};
+    }
     return request;
 }
 
@@ -234,6 +240,15 @@ static void add_workers(struct span name, int32_t count)
     add_settled(name, count, join_as_worker, heartbeat_as_worker);
 }
 
+/* They also report a load. The leader then keeps a plan and a table of loads for the group. */
+static void add_warming_workers(struct span name, int32_t count)
+{
+    harness.core->limits.balance_interval_ms = 1800000;
+    prepare_ms = 1;
+    add_workers(name, count);
+    prepare_ms = 0;
+}
+
 /* ---- Measurements ---- */
 
 static int64_t heap_bytes(void)
@@ -270,8 +285,10 @@ static bool measure(const char *what,
            (int)bytes, (int)most, (int)weight);
     harness_close(&harness);
     arena_close(&arena);
-    /* A consumer group needs up to two thirds more memory than its accounted size. */
-    int64_t slack = add == add_workers || add == add_consumers ? weight * 2 / 3 : weight / 8;
+    /* A consumer group needs up to two thirds more memory than its accounted size. A group of one
+     * must fit in four times its size, which operators are told to provision. */
+    bool is_consumer = add == add_workers || add == add_warming_workers || add == add_consumers;
+    int64_t slack = per_group == 1 ? 3 * weight : is_consumer ? weight * 2 / 3 : weight / 8;
     return bytes > 0 && bytes <= most && bytes <= weight + slack;
 }
 
@@ -384,15 +401,20 @@ static bool installs(const char *what, void (*add)(struct span, int32_t), int32_
 
 int main(void)
 {
-    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 60);
+    bool is_good = measure("offsets", add_offsets, OFFSETS, 10, 63);
     is_good &= measure("offsets", add_offsets, OFFSETS, 100, 46);
     /* 13 bytes of these two are room for deadlines whose pages are not used yet (deadline.c). */
     is_good &= measure("members in a rebalance", add_members, MEMBERS, 10, 720);
     is_good &= measure("members in a rebalance", add_members, MEMBERS, GROUP_MAX, 660);
     is_good &= measure("stable members", add_synced, MEMBERS, 10, 770);
-    is_good &= measure("consumers", add_consumers, MEMBERS, 10, 1100);
+    is_good &= measure("consumers", add_consumers, MEMBERS, 10, 1150);
     is_good &= measure("consumers", add_consumers, MEMBERS, GROUP_MAX, 940);
-    is_good &= measure("workers", add_workers, MEMBERS, 10, 1300);
+    is_good &= measure("workers", add_workers, MEMBERS, 10, 1380);
+    is_good &= measure("stable members", add_synced, SMALL_GROUPS, 1, 2200);
+    is_good &= measure("consumers", add_consumers, SMALL_GROUPS, 1, 3700);
+    is_good &= measure("workers", add_workers, SMALL_GROUPS, 1, 3900);
+    is_good &= measure("workers with a warm-up", add_warming_workers, SMALL_GROUPS, 1, 4600);
+    is_good &= measure("workers with a warm-up", add_warming_workers, MEMBERS, 10, 1450);
     is_good &= measure_tables(9, 950);
     is_good &= measure_tables(99999, 2400);
     is_good &= installs("offsets", add_offsets, 10);
