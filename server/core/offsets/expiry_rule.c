@@ -5,6 +5,22 @@
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/state/group/group_policy.h"
 
+static int64_t later(int64_t one_ms, int64_t other_ms)
+{
+    return one_ms > other_ms ? one_ms : other_ms;
+}
+
+/* A regular expression matches no topic until it is resolved. */
+static bool knows_subscriptions(const struct group *group)
+{
+    for (int32_t i = 0; group->consumer != NULL && i < group->consumer->patterns_count; i++) {
+        if (!group->consumer->patterns[i].is_resolved) {
+            return false;
+        }
+    }
+    return span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
+}
+
 void expiry_rule_init(struct expiry_rule *rule,
                       const struct coordinator *c,
                       const struct group_slot *slot)
@@ -19,17 +35,14 @@ void expiry_rule_init(struct expiry_rule *rule,
     rule->group_id = group->id;
     rule->version = group->version;
     rule->scope = EXPIRES_NONE;
-    rule->since_ms = -1;
+    rule->since_ms = later(group_ext(group)->empty_since_ms, group_ext(group)->retained_since_ms);
     rule->work = 0;
     if (group->had_workers) {
         return;
     }
     if (phase == GROUP_EMPTY) {
         rule->scope = EXPIRES_ALL;
-        bool is_by_commit = span_is_empty(group_protocol_type(group)) || group->consumer != NULL;
-        rule->since_ms = is_by_commit ? -1 : group_ext(group)->empty_since_ms;
-    } else if (phase == GROUP_STABLE &&
-               span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"))) {
+    } else if (phase == GROUP_STABLE && knows_subscriptions(group)) {
         rule->scope = EXPIRES_UNSUBSCRIBED;
     }
 }
@@ -56,7 +69,7 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     if (rule->scope == EXPIRES_NONE || now < 0 || now < rule->c->limits.offsets_kept_until_ms) {
         return EXPIRY_KEEP;
     }
-    int64_t base = rule->since_ms >= 0 ? rule->since_ms : offset_row_commit_ms(row);
+    int64_t base = later(rule->since_ms, offset_row_commit_ms(row));
     bool is_due = offset_row_expire_ms(row) >= 0
                       ? offset_row_expire_ms(row) <= now
                       : base <= now - rule->c->limits.offsets_retention_ms;

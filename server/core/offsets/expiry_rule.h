@@ -22,7 +22,7 @@ struct expiry_rule {
     uint64_t group_id;
     uint64_t version;
     enum { EXPIRES_NONE, EXPIRES_ALL, EXPIRES_UNSUBSCRIBED } scope;
-    int64_t since_ms; /* start of the retention period; -1: each offset's commit time */
+    int64_t since_ms; /* start of the retention period, unless an offset's commit is later */
     int64_t work;     /* number of subscriptions scanned */
     struct {
         uint64_t topic;

@@ -184,6 +184,8 @@ void apply_consumer_fenced(struct apply *apply, const void *body)
                                 &fields);
         consumer_fence_member(&apply->state->cow, group, old, record->cause == CAUSE_JOIN);
     }
+    /* A fenced member subscribes to nothing, yet keeps the group from being empty. */
+    group_edit_ext(group)->retained_since_ms = apply->state->totals.stamp_ms;
     apply_consumer_raise(apply, group, record->epoch);
     state_update_group(apply->state, group, group->members_count);
 }

@@ -73,6 +73,9 @@ void apply_group_policy(struct apply *apply, const void *body)
         state_account_group(state, group, group->members_count);
         return;
     }
+    if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
+        group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
+    }
     track(state, group, changes.at);
     apply_consumer_raise(apply, group, record->epoch);
     rebalance_tracker_progress(state, group);

@@ -39,6 +39,8 @@ struct group_ext {
     struct blob *protocol_name; /* group_protocol_name() */
     /* Time of the batch that made the group Empty; -1: it has members, or never had any. */
     int64_t empty_since_ms;
+    /* When a pause last ended or a member was fenced; 0: never. Offset retention restarts then. */
+    int64_t retained_since_ms;
     uint64_t leader; /* member.id; 0: none */
     struct pending_member *pending;
     struct group_shards *shards;       /* group/group_shards.h; NULL: nothing */

@@ -16,6 +16,7 @@ uint64_t group_hash(const struct group *group)
     hash = hash_span(hash, group_protocol_type(group));
     hash = hash_span(hash, group_protocol_name(group));
     hash = hash_word(hash, (uint64_t)ext->empty_since_ms);
+    hash = hash_word(hash, (uint64_t)ext->retained_since_ms);
     hash = hash_word(hash, (uint64_t)group->had_workers << 2 |
                                (uint64_t)group->has_assignment << 1 | group->is_changed);
     hash = hash_word(hash, ext->leader);

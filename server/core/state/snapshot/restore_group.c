@@ -88,9 +88,10 @@ bool restore_group(struct snapshot_reader *r, const void *body)
     if (row->seek_count == 1) {
         group_seek_set(&state->cow, group, row->seek);
     }
-    if (row->leader != 0 || row->empty_since_ms != -1) {
+    if (row->leader != 0 || row->empty_since_ms != -1 || row->retained_since_ms != 0) {
         group_edit_ext(group)->leader = row->leader;
         group_edit_ext(group)->empty_since_ms = row->empty_since_ms;
+        group_edit_ext(group)->retained_since_ms = row->retained_since_ms;
     }
     if (row->cutover_stage != CUTOVER_NONE) {
         group_cutover_set(group, (struct group_cutover){

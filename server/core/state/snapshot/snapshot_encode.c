@@ -207,6 +207,7 @@ static void put_group(struct encoding *e, const struct group *group)
         .protocol_type = group_protocol_type(group),
         .protocol_name = group_protocol_name(group),
         .empty_since_ms = group_ext(group)->empty_since_ms,
+        .retained_since_ms = group_ext(group)->retained_since_ms,
         .has_assignment = group->has_assignment,
         .is_changed = group->is_changed,
         .had_workers = group->had_workers,

@@ -154,8 +154,7 @@ static void check_expiry(struct sim *sim,
 {
     int64_t now_ms = sim->wall_ms_max;
     int64_t base_ms = offset_row_commit_ms(row);
-    if (group->members_count == 0 && group->consumer == NULL &&
-        group_protocol_type(group).len > 0 && group_ext(group)->empty_since_ms >= 0) {
+    if (group_ext(group)->empty_since_ms > base_ms) {
         base_ms = group_ext(group)->empty_since_ms;
     }
     int64_t due_ms = offset_row_expire_ms(row) >= 0
