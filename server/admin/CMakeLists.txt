@@ -42,6 +42,7 @@ add_library(admin STATIC
     metrics/status.c
     metrics/group_scan.c
     named_shards.c
+    owner_epoch.c
     probes.c
     quotas.c
     shard_change.c

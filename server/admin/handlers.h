@@ -20,6 +20,8 @@ show_handler backup_restore_show;
 show_handler backup_show;
 show_handler cluster_show;
 show_handler feature_level_show;
+show_handler owner_epoch_show;
+show_handler owner_epoch_raise_show;
 show_handler cluster_change_nodes_show;
 show_handler cluster_change_leader_show;
 show_handler gateway_status_show;
@@ -67,6 +69,7 @@ typedef void begin_handler(struct exchange *exchange);
 
 begin_handler backup_restore_begin;
 begin_handler feature_level_begin;
+begin_handler owner_epoch_raise_begin;
 begin_handler cluster_change_nodes_begin;
 begin_handler cluster_change_leader_begin;
 begin_handler gateway_move_begin;

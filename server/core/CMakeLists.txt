@@ -5,6 +5,7 @@ add_library(core STATIC
     leadership.c
     import_check.c
     nodes.c
+    raise_epoch.c
     raise_level.c
     takeover.c
     txn_commit.c

@@ -9,6 +9,7 @@
 #include "server/core/group/consumer/group_plan.h"
 #include "server/core/group/worker/worker_requests.h"
 #include "server/core/import_check.h"
+#include "server/core/raise_epoch.h"
 #include "server/core/raise_level.h"
 #include "server/core/topics/shard_requests.h"
 

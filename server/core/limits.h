@@ -77,6 +77,9 @@ enum {
     LIMIT_PAUSE_REASON_BYTES = 256,     /* also a pin's member: INVALID_REQUEST */
     LIMIT_REBALANCE_DELAY_MS = 3600000, /* INVALID_REQUEST */
 
+    /* Owner epochs can be raised to those of a cluster formed so much later: POLICY_VIOLATION. */
+    LIMIT_EPOCH_AHEAD_DAYS = 365,
+
     /* A seek (state/group/group_seek.h). Apply uses the first three. */
     LIMIT_SEEK_SHARDS = 500,      /* INVALID_REQUEST */
     LIMIT_SEEK_ID_BYTES = 64,     /* INVALID_REQUEST */

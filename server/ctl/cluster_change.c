@@ -1,4 +1,4 @@
-/* rosterctl cluster add, remove, replace and transfer */
+/* rosterctl cluster add, remove, replace, transfer and owner-epoch */
 #include <stdio.h>
 
 #include "server/ctl/client.h"
@@ -73,4 +73,25 @@ enum ctl_status cluster_change_transfer(struct ctl *ctl, int argc, char **argv)
     return read_id(argv[0], &id) ? post_until_done(ctl, "/v1/cluster/leader",
                                                    json_pack("{s:I}", "node", (json_int_t)id))
                                  : CTL_USAGE;
+}
+
+enum ctl_status cluster_change_owner_epoch(struct ctl *ctl, int argc, char **argv)
+{
+    int64_t epoch = 0;
+    if (argc > 0 && !ctl_parse_number(argv[0], INT64_MAX, &epoch)) {
+        ctl_error("an owner epoch is a positive number, not \"%s\"", argv[0]);
+        return CTL_USAGE;
+    }
+    json_t *body = argc > 0 ? json_pack("{s:I}", "owner_epoch", (json_int_t)epoch) : NULL;
+    json_t *response = NULL;
+    enum ctl_status status = client_request(ctl->client, argc > 0 ? "PUT" : "GET",
+                                            "/v1/cluster/owner-epoch", body, &response);
+    if (status == CTL_OK && ctl->is_json) {
+        ctl_print_json(response);
+    } else if (status == CTL_OK) {
+        puts(ctl_text(response, "owner_epoch"));
+    }
+    json_decref(response);
+    json_decref(body);
+    return status;
 }

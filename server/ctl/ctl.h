@@ -73,6 +73,7 @@ ctl_command cluster_change_add;
 ctl_command cluster_change_remove;
 ctl_command cluster_change_replace;
 ctl_command cluster_change_transfer;
+ctl_command cluster_change_owner_epoch;
 ctl_command gateway_run;
 ctl_command gateway_groups;
 ctl_command gateway_move;

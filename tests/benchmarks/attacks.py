@@ -1297,6 +1297,8 @@ ROUTES = (
     *(("GET", path, "", "", None) for path in ("/node/log", "/node/backup", "/v1/backup")),
     ("PUT", "/node/backup", "", "", None),
     ("PUT", "/v1/cluster/feature-level", "", "", lambda e, i: {"level": 1}),
+    ("GET", "/v1/cluster/owner-epoch", "", "", None),
+    ("PUT", "/v1/cluster/owner-epoch", "", "", lambda e, i: {"owner_epoch": 1}),
     ("POST", "/v1/cluster/nodes", "", "", lambda e, i: {"remove": [*range(100, 163)]}),
     ("POST", "/v1/cluster/leader", "", "", lambda e, i: {"node": e.cluster.wait_leader()}),
     *(("GET", "/v1/gateway" + path, "", "?limit=500", None)

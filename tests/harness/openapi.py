@@ -48,6 +48,8 @@ def body_for(method, path, topic="jobs"):
         return {"password": "p", **({"user": topic} if method == "POST" else {})}
     if path.startswith("/v1/acls") and method == "POST":
         return {"user": topic, "role": "monitor"}
+    if path.endswith("/owner-epoch") and method == "PUT":
+        return {"owner_epoch": 1 if topic == "new" else 2**53}
     if path.endswith("/feature-level"):
         return {"level": 1 if topic == "new" else 2}
     if path.endswith("/partitions"):

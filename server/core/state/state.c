@@ -194,6 +194,7 @@ void state_update_hash(struct state *state)
     hash = hash_word(hash, (uint32_t)totals->feature_level);
     hash = hash_word(hash, totals->topics_version);
     hash = hash_word(hash, totals->epoch_base);
+    hash = hash_word(hash, totals->owner_epoch);
     hash = hash_word(hash, state->next_id);
     totals->hash = hash_end(hash);
 }

@@ -57,6 +57,7 @@ struct state_totals {
     /* This cluster's owner epochs are above it, and those of its backup are not
      * (consumer/owner_epoch.h). */
     uint64_t epoch_base;
+    uint64_t owner_epoch; /* the high-water mark: no grant so far is above it, and all later are */
     int32_t feature_level;
     uint64_t groups;
     uint64_t members;

@@ -9,12 +9,23 @@
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_labels.h"
 
+static void check_owner_epochs(const struct state *state, struct assigned_ranges ranges)
+{
+    for (; ranges.count > 0; assigned_ranges_next(&ranges)) {
+        ensure(ranges.at->owner_epoch <= state->totals.owner_epoch);
+    }
+}
+
 static void check_groups(const struct state *state, struct state_totals *found, uint64_t *hash)
 {
     uint64_t at = 0;
     for (struct group_slot *slot; (slot = sorted_array_next(&state->groups, &at)) != NULL;) {
         const struct group *group = slot->committed;
         group_check(group);
+        for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
+            check_owner_epochs(state, consumer_owned(group->members[i]));
+            check_owner_epochs(state, consumer_revoking(group->members[i]));
+        }
         ensure(group->id == at - 1 && group->id < state->next_id);
         ensure(state_group(state, group->name) == slot);
         ensure(state_group_by_id(state, group->id) == slot);

@@ -214,6 +214,7 @@ class Conformance(OpenApiChecks, http_api.AdminTest):
                  group="idle")
         for method, path, status, names in (
                 ("PUT", "/v1/cluster/feature-level", 204, {}),
+                ("PUT", "/v1/cluster/owner-epoch", 200, {}),
                 ("POST", "/v1/topics", 201, {}),
                 ("POST", "/v1/acls", 200, {}),
                 ("POST", "/v1/acls/delete", 200, {}),

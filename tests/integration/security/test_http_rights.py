@@ -19,6 +19,8 @@ NEEDS = (
     (r"GET /(metrics|node/log|v1/users.*|v1/acls|v1/gateway.*)", "describe cluster"),
     (r".* /(node/backup|v1/backup|v1/users.*|v1/acls.*)", "alter cluster"),
     (r"POST /v1/gateway/groups/.*/move", "alter cluster"),
+    (r"GET /v1/cluster/owner-epoch", "describe cluster"),
+    (r"PUT /v1/cluster/owner-epoch", "alter cluster"),
     (r"GET /v1/quotas", "describe_configs cluster"),
     (r".* /v1/quotas.*", "alter_configs cluster"),
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),

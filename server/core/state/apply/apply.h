@@ -40,7 +40,7 @@ apply_fn apply_shards_named, apply_shards_deleted, apply_shards_cleared, apply_s
     apply_shards_resharded;
 apply_fn apply_offsets_copied, apply_group_mirrored, apply_group_released, apply_offsets_pending,
     apply_offsets_resolved, apply_group_routed;
-apply_fn apply_worker_heartbeat;
+apply_fn apply_worker_heartbeat, apply_owner_epoch;
 
 /* ---- Lookups (apply.c). On failure they set the result's error and return NULL. ---- */
 

@@ -1,7 +1,9 @@
 #include "server/core/state/apply/apply_consumer.h"
 
 #include "rpc/kafka/errors.h"
+#include "server/core/limits.h"
 #include "server/core/state/apply/rebalance_tracker.h"
+#include "server/core/state/consumer/owner_epoch.h"
 
 bool apply_consumer_can_raise(struct apply *apply,
                               const struct group *group,
@@ -42,4 +44,16 @@ struct range *apply_consumer_ranges(struct apply *apply,
         apply->result.error = KAFKA_INVALID_REQUEST;
     }
     return read;
+}
+
+void apply_owner_epoch(struct apply *apply, const void *body)
+{
+    const struct record_owner_epoch *record = body;
+    struct state_totals *totals = &apply->state->totals;
+    int64_t latest_ms = totals->stamp_ms + LIMIT_EPOCH_AHEAD_DAYS * INT64_C(24) * 3600 * 1000;
+    if (record->owner_epoch > owner_epoch_base(latest_ms, 0)) {
+        apply->result.error = KAFKA_POLICY_VIOLATION;
+    } else if (record->owner_epoch > totals->owner_epoch) {
+        totals->owner_epoch = record->owner_epoch;
+    }
 }

@@ -181,7 +181,7 @@ static void step(struct grant *grant,
         .revoking_count = revoking->count,
     };
     if (grant->has_new) {
-        group->consumer->last_owner_epoch = grant->position;
+        state->totals.owner_epoch = grant->position;
     }
     consumer_step_compare(&next, grant->member, &state->arena);
     rebalance_tracker_step(state, group, grant->member, &next);
@@ -207,14 +207,12 @@ static void apply_lists(struct apply *apply,
         apply->result.error = KAFKA_INVALID_REQUEST;
         return;
     }
-    uint64_t batch_epoch = owner_epoch_of_batch(&apply->state->totals);
-    uint64_t last = group->consumer->last_owner_epoch;
     struct grant grant = {
         .apply = apply,
         .group = group,
         .member = member,
         .epoch = record->epoch,
-        .position = batch_epoch > last ? batch_epoch : last + 1,
+        .position = owner_epoch_next(&apply->state->totals),
     };
     struct range_list owns = {NULL, 0, 0};
     struct range_list revokes = {NULL, 0, 0};

@@ -6,7 +6,6 @@
 #include "server/core/state/apply/apply_consumer.h"
 #include "server/core/state/apply/member_upgrade.h"
 #include "server/core/state/apply/rebalance_tracker.h"
-#include "server/core/state/consumer/owner_epoch.h"
 
 /* Moves the members of [next] into [group]. */
 static void upgrade(struct state *state, struct group *group, struct group *next)
@@ -27,7 +26,6 @@ static void upgrade(struct state *state, struct group *group, struct group *next
      * leader check it. */
     if (group->members_count == 0) {
         group->consumer->topics_version = state->totals.topics_version;
-        group->consumer->last_owner_epoch = 0;
     }
     rebalance_tracker_progress(state, group);
     state_update_group(state, group, group->members_count);
@@ -72,7 +70,6 @@ void apply_group_upgraded(struct apply *apply, const void *body)
     }
     struct group next = {.id = slot->committed->id};
     consumer_begin(&state->cow, &next, record->epoch);
-    next.consumer->last_owner_epoch = owner_epoch_of_batch(&state->totals);
     if (member_upgrade_all(state, slot->committed, &next)) {
         upgrade(state, state_edit_group(state, slot), &next);
     } else {

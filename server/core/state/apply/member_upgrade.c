@@ -5,11 +5,13 @@
 #include "server/core/state/consumer/consumer_edit.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/consumer/consumer_protocol.h"
+#include "server/core/state/consumer/owner_epoch.h"
 
 enum { ARENA_RETAINED_BYTES = 64 << 10 };
 
 /* Returns the partitions of [named] that no member holds yet. */
-static struct assigned_ranges find_free(const struct group *next,
+static struct assigned_ranges find_free(const struct state *state,
+                                        const struct group *next,
                                         struct ranges named,
                                         struct arena *arena)
 {
@@ -30,8 +32,9 @@ static struct assigned_ranges find_free(const struct group *next,
     struct assigned_range *held = arena_alloc_raw(arena, (size_t)kept.count * sizeof *held);
     for (int32_t i = 0; i < kept.count; i++) {
         const struct range *range = &kept.ranges[i];
-        held[i] = (struct assigned_range){range->topic, range->first, range->count,
-                                          consumer->assignment_epoch, consumer->last_owner_epoch};
+        held[i] =
+            (struct assigned_range){range->topic, range->first, range->count,
+                                    consumer->assignment_epoch, owner_epoch_next(&state->totals)};
     }
     return (struct assigned_ranges){.at = held, .count = kept.count};
 }
@@ -76,7 +79,7 @@ static bool convert_member(struct state *state,
     fields.consumer = &consumer;
     struct member *member = member_new(cow, next, &fields);
     consumer_add_member(cow, next, member);
-    struct assigned_ranges held = find_free(next, assigned, arena);
+    struct assigned_ranges held = find_free(state, next, assigned, arena);
     struct consumer_step step = {.epoch = epoch, .owned = held.at, .owned_count = held.count};
     consumer_step_compare(&step, member, arena);
     consumer_step_member(cow, next, member, &step);
@@ -93,7 +96,7 @@ static void keep_revoked(struct state *state,
                          struct ranges reported,
                          struct arena *arena)
 {
-    struct assigned_ranges left = find_free(next, reported, arena);
+    struct assigned_ranges left = find_free(state, next, reported, arena);
     if (left.count == 0) {
         return;
     }
@@ -130,5 +133,8 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }
     arena_close(&arena);
+    if (is_valid && group->members_count > 0) {
+        state->totals.owner_epoch = owner_epoch_next(&state->totals);
+    }
     return is_valid;
 }

@@ -40,6 +40,7 @@ static apply_fn *const appliers[RECORD_TYPES_END] = {
     [RECORD_OFFSETS_RESOLVED] = apply_offsets_resolved,
     [RECORD_QUOTA] = apply_quota,
     [RECORD_FEATURE_LEVEL] = apply_feature_level,
+    [RECORD_OWNER_EPOCH] = apply_owner_epoch,
     [RECORD_FORWARD_ONLY] = apply_forward_only,
     [RECORD_SHARDS_SEALED] = apply_shards_sealed,
     [RECORD_ENDS_REPORTED] = apply_ends_reported,
@@ -75,6 +76,7 @@ static void begin(struct state *state, uint64_t index, uint64_t term, int64_t st
     }
     if (fence_batches(state->totals.index) == 0) {
         state->totals.epoch_base = owner_epoch_base(stamp_ms, state->totals.epoch_base);
+        state->totals.owner_epoch = state->totals.epoch_base;
     }
     state->totals.index = index;
     state->totals.term = term;

@@ -32,9 +32,6 @@ static void fence_group(struct state *state, struct group *group, int32_t increm
     int32_t before = group->members_count;
     group->generation += increment;
     if (group->consumer != NULL) {
-        if (group->consumer->last_owner_epoch > state->totals.epoch_base) {
-            state->totals.epoch_base = group->consumer->last_owner_epoch;
-        }
         empty_consumer(state, group);
     } else {
         group_clear_members(&state->cow, group);
@@ -64,7 +61,7 @@ bool state_fence(struct state *state, int32_t restores)
 {
     int32_t increment = (restores - fence_restores(state->totals.index)) * FENCE_GENERATIONS;
     ensure(increment > 0 && restores <= FENCE_RESTORES_MAX);
-    state->totals.epoch_base = owner_epoch_of_batch(&state->totals);
+    state->totals.epoch_base = owner_epoch_next(&state->totals);
     state->totals.index = (uint64_t)restores << FENCE_INDEX_BITS;
     state->totals.term = 0;
     state_drop_staged(state, 0);

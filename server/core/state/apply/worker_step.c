@@ -47,15 +47,14 @@ static struct assigned_ranges cut(struct arena *arena,
     return (struct assigned_ranges){.at = lists[1], .count = counts[1]};
 }
 
-/* The workers of one proposal share an owner epoch, so that epochs do not outrun the log index. */
-static uint64_t next_version(struct apply *apply, struct group *group, const struct member *member)
+/* The workers of one proposal share an owner epoch, so that epochs do not outrun the clock. */
+static uint64_t next_version(struct apply *apply, const struct member *member)
 {
-    uint64_t batch_epoch = owner_epoch_of_batch(&apply->state->totals);
-    uint64_t last = group->consumer->last_owner_epoch;
-    if (apply->position != last || member->consumer->worker->version >= last) {
-        apply->position = batch_epoch > last ? batch_epoch : last + 1;
+    struct state_totals *totals = &apply->state->totals;
+    if (apply->position != totals->owner_epoch ||
+        member->consumer->worker->version >= apply->position) {
+        apply->position = totals->owner_epoch = owner_epoch_next(totals);
     }
-    group->consumer->last_owner_epoch = apply->position;
     return apply->position;
 }
 
@@ -74,7 +73,7 @@ void worker_step_apply(struct apply *apply,
     int32_t changed = step->released.count + step->revoked.count + step->gained.count +
                       (is_away ? assigned_lists_count(lists) : 0);
     if (!consumer_is_fenced(member) && (version == 0 || changed > 0)) {
-        version = next_version(apply, group, member);
+        version = next_version(apply, member);
     }
 
     struct assigned_ranges owned = is_away ? (struct assigned_ranges){0} : lists.of[0];

@@ -38,7 +38,7 @@ static void check_held(const struct group *group,
     for (; ranges.count > 0; assigned_ranges_next(&ranges)) {
         const struct assigned_range *range = ranges.at;
         ensure(range->epoch > 0 && range->epoch <= consumer->assignment_epoch);
-        ensure(range->owner_epoch > 0 && range->owner_epoch <= consumer->last_owner_epoch);
+        ensure(range->owner_epoch > 0);
         for (int32_t p = range->first; p < range->first + range->count; p++) {
             ensure(consumer_owners_find(consumer->owners, range->topic, p) == member->id);
             ensure(consumer_assigned_range(group, range->topic, p) == range);

@@ -123,9 +123,8 @@ struct consumer_group {
     /* CAUSE_BACKOFF, CAUSE_WARMUP or CAUSE_DELAY if the target awaits the end of one, else
      * CAUSE_NONE. Only the leader that wrote it knows the details, so the next one replaces it. */
     int8_t pending_cause;
-    struct span assignor;      /* computed the target assignment; empty before the first one */
-    uint64_t topics_version;   /* the topics version that the group epoch reflects */
-    uint64_t last_owner_epoch; /* the highest owner epoch issued so far */
+    struct span assignor;    /* computed the target assignment; empty before the first one */
+    uint64_t topics_version; /* the topics version that the group epoch reflects */
     /* The last batch that changed an owner or an owner epoch; 0: none. */
     uint64_t owners_version;
     struct consumer_pattern *patterns; /* ascending by regex */

@@ -21,3 +21,9 @@ uint64_t owner_epoch_of_batch(const struct state_totals *totals)
 {
     return totals->epoch_base + fence_batches(totals->index);
 }
+
+uint64_t owner_epoch_next(const struct state_totals *totals)
+{
+    uint64_t of_batch = owner_epoch_of_batch(totals);
+    return of_batch > totals->owner_epoch ? of_batch : totals->owner_epoch + 1;
+}

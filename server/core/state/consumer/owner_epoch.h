@@ -1,5 +1,5 @@
 /* Owner epochs are the fencing tokens of shards: R15 (owner epochs). The versions that workers
- * and watchers see come from the same sequence.
+ * see come from the same sequence, and those of watchers are the epochs of batches.
  *
  * An external database stores the highest epoch it has seen, and may outlive the cluster. A new or
  * restored cluster therefore derives its base epoch from the timestamp of its first batch. Epochs
@@ -21,5 +21,9 @@ uint64_t owner_epoch_base(int64_t stamp_ms, uint64_t restored);
 
 /* Returns the epoch of the batch that was applied last: the base, plus one for each batch. */
 uint64_t owner_epoch_of_batch(const struct state_totals *totals);
+
+/* Returns the epoch for a new grant: above the high-water mark, and at least that of the batch. A
+ * caller that uses it must store it as the mark. */
+uint64_t owner_epoch_next(const struct state_totals *totals);
 
 #endif

@@ -20,7 +20,6 @@ bool consumer_restore_group(struct cow *cow,
     group_set_text(cow, &consumer->assignor, row->assignor);
     consumer->topics_version = row->topics_version;
     consumer->pending_cause = row->pending_cause;
-    consumer->last_owner_epoch = row->last_owner_epoch;
     consumer->owners_version = row->owners_version;
     return true;
 }
@@ -76,8 +75,7 @@ static struct assigned_range *read_held(struct state *state,
     uint64_t epoch = (uint64_t)group->consumer->assignment_epoch;
     for (int32_t i = 0; i < count; i++) {
         if (rows[i].epoch < 1 || rows[i].epoch > epoch || rows[i].owner_epoch < 1 ||
-            rows[i].owner_epoch > group->consumer->last_owner_epoch ||
-            rows[i].topic >= state->next_id) {
+            rows[i].owner_epoch > state->totals.owner_epoch || rows[i].topic >= state->next_id) {
             return NULL;
         }
         ranges[i] = (struct assigned_range){.topic = rows[i].topic,

@@ -9,7 +9,6 @@ struct snapshot_consumer_group consumer_group_row(const struct consumer_group *c
         .assignor = consumer->assignor,
         .topics_version = consumer->topics_version,
         .pending_cause = consumer->pending_cause,
-        .last_owner_epoch = consumer->last_owner_epoch,
         .owners_version = consumer->owners_version,
     };
 }

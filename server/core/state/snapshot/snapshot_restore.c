@@ -22,6 +22,7 @@ static bool restore_header(struct snapshot_reader *r, const void *body)
     struct state *state = r->state;
     state->totals.index = row->index;
     state->totals.epoch_base = row->epoch_base;
+    state->totals.owner_epoch = row->owner_epoch;
     state->totals.term = row->term;
     state->totals.stamp_ms = row->stamp_ms;
     state->totals.feature_level = row->feature_level;

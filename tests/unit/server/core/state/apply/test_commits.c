@@ -3,6 +3,7 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/limits.h"
+#include "server/core/state/consumer/owner_epoch.h"
 #include "tests/unit/rpc/leaks.h"
 #include "tests/unit/server/core/state/apply/state_fixture.h"
 
@@ -416,6 +417,27 @@ Test(nodes, the_feature_level_never_falls)
     record.level = 1;
     cr_assert_eq(state_fixture_put(&t, RECORD_FEATURE_LEVEL, &record).error, KAFKA_INVALID_REQUEST);
     cr_assert_eq(state_totals(t.state)->feature_level, 2);
+}
+
+static int16_t raise_epoch(int64_t now_ms, uint64_t epoch)
+{
+    struct buf records = BUF_EMPTY;
+    struct apply_result result;
+    record_append(&records, RECORD_OWNER_EPOCH, &(struct record_owner_epoch){epoch});
+    state_apply(t.state, state_totals(t.state)->index + 1, 1, now_ms, buf_span(&records), &result,
+                1);
+    buf_close(&records);
+    return result.error;
+}
+
+Test(nodes, owner_epochs_rise_within_a_bound_and_never_fall)
+{
+    int64_t now_ms = INT64_C(1800000000000);
+    uint64_t max = owner_epoch_base(now_ms + LIMIT_EPOCH_AHEAD_DAYS * INT64_C(86400000), 0);
+    cr_assert_eq(raise_epoch(now_ms, max + 1), KAFKA_POLICY_VIOLATION);
+    cr_assert_eq(raise_epoch(now_ms, max), 0);
+    cr_assert_eq(raise_epoch(now_ms, max - 1), 0);
+    cr_assert_eq(owner_epoch_next(state_totals(t.state)), max + 1);
 }
 
 Test(commits, bytes_that_are_no_records_stop_the_process)

@@ -279,9 +279,8 @@ static void assert_fenced(const struct state *old, const struct state *new, int3
         cr_assert_eq(group->offsets.count, slot->committed->offsets.count);
         cr_assert(group->consumer == NULL ||
                   group->consumer->assignment_epoch == group->generation);
-        cr_assert(group->consumer == NULL ||
-                  group->consumer->last_owner_epoch <= state_totals(new)->epoch_base);
     }
+    cr_assert_geq(state_totals(new)->epoch_base, state_totals(old)->owner_epoch);
     cr_assert_eq(fence_restores(state_totals(new)->index), restores);
     cr_assert_geq(state_totals(new)->epoch_base, owner_epoch_of_batch(state_totals(old)));
 }

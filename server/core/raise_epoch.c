@@ -1,0 +1,38 @@
+#include "server/core/raise_epoch.h"
+
+#include <inttypes.h>
+
+#include "rpc/kafka/errors.h"
+#include "server/core/handlers.h"
+#include "server/core/request/audit.h"
+#include "server/core/request/coordinator_private.h"
+#include "server/core/request/reply.h"
+
+static void reject(struct request *req, void *response, int32_t item, int16_t error)
+{
+    (void)item;
+    *(struct request_error *)response =
+        reply_format_error(req, error,
+                           "This owner epoch is more than %d days ahead of the cluster's clock. "
+                           "Check the number, and the clocks of both clusters.",
+                           LIMIT_EPOCH_AHEAD_DAYS);
+}
+
+void raise_epoch_handle(struct coordinator *c, struct request *req)
+{
+    const struct record_owner_epoch *record = req->body;
+    uint64_t present = state_totals(c->state)->owner_epoch;
+    struct audit *audit = audit_new(c, req, raise_epoch_error(req, KAFKA_NONE));
+    if (record->owner_epoch > present) {
+        audit_add(audit, 0, RECORD_OWNER_EPOCH, record,
+                  "owner_epoch_raised from=%" PRIu64 " to=%" PRIu64, present, record->owner_epoch);
+    }
+    audit_propose_items(c, audit, req, reject);
+}
+
+void *raise_epoch_error(struct request *req, int16_t error)
+{
+    struct request_error *response = arena_alloc(req->arena, sizeof *response);
+    response->error = error;
+    return response;
+}
