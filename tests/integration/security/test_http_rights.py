@@ -26,7 +26,7 @@ NEEDS = (
     (r".* /v1/(cluster|gateway)/.*", "cluster_action cluster"),
     (r"GET /v1/groups/.*|POST .*/plan", "describe group"),
     (r"DELETE /v1/groups/{group}", "delete group"),
-    (r".* /v1/groups/{group}/(pause|resume|undrain|pins/.*)", "alter group"),
+    (r".* /v1/groups/{group}/(pause|resume|undrain|seek|pins/.*)", "alter group"),
     (r"PUT /v1/groups/{group}/(settings|start)", "alter_configs group"),
     (r".* /v1/groups/.*", "read group"),
     (r"GET /v1/topics/.*", "describe topic"),
