@@ -1,4 +1,4 @@
-"""Finds and kills the processes that a worker has started. Without Linux's /proc it finds none.
+"""Finds and kills the descendants of a crashed worker. Without Linux's /proc it finds none.
 
 After a crash, the worker's descendants have another parent, and they may have their own process
 group and environment. They are therefore tagged with a random soft RLIMIT_LOCKS: Linux does not
@@ -14,7 +14,6 @@ import resource
 import secrets
 import signal
 import sys
-import threading
 import time
 from collections.abc import Iterable
 from pathlib import Path
@@ -51,38 +50,9 @@ def tag_descendants() -> int:
 
 def kill_tagged(tag: int) -> None:
     """Kills all other processes with the tag, and waits until they have exited."""
-    while found := [pid for pid in list_ids("/proc")
+    while found := [pid for pid in list_pids()
                     if pid != os.getpid() and get_tag(pid) == tag and is_alive(pid)]:
         kill(found)
-
-
-def of_thread() -> list[int]:
-    """Returns the children of the calling thread, except those that all threads use."""
-    return [pid for pid in map(int, read("/proc/thread-self/children").split())
-            if not is_shared(pid)]
-
-
-def kill_trees(roots: Iterable[int]) -> list[int]:
-    """Kills the processes and their descendants, and waits for them. Returns their pids."""
-    pending = list(filter(is_alive, roots))
-    found = []
-    while pending:
-        found.append(pid := pending.pop())
-        with contextlib.suppress(OSError):
-            os.kill(pid, signal.SIGSTOP)  # It must not fork after its children are listed.
-        for thread in list_ids(f"/proc/{pid}/task"):
-            pending += map(int, read(f"/proc/{pid}/task/{thread}/children").split())
-    kill(found)
-    return found
-
-
-def is_shared(pid: int) -> bool:
-    """The standard library starts these on demand, in any thread, for the use of all threads."""
-    command = read(f"/proc/{pid}/cmdline")
-    if b"multiprocessing.resource_tracker" in command or b"multiprocessing.forkserver" in command:
-        return True
-    return any(pid in getattr(thread, "processes", ()) for thread in threading.enumerate()
-               if type(thread).__module__ == "concurrent.futures.process")
 
 
 def kill(pids: list[int]) -> None:
@@ -97,14 +67,9 @@ def is_alive(pid: int) -> bool:
     return read(f"/proc/{pid}/stat").rpartition(b") ")[2][:1] not in (b"", b"Z", b"X")
 
 
-def start_time(pid: int) -> bytes:
-    """Returns an opaque value, which is empty if there is no such process."""
-    return b"".join(read(f"/proc/{pid}/stat").rpartition(b") ")[2].split()[19:20])
-
-
-def list_ids(folder: str) -> Iterable[int]:
+def list_pids() -> Iterable[int]:
     try:
-        return map(int, filter(str.isdigit, os.listdir(folder)))
+        return map(int, filter(str.isdigit, os.listdir("/proc")))
     except OSError:
         return ()
 

@@ -10,9 +10,8 @@ import traceback
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import scope
+from . import signals
 from .shard import BaseShard
-from .transport import log
 from .watchdog import now
 
 if TYPE_CHECKING:
@@ -26,7 +25,6 @@ class Execution:
         self.member, self.shard = member, shard
         self.started_at = self.permitted_at = now()  # The monitor advances permitted_at.
         self.is_overdue = False
-        self.scope = scope.Scope()
         self.thread: threading.Thread | None = None
         self.task: asyncio.Task[None] | None = None
         if member.loop:
@@ -35,7 +33,7 @@ class Execution:
             self.thread = spawn(shard.id, self.run_thread)
 
     def run_thread(self) -> None:
-        scope.current.set(self.scope)
+        signals.is_in_work.set(True)
         failure = None
         try:
             with self.member.changed:  # Busy work would delay the start of the other threads.
@@ -46,11 +44,6 @@ class Execution:
                                 "itself, or a functools.partial of it")
         except BaseException as error:
             failure = error
-        self.end(failure)
-
-    def end(self, failure: BaseException | None) -> None:
-        if pids := self.scope.close():
-            log.warning("killed the processes %s, left by the work on %s", pids, self.shard.id)
         self.member.work_ended(self.shard, failure)
 
     def start_task(self) -> None:
@@ -58,14 +51,10 @@ class Execution:
         self.task.add_done_callback(self.end_task)
 
     def end_task(self, task: asyncio.Task[None]) -> None:
-        failure = None if task.cancelled() else task.exception()
-        if self.scope.processes or self.scope.calls:  # The wait must not block the event loop.
-            self.thread = spawn(self.shard.id, lambda: self.end(failure))
-        else:
-            self.member.work_ended(self.shard, failure)
+        self.member.work_ended(self.shard, None if task.cancelled() else task.exception())
 
     async def run_task(self) -> None:
-        scope.current.set(self.scope)
+        signals.is_in_work.set(True)
         try:
             if self.shard.is_mine():
                 await self.member.work(self.shard)

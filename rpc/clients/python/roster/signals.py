@@ -7,15 +7,15 @@ server they would survive it, and `with Pool()` would never return.
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
 
-from . import scope
-
 SIGNALS = signal.SIGTERM, signal.SIGINT
 is_handling = threading.Event()
+is_in_work = contextvars.ContextVar("roster.is_in_work", default=False)
 forking = threading.local()
 
 
@@ -33,7 +33,7 @@ def handled_by(stop: Callable[[], None]) -> Iterator[None]:
 
 def before_fork() -> None:
     """Blocks the signals, since one that reached the inherited handler would be lost."""
-    applies = scope.current.get() or is_handling.is_set()
+    applies = is_in_work.get() or is_handling.is_set()
     forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS) if applies else None
 
 

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 from typing import Literal
 
-from . import scope, signals
+from . import signals
 from .client import Client, name_list
 from .events import Events, ShardsCallback, WarmupCallback
 from .execution import is_async, spawn
@@ -125,7 +125,6 @@ class Worker:
         return Status(state == "active", state, error)
 
     def __enter__(self) -> Worker:
-        scope.install()
         self._thread.start()
         return self
 

@@ -1,4 +1,4 @@
-"""Work that starts processes. With the arguments `work NODE FUNCTION`, this file is the worker."""
+"""Work that starts processes. With the arguments `work FUNCTION NODE`, this file is the worker."""
 
 import asyncio
 import multiprocessing
@@ -9,6 +9,7 @@ import sys
 import time
 import unittest
 from concurrent.futures import ProcessPoolExecutor
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 
 import roster
@@ -57,25 +58,35 @@ async def leave_children_of_task(shard):
     await shard.sleep(3600)
 
 
-def leave_shared_call(shard):
-    executor.submit(os.system, "echo $$; exec sleep 2")
+def list_patches(shard):
+    print([key for key, value in standard_functions().items() if original.get(key, value) != value],
+          flush=True)
     shard.sleep(3600)
+
+
+def standard_functions():
+    owners = os, signal, subprocess, subprocess.Popen, BaseProcess, ProcessPoolExecutor
+    return {(owner.__name__, name): value for owner in owners
+            for name, value in vars(owner).items() if callable(value)}
 
 
 def is_running(pid):
     try:
-        return Path(f"/proc/{pid}/cmdline").read_bytes() != b""
+        return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2][:1] not in b"ZX"
     except OSError:
         return False
 
 
 class Processes(unittest.TestCase):
     def start(self, work):
+        return self.start_program(__file__, "work", work.__name__)
+
+    def start_program(self, *arguments):
         node = roster.Throwaway()
         self.addCleanup(node.close)
         self.client = node.client
         self.client.create_shards("bots", ["alice"])
-        worker = subprocess.Popen([sys.executable, __file__, "work", node.workers, work.__name__],
+        worker = subprocess.Popen([sys.executable, *arguments, node.workers],
                                   stdout=subprocess.PIPE, text=True)
         for cleanup in worker.stdout.close, worker.wait, worker.terminate:
             self.addCleanup(cleanup)
@@ -95,27 +106,40 @@ class Processes(unittest.TestCase):
         subprocess.run([sys.executable, "-c", "from subprocess import Popen; old = Popen.__init__; "
                         "from roster import Worker; assert Popen.__init__ is old"], check=True)
 
-    def test_indirect_children_end_before_a_handover(self):
-        for work in leave_indirect_children, leave_children_of_task, leave_shared_call:
+    def test_a_worker_wraps_nothing(self):
+        self.assertEqual(self.start(list_patches).stdout.readline(), "[]\n")
+
+    def check_crash_kills(self, worker, pids):
+        self.assertTrue(pids)
+        self.assertEqual(list(filter(is_running, pids)), pids)
+        worker.kill()
+        next(owners for owners in self.client.watch("crew") if not owners)
+        self.assertEqual(list(filter(is_running, pids)), [])
+
+    def test_children_of_a_crashed_worker_end_before_the_shard_is_freed(self):
+        for work in leave_children, leave_indirect_children, leave_children_of_task:
             with self.subTest(work.__name__):
                 worker = self.start(work)
-                pids = worker.stdout.readline().split()
-                self.assertTrue(pids)
-                self.assertTrue(self.client.delete_shards("bots", ["alice"], wait_ms=300000))
-                self.assertEqual(list(filter(is_running, pids)), [])
+                self.check_crash_kills(worker, worker.stdout.readline().split())
 
-    def test_children_end_before_the_shard_is_freed(self):
-        for number in signal.SIGTERM, signal.SIGKILL:
-            worker = self.start(leave_children)
-            pids = worker.stdout.readline().split()
-            worker.send_signal(number)
-            next(owners for owners in self.client.watch("crew") if not owners)
-            self.assertEqual(list(map(is_running, pids)), [False] * 3, number)
+    def test_under_gevent_only_a_crash_kills(self):
+        worker = self.start_program(Path(__file__).with_name("gevent_worker.py"))
+        first, second = (worker.stdout.readline().split() for _ in range(2))
+        self.assertTrue(second, "the work was not called again")
+        self.check_crash_kills(worker, first)
+
+    def test_under_gevent_a_worker_leaves_in_order(self):
+        worker = self.start_program(Path(__file__).with_name("gevent_worker.py"))
+        self.assertTrue(worker.stdout.readline())
+        worker.terminate()
+        self.assertEqual(worker.wait(), 0)
+        next(owners for owners in self.client.watch("crew") if not owners)
 
 
 if __name__ == "__main__" and sys.argv[1:2] == ["work"]:
+    original = standard_functions()
     with ProcessPoolExecutor(1) as executor:
-        roster.Worker(roster.Client([sys.argv[2]]), "crew", ["bots"], globals()[sys.argv[3]],
+        roster.Worker(roster.Client([sys.argv[3]]), "crew", ["bots"], globals()[sys.argv[2]],
                       session_ms=300000).run()
 elif __name__ == "__main__":
     unittest.main()
