@@ -65,4 +65,6 @@ void check_group(struct check *check)
     check_empty(check);
     check_size(check);
     check_lag(check);
+    check->findings[FINDING_POLICY_IGNORED].count =
+        group_policy_is_ignored(check->state, check->slot->committed);
 }

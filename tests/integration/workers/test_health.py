@@ -141,6 +141,25 @@ class Consumers(Case):
                            step=heartbeats)
         self.assertIn(members[2].id, found["members"])
 
+    def test_a_custom_assignor_ignores_an_earlier_policy(self):
+        def change(method, path, body):
+            return http_api.send(self.cluster.admin_ports[1], method, f"/v1/groups/g/{path}", body)
+
+        self.watch()
+        change("PUT", "settings", {"rebalance_delay_ms": 1000})
+        change("POST", "pause", {"all": True})
+        member = self.member(self.cluster, "g", "m", session_ms=600_000, rebalance_ms=600_000,
+                             protocols=[("stream", groups.subscription(["jobs"]))])
+        groups.rebalance([member], JOBS)
+        self.until("policy_ignored")
+        self.assertIn("do not apply", self.doctor().stdout)
+        described = rosterctl("-b", f"127.0.0.1:{self.cluster.admin_ports[1]}", "group",
+                              "describe", "g")
+        self.assertRegex(described.stdout, "(?i)delay")
+        change("PUT", "settings", {"rebalance_delay_ms": None})
+        change("POST", "resume", {"all": True})
+        self.until()
+
     def test_a_consumer_keeps_leaving(self):
         def leave_and_return():
             member = self.classic(name="slow")

@@ -5,7 +5,10 @@
  * earlier versions report it as "Dead".
  *
  * During a rebalance it lists the last generation's members with their assignments, and the
- * candidates. */
+ * candidates.
+ *
+ * Unlike Kafka, it also describes a consumer group that has no member of the consumer protocol. A
+ * policy upgrades a classic group, and tools that know only this API must still see it. */
 #include "rpc/kafka/codec.h"
 #include "rpc/kafka/errors.h"
 #include "rpc/kafka/schema.h"
@@ -19,11 +22,13 @@
 #include "server/core/request/import_result.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/consumer/consumer_assignment.h"
+#include "server/core/state/consumer/consumer_protocol.h"
 
 /* Approximate sizes in the response, without strings. */
 enum { GROUP_BYTES = 64, DESCRIBED_BYTES = 64 };
 
-/* Metadata belongs to the chosen protocol, so only a Stable group shows it. */
+/* Metadata belongs to the chosen protocol, so only a Stable group shows it. May yield. */
 static void fill_member(struct group_reader *reader,
                         const struct group *group,
                         const struct member *member,
@@ -34,10 +39,17 @@ static void fill_member(struct group_reader *reader,
     out->group_instance_id = group_reader_copy(reader, member->instance_id);
     out->client_id = group_reader_copy(reader, member->client_id);
     out->client_host = group_reader_copy(reader, member->client_host);
+    struct span metadata = group->consumer == NULL ? group_member_metadata(group, member)
+                                                   : member->protocols->at[0].metadata;
     if (is_stable) {
-        out->member_metadata = group_reader_copy(reader, group_member_metadata(group, member));
+        out->member_metadata = group_reader_copy(reader, metadata);
     }
-    if (group->has_assignment) {
+    if (group->consumer != NULL) {
+        out->member_assignment =
+            consumer_assignment_write(reader->state, consumer_owned(member),
+                                      consumer_protocol_version(metadata), reader->req->arena);
+        group_reader_step(reader, out->member_assignment.len);
+    } else if (group->has_assignment) {
         out->member_assignment = group_reader_copy(reader, member_assignment(member));
     }
 }
@@ -70,11 +82,17 @@ static void fill_group(struct group_reader *reader,
                        struct describe_groups_response_group *out)
 {
     const struct group *group = slot->committed;
-    bool is_stable = runtime_phase(slot) == GROUP_STABLE;
-    out->group_state = group_state_name(slot);
+    enum group_phase phase = runtime_phase(slot);
+    if (group->consumer != NULL && group_state_all[group_state_of(slot)].is_rebalancing) {
+        phase = GROUP_PREPARING;
+    }
+    bool is_stable = phase == GROUP_STABLE;
+    out->group_state = span_from_cstr(group_state_all[phase].name);
     out->protocol_type = group_reader_copy(reader, group_protocol_type(group));
     if (is_stable) {
-        out->protocol_data = group_reader_copy(reader, group_protocol_name(group));
+        out->protocol_data = group_reader_copy(
+            reader, group->consumer == NULL ? group_protocol_name(group)
+                                            : group->members[0]->protocols->at[0].name);
     }
     int32_t candidates = slot->runtime == NULL ? 0 : slot->runtime->candidates_joined;
     out->members_count = group->members_count;
@@ -121,7 +139,9 @@ static void fill_requested(struct group_reader *reader, const struct group_slot 
     codec_set_defaults(describe_groups_response_group_schema(), out);
     out->group_id = name;
     reader->bytes += GROUP_BYTES;
-    if (slot != NULL && slot->committed->consumer == NULL) {
+    if (slot != NULL &&
+        (slot->committed->consumer == NULL ||
+         slot->committed->consumer->classic_count == slot->committed->members_count)) {
         fill_group(reader, slot, out);
     } else {
         out->group_state = SPAN_LITERAL("Dead");

@@ -14,7 +14,7 @@ struct group_state {
 };
 extern const struct group_state group_state_all[GROUP_STATES];
 
-/* Returns the group's index in group_state_all. */
+/* Returns the group's index in group_state_all. For a classic group, that is its group_phase. */
 int group_state_of(const struct group_slot *slot);
 /* The state's name, such as "Stable". Only the leader knows whether a rebalance is in progress. */
 struct span group_state_name(const struct group_slot *slot);

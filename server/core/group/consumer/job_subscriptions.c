@@ -278,8 +278,8 @@ void job_subscriptions_free(struct job_subscriptions *subscriptions)
 /* A policy replaces a classic member's assignor, but must preserve its co-partitioning. */
 static bool needs_range(const struct group *group, const struct member *member)
 {
-    return !group_policy_are_timing(group_policy_all(group)) && member->protocols->count > 0 &&
-           member->consumer->subscription->topics_count > 1 &&
+    return group_policy_rebalances(group, group_policy_all(group)) &&
+           member->protocols->count > 0 && member->consumer->subscription->topics_count > 1 &&
            span_equal(member->protocols->at[0].name, SPAN_LITERAL("range"));
 }
 

@@ -7,7 +7,6 @@
 #include "server/core/group/consumer/consumer_member.h"
 #include "server/core/group/consumer/consumer_report.h"
 #include "server/core/group/consumer/consumer_runtime.h"
-#include "server/core/group/migration/migration.h"
 #include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/member_id.h"
 #include "server/core/group/runtime/protocol_set.h"
@@ -156,7 +155,7 @@ static bool is_compatible(struct coordinator *c,
     }
     if (old == NULL && request->protocols_count > 0 &&
         group_policy_affects_assignment(c->state, runtime->slot->committed) &&
-        !upgrade_is_standard_assignor(request->protocols[0].name)) {
+        !consumer_protocol_is_builtin(request->protocols[0].name)) {
         join_request_log_invalid(c, req,
                                  "A custom assignor cannot run in a group with settings, pauses, "
                                  "pins or drains: remove them.",

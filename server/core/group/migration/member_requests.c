@@ -1,7 +1,7 @@
 /* Entry points of the membership APIs. Each looks up the group and dispatches on its type:
  *
  * JoinGroup, SyncGroup, Heartbeat: group/classic/, or mixed_*.c for a consumer group.
- * JoinGroup for an empty consumer group without a policy: downgrade.c.
+ * JoinGroup for an empty group: upgrade.c if a policy applies to the client, else downgrade.c.
  * LeaveGroup: group/classic/leave_group.c for both types.
  * ConsumerGroupHeartbeat: group/consumer/, or upgrade.c for a classic group.
  *
@@ -20,6 +20,7 @@
 #include "server/core/handlers.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/request/reply.h"
+#include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/group/group_policy.h"
 
 static void charge(struct coordinator *c,
@@ -33,6 +34,19 @@ static void charge(struct coordinator *c,
 
 /* ---- JoinGroup ---- */
 
+/* Whether the group has a policy that the server can enforce for this client. Rejecting any other
+ * first member would end its application, so it gets a classic group that ignores the policy. */
+static bool policy_applies(const struct coordinator *c,
+                           const struct group *group,
+                           const struct join_group_request *request)
+{
+    return group_policy_affects_assignment(c->state, group) &&
+           c->limits.consumer_migration != MIGRATION_DISABLED &&
+           span_equal(request->protocol_type, SPAN_LITERAL("consumer")) &&
+           (request->protocols_count == 0 ||
+            consumer_protocol_is_builtin(request->protocols[0].name));
+}
+
 void join_group_handle(struct coordinator *c, struct request *req)
 {
     const struct join_group_request *request = req->body;
@@ -42,10 +56,13 @@ void join_group_handle(struct coordinator *c, struct request *req)
     struct group_slot *slot = state_group(c->state, request->group_id);
     if (slot == NULL) {
         join_missing_group(c, req);
+    } else if (slot->committed->consumer == NULL && runtime_phase(slot) == GROUP_EMPTY &&
+               policy_applies(c, slot->committed, request)) {
+        upgrade_for(c, slot, req);
     } else if (slot->committed->consumer == NULL) {
         join_group(c, slot, req);
     } else if (slot->committed->members_count == 0 &&
-               !group_policy_affects_assignment(c->state, slot->committed)) {
+               !policy_applies(c, slot->committed, request)) {
         downgrade_empty(c, slot, req);
     } else {
         charge(c, slot->committed, request->member_id, request->group_instance_id);

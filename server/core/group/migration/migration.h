@@ -5,7 +5,7 @@
  * their ids, offsets and partitions, and the group epoch continues from the generation. When the
  * last such member has left, the group is downgraded, and a rebalance elects a group leader.
  * group.consumer.migration.policy enables each direction. A policy (group_policy.h) also upgrades a
- * group, and prevents its downgrade.
+ * group, and prevents its downgrade while it has members.
  *
  * For classic members of a consumer group, the coordinator acts as the group leader. JoinGroup
  * reports the owned partitions and returns the member epoch as the generation. SyncGroup returns
@@ -23,8 +23,6 @@
  * worker. Then handles the request again, unless it was rejected. */
 void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request *req);
 
-/* Whether a classic protocol is a client library's stock assignor, which the server can replace. */
-bool upgrade_is_standard_assignor(struct span name);
 /* Returns INCONSISTENT_GROUP_PROTOCOL if the group, of either type, cannot have a policy. */
 struct request_error upgrade_check_policy(struct coordinator *c,
                                           const struct group_slot *slot,

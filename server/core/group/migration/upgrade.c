@@ -72,7 +72,7 @@ static const char *check_members(const struct coordinator *c,
             return "The group is a classic one, and a member's subscription or assignment "
                    "cannot be read.";
         }
-        if (assignment.user_data.len > 0) {
+        if (assignment.user_data.len > 0 && group_has_custom_assignor(group)) {
             return "The group is a classic one whose assignor has data of its own in its "
                    "assignments.";
         }
@@ -287,18 +287,6 @@ void upgrade_for(struct coordinator *c, struct group_slot *slot, struct request 
 
 /* ---- For a policy ---- */
 
-bool upgrade_is_standard_assignor(struct span name)
-{
-    static const char *const names[] = {"range", "roundrobin", "sticky", "cooperative-sticky",
-                                        "RoundRobinAssigner"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (span_equal(name, span_from_cstr(names[i]))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct request_error conflict(struct request *req, const char *why)
 {
     return reply_format_error(req, KAFKA_INCONSISTENT_GROUP_PROTOCOL,
@@ -311,18 +299,25 @@ struct request_error upgrade_check_policy(struct coordinator *c,
 {
     const struct group *group = slot->committed;
     struct span type = group_protocol_type(group);
-    if (group_policy_affects_assignment(c->state, group)) {
+    if (group->consumer != NULL && group_policy_affects_assignment(c->state, group)) {
         return REQUEST_ERROR_NONE;
     }
     if (type.len > 0 && !span_equal(type, SPAN_LITERAL("consumer"))) {
-        return conflict(req, "Its protocol type is not consumer, as with Kafka Connect.");
+        return conflict(req, "Its protocol type is not consumer, as with Connect's workers.");
     }
     ready_charge(c, group->members_count, 0);
     for (int32_t i = 0; i < group->members_count; i++) {
         const struct member_protocols *protocols = group->members[i]->protocols;
-        if (protocols->count > 0 && !upgrade_is_standard_assignor(protocols->at[0].name)) {
+        if (protocols->count > 0 && !consumer_protocol_is_builtin(protocols->at[0].name)) {
             return conflict(req, "A member uses a custom assignor, as Kafka Streams does.");
         }
+    }
+    if (group_has_custom_assignor(group)) {
+        return conflict(req, "It last ran with a custom assignor, as Kafka Streams does.");
+    }
+    /* An upgrade keeps the clients' assignment, which would violate the ignored rules. */
+    if (group->members_count > 0 && group_policy_is_ignored(c->state, group)) {
+        return conflict(req, "First remove its settings, pauses and pins, which do not apply.");
     }
     return REQUEST_ERROR_NONE;
 }

@@ -5,6 +5,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/wait.h"
 #include "server/core/group/migration/migration.h"
+#include "server/core/group/runtime/pending_write.h"
 #include "server/core/group/runtime/rebalance_cause.h"
 #include "server/core/group/worker/shard_id.h"
 #include "server/core/handlers.h"
@@ -30,6 +31,9 @@ static bool is_change(const struct group *group, const struct policy_rule *rule)
         group_policy_find(group, (enum policy_kind)rule->kind, rule->subject, rule->partition);
     if (rule->is_removed) {
         return old != NULL && (rule->text.len == 0 || span_equal(rule->text, old->text));
+    }
+    if (group->consumer == NULL && group_policy_rebalances(group, (struct policy_rules){rule, 1})) {
+        return true; /* repeating an ignored rule must not report success */
     }
     switch (rule->kind) {
         case POLICY_PAUSE:
@@ -124,22 +128,22 @@ static void propose(struct coordinator *c,
     }
 }
 
-static void refuse_timing(struct request *req, void *response, int32_t item, int16_t error)
+static void set_error(struct request *req, void *response, int32_t item, int16_t error)
 {
     (void)req;
     (void)item;
     ((struct group_policy_response *)response)->error_code = error;
 }
 
-static void propose_timing(struct coordinator *c,
-                           struct request *req,
-                           const struct group *group,
-                           const struct record_group_policy *record)
+static void propose_without_epoch(struct coordinator *c,
+                                  struct request *req,
+                                  const struct group *group,
+                                  const struct record_group_policy *record)
 {
     struct audit *audit = audit_of(c, req, group, record);
     audit->response = policy_progress(c, req, group, (struct policy_rules){0});
     audit->awaits_propagation = true; /* any node may describe the settings next */
-    audit_propose_items(c, audit, req, refuse_timing);
+    audit_propose_items(c, audit, req, set_error);
 }
 
 static void created(struct coordinator *c,
@@ -198,17 +202,22 @@ static struct request_error change(struct coordinator *c,
 {
     const struct group *group = slot->committed;
     struct policy_rules changes = {record->rules, record->rules_count};
-    bool is_timing = group_policy_are_timing(changes);
+    bool rebalances = group_policy_rebalances(group, changes);
     struct request_error failure =
-        is_timing ? REQUEST_ERROR_NONE : upgrade_check_policy(c, slot, req);
+        rebalances ? upgrade_check_policy(c, slot, req) : REQUEST_ERROR_NONE;
     if (failure.error == KAFKA_NONE) {
         failure = check_limits(c, req, group, changes);
     }
     if (failure.error != KAFKA_NONE) {
         return failure;
     }
-    if (is_timing) {
-        propose_timing(c, req, group, record);
+    if (group_policy_is_ignored(c->state, group) && slot->runtime != NULL &&
+        slot->runtime->pending_writes > 0) {
+        pending_write_wait(c, slot->runtime, req); /* after an upgrade, a removal needs an epoch */
+        return REQUEST_ERROR_NONE;
+    }
+    if (!rebalances) {
+        propose_without_epoch(c, req, group, record);
         return REQUEST_ERROR_NONE;
     }
     if (group->consumer == NULL) {

@@ -47,7 +47,9 @@ void apply_empty(struct apply *apply, struct group *group, int32_t members_befor
     if (members_before > 0) {
         group_edit_ext(group)->empty_since_ms = apply->state->totals.stamp_ms;
     }
-    group_set_protocol_name(&apply->state->cow, group, SPAN_NULL);
+    if (!group_has_custom_assignor(group)) {
+        group_set_protocol_name(&apply->state->cow, group, SPAN_NULL);
+    }
     group->has_assignment = false;
     group->is_changed = false;
     group_edit_ext(group)->leader = 0;

@@ -45,12 +45,13 @@ void apply_group_policy(struct apply *apply, const void *body)
     const struct record_group_policy *record = body;
     struct policy_rules changes = {record->rules, record->rules_count};
     struct state *state = apply->state;
-    bool rebalances = !group_policy_are_timing(changes);
-    struct group_slot *slot =
-        rebalances ? apply_find_consumer(apply, record->group)
-                   : apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
-    if (slot == NULL ||
-        (rebalances && !apply_consumer_can_raise(apply, slot->committed, record->epoch, true))) {
+    struct group_slot *slot = apply_find_group(apply, record->group, KAFKA_GROUP_ID_NOT_FOUND);
+    if (slot == NULL) {
+        return;
+    }
+    bool rebalances = group_policy_rebalances(slot->committed, changes);
+    if (rebalances && (apply_find_consumer(apply, record->group) == NULL ||
+                       !apply_consumer_can_raise(apply, slot->committed, record->epoch, true))) {
         return;
     }
     apply->result.error = check(state, slot->committed, changes);

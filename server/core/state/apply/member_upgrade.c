@@ -54,16 +54,17 @@ static struct ranges targets_of(const struct assigned_range *held,
 static bool convert_member(struct state *state,
                            struct group *next,
                            const struct member *old,
-                           struct span metadata,
+                           const struct group *group,
                            struct ranges assigned,
                            struct arena *arena)
 {
     struct cow *cow = &state->cow;
     struct consumer_protocol_subscription subscription;
     struct consumer_protocol_assignment assignment;
-    if (!consumer_protocol_read_subscription(metadata, arena, &subscription) ||
+    if (!consumer_protocol_read_subscription(group_member_metadata(group, old), arena,
+                                             &subscription) ||
         !consumer_protocol_read_assignment(member_assignment(old), arena, &assignment) ||
-        assignment.user_data.len > 0) {
+        (assignment.user_data.len > 0 && group_has_custom_assignor(group))) {
         return false;
     }
     int32_t epoch = next->consumer->assignment_epoch;
@@ -121,7 +122,7 @@ bool member_upgrade_all(struct state *state, const struct group *group, struct g
     for (int32_t i = 0; is_valid && i < group->members_count; i++) {
         const struct member *old = group->members[i];
         struct range_set assigned = consumer_assignment_read(state, group, old, false, &arena);
-        is_valid = convert_member(state, next, old, group_member_metadata(group, old),
+        is_valid = convert_member(state, next, old, group,
                                   (struct ranges){assigned.ranges, assigned.count}, &arena);
         arena_reset(&arena, ARENA_RETAINED_BYTES);
     }

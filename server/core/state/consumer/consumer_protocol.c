@@ -68,3 +68,17 @@ void consumer_protocol_write_assignment(struct buf *out,
     buf_put_be16(out, (uint16_t)known);
     codec_encode(consumer_protocol_assignment_schema(), known, assignment, out);
 }
+
+bool consumer_protocol_is_builtin(struct span name)
+{
+    /* Kafka's four, KafkaJS's and kafka-go's. */
+    static const char *const names[] = {
+        "range",        "roundrobin", "sticky", "cooperative-sticky", "RoundRobinAssigner",
+        "rack-affinity"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (span_equal(name, span_from_cstr(names[i]))) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -36,4 +36,9 @@ void consumer_protocol_write_assignment(struct buf *out,
                                         int16_t version,
                                         const struct consumer_protocol_assignment *assignment);
 
+/* Whether a protocol name is a client library's built-in assignor, which the server can replace.
+ * The user data in its assignments only serves stickiness, and may be dropped. Apply depends on the
+ * names, so another one needs a feature level. */
+bool consumer_protocol_is_builtin(struct span name);
+
 #endif

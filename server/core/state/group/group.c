@@ -1,6 +1,7 @@
 #include "server/core/state/group/group.h"
 
 #include "rpc/base/ensure.h"
+#include "server/core/state/consumer/consumer_protocol.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/topic/topic.h"
 
@@ -32,6 +33,13 @@ int32_t group_position(const struct group *group, const struct member *member)
     }
     ensure(group->members[low] == member);
     return low;
+}
+
+bool group_has_custom_assignor(const struct group *group)
+{
+    struct span name = group_protocol_name(group);
+    return !span_is_null(name) && !consumer_protocol_is_builtin(name) &&
+           span_equal(group_protocol_type(group), SPAN_LITERAL("consumer"));
 }
 
 bool group_member_supports(const struct member *member, struct span protocol_name)
@@ -95,7 +103,7 @@ void group_check(const struct group *group)
     check_members(group);
     if (group->members_count == 0) {
         ensure(!group->has_assignment && !group->is_changed && group_ext(group)->leader == 0);
-        ensure(span_is_null(group_protocol_name(group)));
+        ensure(span_is_null(group_protocol_name(group)) || group_has_custom_assignor(group));
     } else {
         ensure(group_ext(group)->empty_since_ms == -1);
         ensure(group->consumer != NULL || !span_is_null(group_protocol_name(group)));

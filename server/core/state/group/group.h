@@ -97,7 +97,7 @@ static inline struct span group_protocol_type(const struct group *group)
     return type == NULL ? SPAN_EMPTY : blob_span(type);
 }
 
-/* Null while the group is Empty. */
+/* Null while the group is Empty, unless group_has_custom_assignor(). */
 static inline struct span group_protocol_name(const struct group *group)
 {
     return blob_span(group_ext(group)->protocol_name);
@@ -134,6 +134,9 @@ const struct pending_member *group_pending(const struct group *group, struct spa
 /* The index of a member in members. O(log n). */
 int32_t group_position(const struct group *group, const struct member *member);
 
+/* Whether a classic group of consumers uses an assignor that is not built in, as Kafka Streams
+ * does. For an Empty group, whether its last members did. */
+bool group_has_custom_assignor(const struct group *group);
 /* Whether the member has a protocol of this name. */
 bool group_member_supports(const struct member *member, struct span protocol_name);
 /* The member's metadata for the group's selected protocol; empty if it does not support it. */

@@ -84,7 +84,7 @@ bool group_policy_is_live(const struct state *state,
     if (rule->kind == POLICY_DRAIN) {
         return group_member_by_id(group, rule->subject) != NULL;
     }
-    if (rule->kind == POLICY_SEEK && group->members_count == 0 &&
+    if (rule->kind == POLICY_SEEK && (group->members_count == 0 || group->consumer == NULL) &&
         group_policy_pause(group, rule->subject, -1) == NULL &&
         group_policy_of_topic(group, POLICY_PAUSE, rule->subject).count == 0) {
         return false;
@@ -103,14 +103,14 @@ static bool is_timing(const struct policy_rule *rule)
                                             rule->subject == GROUP_SETTING_HEARTBEAT_INTERVAL_MS);
 }
 
-bool group_policy_are_timing(struct policy_rules rules)
+bool group_policy_rebalances(const struct group *group, struct policy_rules changes)
 {
-    for (int32_t i = 0; i < rules.count; i++) {
-        if (!is_timing(&rules.at[i])) {
-            return false;
+    for (int32_t i = 0; i < changes.count; i++) {
+        if (!is_timing(&changes.at[i]) && (group->consumer != NULL || !changes.at[i].is_removed)) {
+            return true;
         }
     }
-    return true;
+    return false;
 }
 
 bool group_policy_exists(const struct state *state, const struct group *group)
@@ -130,6 +130,11 @@ bool group_policy_affects_assignment(const struct state *state, const struct gro
     return false;
 }
 
+bool group_policy_is_ignored(const struct state *state, const struct group *group)
+{
+    return group->consumer == NULL && group_policy_affects_assignment(state, group);
+}
+
 int32_t group_policy_setting(const struct group *group,
                              enum group_setting setting,
                              int32_t fallback)
@@ -145,7 +150,7 @@ const struct policy_rule *group_policy_pause(const struct group *group,
                                              uint64_t topic,
                                              int32_t partition)
 {
-    if (group_ext(group)->policy == NULL) {
+    if (group_ext(group)->policy == NULL || group->consumer == NULL) {
         return NULL;
     }
     const struct policy_rule *rule = group_policy_find(group, POLICY_PAUSE, 0, -1);

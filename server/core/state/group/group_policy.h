@@ -63,11 +63,15 @@ bool group_policy_is_live(const struct state *state,
                           const struct policy_rule *rule);
 /* Whether any rule is in effect. Such a group does not expire. */
 bool group_policy_exists(const struct state *state, const struct group *group);
-/* The same without timing settings. Such a group is a consumer group, and is not downgraded. */
+/* The same without the timing settings, which are the session timeout and heartbeat interval of
+ * members that use the consumer protocol. Such a group is not downgraded while it has members. */
 bool group_policy_affects_assignment(const struct state *state, const struct group *group);
-/* Whether all [rules] are timing settings: the session timeout and heartbeat interval of members
- * that use the consumer protocol. True without rules. */
-bool group_policy_are_timing(struct policy_rules rules);
+/* Whether a classic group has such rules. They were set before a client joined whose assignor the
+ * server cannot replace, and have no effect until the next upgrade. */
+bool group_policy_is_ignored(const struct state *state, const struct group *group);
+/* Whether [changes] need a consumer group and a new epoch. Timing settings do not, nor does the
+ * removal of ignored rules. */
+bool group_policy_rebalances(const struct group *group, struct policy_rules changes);
 
 struct policy_rules group_policy_all(const struct group *group);
 struct policy_rules group_policy_rules(const struct group *group, enum policy_kind kind);
@@ -86,7 +90,8 @@ int32_t group_policy_setting(const struct group *group,
                              enum group_setting setting,
                              int32_t fallback);
 
-/* The widest pause that covers the partition, or with -1 the whole topic. NULL: not paused. */
+/* The widest pause that covers the partition, or with -1 the whole topic. NULL: not paused, as
+ * always in a classic group. */
 const struct policy_rule *group_policy_pause(const struct group *group,
                                              uint64_t topic,
                                              int32_t partition);

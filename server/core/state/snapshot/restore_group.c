@@ -26,7 +26,8 @@ bool restore_finish_group(struct snapshot_reader *r)
     }
     if (group->members_count == 0) {
         return !group->has_assignment && !group->is_changed && group_ext(group)->leader == 0 &&
-               span_is_null(group_protocol_name(group)) && group_ext(group)->empty_since_ms >= -1;
+               (span_is_null(group_protocol_name(group)) || group_has_custom_assignor(group)) &&
+               group_ext(group)->empty_since_ms >= -1;
     }
     return group->generation > 0 &&
            (group->consumer != NULL || !span_is_null(group_protocol_name(group))) &&

@@ -2,6 +2,7 @@
 
 Each change of a count is written, so the output for a word must be 1, 2, 3 and so on. With
 exactly_once_v2, Roster's leader and one of two instances are killed while lines arrive.
+The first application starts although its group was given a rebalance delay and a pause.
 """
 
 import collections
@@ -9,6 +10,7 @@ import random
 import re
 
 import brokers
+import http_api
 from testbed import CLASSES, expect
 
 IS_SHORT = True
@@ -63,7 +65,27 @@ class Application:
             self.testbed.kill(instance)
 
 
+def ask(testbed, method, path, body=None):
+    return http_api.send(testbed.roster.admin_ports[testbed.roster.wait_leader()], method,
+                         f"/v1/groups/{testbed.name('at_least_once')}{path}", body)
+
+
+def set_policy(testbed):
+    return [ask(testbed, "PUT", "/settings", {"rebalance_delay_ms": 60_000}).status,
+            ask(testbed, "POST", "/pause", {"all": True}).status]
+
+
+def check_stopped(testbed):
+    testbed.until(lambda: any(finding["code"] == "policy_ignored"
+                              for finding in ask(testbed, "GET", "/health").json["findings"]),
+                  "the doctor reports the policy")
+    testbed.until(lambda: ask(testbed, "GET", "").json["state"] == "Empty", "the group is empty")
+    expect(set_policy(testbed) == [409, 409], "The stopped group accepts a policy.")
+
+
 def play(testbed):
+    if testbed.roster:
+        expect(max(set_policy(testbed)) < 300, "The new group rejects a policy.")
     calm = Application(testbed, "at_least_once")
     calm.write()
     calm.check()
@@ -80,3 +102,5 @@ def play(testbed):
     exact.write()
     exact.check()
     exact.end()
+    if testbed.roster:
+        check_stopped(testbed)

@@ -56,6 +56,8 @@ static struct span subscription(int16_t version)
     return taken(&out);
 }
 
+static const char *assignor = "range"; /* of classic_group() */
+
 /* An assignment of partitions of two topics. [partitions] has a -1 behind each topic's
  * partitions. */
 static struct span assignment(const char *topic,
@@ -86,8 +88,8 @@ static const int32_t NONE[] = {-1};
 
 static void classic_group(struct span a_metadata, struct span b_metadata)
 {
-    struct record_member_protocol protocols[2] = {{text("range"), a_metadata},
-                                                  {text("range"), b_metadata}};
+    struct record_member_protocol protocols[2] = {{text(assignor), a_metadata},
+                                                  {text(assignor), b_metadata}};
     struct record_member members[2] = {
         {.member_id = text("a"), .session_timeout_ms = 7000, .protocols = &protocols[0]},
         {.member_id = text("b"), .instance_id = text("i"), .protocols = &protocols[1]},
@@ -97,7 +99,7 @@ static void classic_group(struct span a_metadata, struct span b_metadata)
     struct record_generation record = {.group = g,
                                        .generation = 3,
                                        .protocol_type = text("consumer"),
-                                       .protocol_name = text("range"),
+                                       .protocol_name = text(assignor),
                                        .leader = text("a"),
                                        .cause = CAUSE_JOIN,
                                        .members = members,
@@ -225,6 +227,7 @@ Test(migration, an_assignment_that_cannot_be_read_is_refused)
 
 Test(migration, a_custom_assignor_is_refused)
 {
+    assignor = "custom";
     struct span custom = assignment("red", NONE, "blue", NONE, text("mine"));
     cr_assert_eq(refused(subscription(3), custom), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 }
