@@ -6,6 +6,7 @@ server they would survive it, and `with Pool()` would never return.
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import contextvars
 import os
@@ -21,7 +22,9 @@ forking = threading.local()
 
 @contextlib.contextmanager
 def handled_by(stop: Callable[[], None]) -> Iterator[None]:
-    previous = {number: signal.signal(number, lambda *_: stop()) for number in SIGNALS}
+    # Under gevent a handler interrupts any greenlet, so it must not block, as Thread.start() does.
+    previous = {number: signal.signal(number, lambda *_: _thread.start_new_thread(stop, ()))
+                for number in SIGNALS}
     is_handling.set()
     try:
         yield

@@ -124,14 +124,13 @@ class Processes(unittest.TestCase):
 
     def test_under_gevent_only_a_crash_kills(self):
         worker = self.start_program(Path(__file__).with_name("gevent_worker.py"))
-        first, second = (worker.stdout.readline().split() for _ in range(2))
-        self.assertTrue(second, "the work was not called again")
-        self.check_crash_kills(worker, first)
+        pids = worker.stdout.readline().split()
+        self.client.create_shards("bots", ["bob"])
+        self.assertTrue(worker.stdout.readline(), "the work was not called again")
+        self.check_crash_kills(worker, pids)
 
     def test_under_gevent_a_worker_leaves_in_order(self):
-        worker = self.start_program(Path(__file__).with_name("gevent_worker.py"))
-        self.assertTrue(worker.stdout.readline())
-        worker.terminate()
+        worker = self.start_program(Path(__file__).with_name("gevent_worker.py"), "terminate")
         self.assertEqual(worker.wait(), 0)
         next(owners for owners in self.client.watch("crew") if not owners)
 
