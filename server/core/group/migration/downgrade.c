@@ -10,6 +10,7 @@
 #include "server/core/group/runtime/session_view.h"
 #include "server/core/request/read_barrier.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
 
 /* All members must be reconciled and nothing may be in flight, so that the classic group starts
  * with the generation and assignments that its members already know. */
@@ -97,7 +98,8 @@ void downgrade_empty(struct coordinator *c, struct group_slot *slot, struct requ
     const struct group *group = slot->committed;
     struct group_runtime *runtime = runtime_of(c, slot);
     bool is_gathering = runtime->consumer->batch.records.len > 0;
-    if (runtime->pending_writes > 0 || is_gathering) {
+    /* Only a consumer group can end a seek. Without members it does so at once. */
+    if (runtime->pending_writes > 0 || is_gathering || group_seek_is_waiting(group)) {
         pending_write_wait(c, runtime, req);
         return;
     }
