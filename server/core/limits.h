@@ -50,7 +50,6 @@ enum {
     LIMIT_SHARD_WAIT_MS = 25000,       /* none: longer waits are capped */
     LIMIT_SHARD_REST_MS = 3600000, /* before a number is reused. Apply uses it: never change it */
 
-    /* ACLs (state/security/acl.h). Apply uses the first three, so they must never change. */
     LIMIT_ACLS = 20000,               /* POLICY_VIOLATION */
     LIMIT_ACL_NAME_BYTES = 249,       /* INVALID_REQUEST */
     LIMIT_ACL_PRINCIPAL_BYTES = 1024, /* INVALID_REQUEST */
@@ -80,7 +79,8 @@ enum {
     /* Owner epochs can be raised to those of a cluster formed so much later: POLICY_VIOLATION. */
     LIMIT_EPOCH_AHEAD_DAYS = 365,
 
-    /* A seek (state/group/group_seek.h). Apply uses the first three. */
+    /* A seek (state/group/group_seek.h). Apply uses all but the last. */
+    LIMIT_SEEK_EARLIER_IDS = 16,  /* none: earlier seeks whose retries are recognized */
     LIMIT_SEEK_SHARDS = 500,      /* INVALID_REQUEST */
     LIMIT_SEEK_ID_BYTES = 64,     /* INVALID_REQUEST */
     LIMIT_SEEK_MS = 600000,       /* its timeout: INVALID_REQUEST */

@@ -17,7 +17,7 @@
     FLAG(is_forced, "force", "proceeds despite recent commits without a member")
 #define SEEK_OPTIONS EXECUTE, \
     FLAG(removes_owner, "remove-owner", "removes the shards' owners, as remove-member does"), \
-    FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside a Kafka topic's log"), \
+    FLAG(allows_out_of_range, "allow-out-of-range", "accepts offsets outside Kafka's log"), \
     FORCE_STANDALONE
 #define FORCE_NODES \
     FLAG(is_forced, "force", "may leave two nodes, or one that has never connected to the leader")

@@ -176,7 +176,7 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
     }
     if (status == CTL_OK && !has_status(*seek, "done")) {
         ctl_error("the seek %s. It changed no offset, and its pause has ended.",
-                  has_status(*seek, "expired") ? "expired before its shards were released"
+                  has_status(*seek, "expired") ? "was not done by its deadline"
                                                : "was cancelled, or one of its shards was resumed");
         status = CTL_REFUSED;
     }

@@ -28,7 +28,7 @@ enum {
     STATE_SIZE_OWNER = 12,    /* each partition in such a range */
     STATE_SIZE_USER = 256,
     STATE_SIZE_RULE = 96, /* a setting, pause, pin or drain */
-    STATE_SIZE_SEEK = 192,
+    STATE_SIZE_SEEK = 320,
     STATE_SIZE_SEEK_SHARD = 48,
 };
 

@@ -215,11 +215,13 @@ struct request_error policy_check_standalone(struct coordinator *c,
     if (left_s == 0) {
         return REQUEST_ERROR_NONE;
     }
-    return reply_format_error(req, KAFKA_NON_EMPTY_GROUP,
-                              "Commits without a member are arriving. Consumers that use assign(), "
-                              "as Flink does, ignore a pause or a seek, and must be stopped. If "
-                              "they are, wait %lld s or use --force. Nothing was changed.",
-                              (long long)left_s);
+    return reply_format_error(
+        req, KAFKA_NON_EMPTY_GROUP,
+        "The group gets commits without a member, the last one %lld s ago. Consumers that use "
+        "assign(), as Flink does, ignore a pause or a seek, and must be stopped. If they are, wait "
+        "%lld s or use --force.",
+        (long long)(state_totals(c->state)->stamp_ms / 1000 - slot->standalone.last_s),
+        (long long)left_s);
 }
 
 static struct request_error select_pauses(struct selection *s)

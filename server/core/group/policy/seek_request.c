@@ -55,7 +55,7 @@ static struct request_error check_waiting(struct coordinator *c,
     return REQUEST_ERROR_NONE;
 }
 
-/* The new metadata is stored in the seek, and later changes places with the old. */
+/* The offsets count as in a commit. The seek itself may use the reserve of a running group. */
 static struct request_error reserve_quota(struct coordinator *c,
                                           struct request *req,
                                           const struct group *group,
@@ -66,17 +66,18 @@ static struct request_error reserve_quota(struct coordinator *c,
     int64_t offsets = (int64_t)state_totals(c->state)->offsets;
     for (int32_t i = 0; i < seek->shards_count && failure.error == KAFKA_NONE; i++) {
         const struct seek_shard *shard = &seek->shards[i];
-        if (offsets_find(&group->offsets, shard->topic, shard->partition) != NULL) {
-            continue;
-        }
-        if (++offsets > c->limits.offsets_max) {
+        const struct offset_row *row =
+            offsets_find(&group->offsets, shard->topic, shard->partition);
+        int64_t more =
+            state_size_of_offset(shard->metadata) - (row == NULL ? 0 : state_size_of_row(row));
+        if (row == NULL && ++offsets > c->limits.offsets_max) {
             c->counters.limit_offsets++;
             return (struct request_error){
                 KAFKA_POLICY_VIOLATION,
                 SPAN_LITERAL("The offsets exceed coordinator.max.offsets. Nothing was changed.")};
         }
-        failure = state_quota_reserve_offset(c, req, STATE_QUOTA_NEW, name,
-                                             state_size_of_offset(shard->metadata));
+        failure = state_quota_reserve_offset(
+            c, req, row == NULL ? STATE_QUOTA_NEW : STATE_QUOTA_METADATA, name, more);
     }
     const struct group_seek *old = group_ext(group)->seek;
     return failure.error != KAFKA_NONE
@@ -144,6 +145,36 @@ static void set_at_once(struct coordinator *c,
     }
 }
 
+/* The owners are removed as by an operator's LeaveGroup (group/consumer/fencing.h), in the same
+ * proposal, so that no failover separates the two. */
+static void propose_waiting(struct coordinator *c,
+                            struct group_runtime *runtime,
+                            struct request *req,
+                            const struct seek_state *seek,
+                            struct record_seek_begun *record)
+{
+    if (record->removes_owner && runtime->rejoin_batch != 0) {
+        pending_write_wait(c, runtime, req); /* a removal would name the previous incarnation */
+        return;
+    }
+    record->epoch = batch_next_epoch(runtime);
+    record->timeout_ms =
+        seek->timeout_ms > 0 ? seek->timeout_ms : default_timeout_ms(c, runtime, seek);
+    if (!policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, record, CAUSE_PAUSE)) {
+        return;
+    }
+    for (int32_t i = 0; record->removes_owner && i < seek->shards_count; i++) {
+        const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
+        if (owner != NULL && !consumer_is_fenced(owner)) {
+            session_schedule_removal(c, session_of(runtime, owner), CAUSE_OPERATOR);
+        }
+    }
+    if (record->removes_owner && runtime->removals != NULL) {
+        consumer_session_remove(c, runtime);
+    }
+    batch_propose(c, runtime, audit_of(c, req, record));
+}
+
 /* Responds to the request or delays it, unless this returns an error. */
 static struct request_error begin(struct coordinator *c,
                                   struct request *req,
@@ -155,6 +186,7 @@ static struct request_error begin(struct coordinator *c,
     struct record_seek_begun record = {.group = group->id,
                                        .id = seek->id,
                                        .user = policy_user(req),
+                                       .removes_owner = request->remove_owner,
                                        .shards = seek->shards,
                                        .shards_count = seek->shards_count};
     bool waits =
@@ -174,46 +206,19 @@ static struct request_error begin(struct coordinator *c,
     } else if (group->consumer == NULL) {
         return upgrade_for_policy(c, slot, req);
     } else {
-        struct group_runtime *runtime = runtime_of(c, slot);
-        record.epoch = batch_next_epoch(runtime);
-        record.timeout_ms =
-            seek->timeout_ms > 0 ? seek->timeout_ms : default_timeout_ms(c, runtime, seek);
-        if (policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, &record, CAUSE_PAUSE)) {
-            batch_propose(c, runtime, audit_of(c, req, &record));
-        }
+        propose_waiting(c, runtime_of(c, slot), req, seek, &record);
     }
     return REQUEST_ERROR_NONE;
 }
 
-/* ---- Once it has begun ---- */
-
-/* Removes the owners as an operator's LeaveGroup does (group/consumer/fencing.h). The shards are
- * paused, so a retry finds no new owner. Returns whether all owners are fenced. */
-static bool remove_owners(struct coordinator *c, struct group_runtime *runtime)
-{
-    const struct group *group = runtime->slot->committed;
-    const struct seek_state *seek = group_seek_of(group);
-    bool are_fenced = true;
-    for (int32_t i = 0; i < seek->shards_count; i++) {
-        const struct member *owner = seek_owner(group, &seek->shards[i]);
-        if (owner == NULL || consumer_is_fenced(owner)) {
-            continue;
-        }
-        are_fenced = false;
-        struct member_session *session = session_of(runtime, owner);
-        /* A removal in the batch of a rejoin would name the previous incarnation. */
-        if (session->removal == CAUSE_NONE && runtime->rejoin_batch == 0) {
-            session_schedule_removal(c, session, CAUSE_OPERATOR);
-        }
-    }
-    return are_fenced;
-}
+/* ---- Retries ---- */
 
 static bool is_same_seek(const struct coordinator *c,
                          const struct group_seek_request *request,
                          const struct seek_state *seek)
 {
-    bool is_same = request->offsets_count == seek->shards_count;
+    bool is_same = request->offsets_count == seek->shards_count &&
+                   request->remove_owner == seek->removes_owner;
     for (int32_t i = 0; is_same && i < seek->shards_count; i++) {
         const struct group_seek_request_offset *item = &request->offsets[i];
         const struct topic *topic = group_seek_topic(c->state, &seek->shards[i]);
@@ -224,27 +229,23 @@ static bool is_same_seek(const struct coordinator *c,
     return is_same;
 }
 
-/* Responds to the request or delays it, unless this returns an error. */
-static struct request_error continue_seek(struct coordinator *c,
-                                          struct request *req,
-                                          struct group_slot *slot)
+static struct request_error respond_to_retry(struct coordinator *c,
+                                             struct request *req,
+                                             struct group_slot *slot)
 {
     const struct group_seek_request *request = req->body;
     const struct seek_state *seek = group_seek_of(slot->committed);
+    if (!span_equal(seek->id, request->id)) {
+        return (struct request_error){
+            KAFKA_DUPLICATE_RESOURCE,
+            SPAN_LITERAL("The seek with this id has begun, and another has replaced or followed "
+                         "it. Its outcome is unknown: check the offsets.")};
+    }
     if (!is_same_seek(c, request, seek)) {
         return (struct request_error){
             KAFKA_DUPLICATE_RESOURCE,
-            SPAN_LITERAL("The group's latest seek has this id, but other offsets. Use a new id.")};
-    }
-    if (request->remove_owner && seek->status == SEEK_WAITING) {
-        struct request_error denial = authorize(c, req, slot->committed, seek);
-        if (denial.error != KAFKA_NONE) {
-            return denial;
-        }
-        if (!remove_owners(c, runtime_of(c, slot))) {
-            pending_write_wait(c, slot->runtime, req);
-            return REQUEST_ERROR_NONE;
-        }
+            SPAN_LITERAL(
+                "The group's latest seek has this id, but differs from this one. Use a new id.")};
     }
     seek_respond(c, req, slot->committed, seek);
     return REQUEST_ERROR_NONE;
@@ -258,9 +259,8 @@ static struct request_error decide(struct coordinator *c, struct request *req)
     const struct group_seek_request *request = req->body;
     struct group_slot *slot = state_group(c->state, request->group_id);
     const struct group *group = slot == NULL ? &missing : slot->committed;
-    if (!request->validate_only && group_seek_of(group) != NULL &&
-        span_equal(group_seek_of(group)->id, request->id)) {
-        return continue_seek(c, req, slot);
+    if (!request->validate_only && group_seek_has_id(group, request->id)) {
+        return respond_to_retry(c, req, slot);
     }
     struct seek_state seek;
     struct request_error failure = seek_select(c, req, &seek);

@@ -1,9 +1,9 @@
 /* The requests GroupSeek, which begins a seek (state/group/group_seek.h), and GroupSeekStatus,
  * which describes or cancels the latest one. Their bodies are in shard_requests.def.
  *
- * GroupSeek is handled again after each write: the group is upgraded, the seek begins, and its
- * owners are removed. It does not wait for the shards' release. A request with the id of the
- * group's latest seek is a retry, and sets nothing again. */
+ * GroupSeek is handled again after each write: the group is upgraded, and the seek begins. It does
+ * not wait for the shards' release. A request with the id of a recent seek is a retry, and sets
+ * nothing again. */
 #ifndef SERVER_CORE_GROUP_POLICY_SEEK_REQUEST_H
 #define SERVER_CORE_GROUP_POLICY_SEEK_REQUEST_H
 

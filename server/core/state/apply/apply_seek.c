@@ -107,6 +107,16 @@ static void remove_pauses(struct apply *apply, const struct group *group, int32_
     }
 }
 
+/* [old] is the seek that it follows, or NULL. */
+static void inherit_ids(struct arena *arena, struct seek_state *seek, const struct seek_state *old)
+{
+    seek->earlier = arena_alloc_raw(arena, LIMIT_SEEK_EARLIER_IDS * sizeof *seek->earlier);
+    for (int32_t i = 0; old != NULL && i <= old->earlier_count && i < LIMIT_SEEK_EARLIER_IDS; i++) {
+        seek->earlier[seek->earlier_count++] =
+            i == 0 ? group_seek_hash_id(old->id) : old->earlier[i - 1];
+    }
+}
+
 void apply_seek_begun(struct apply *apply, const void *body)
 {
     const struct record_seek_begun *record = body;
@@ -114,6 +124,7 @@ void apply_seek_begun(struct apply *apply, const void *body)
     struct seek_state seek = {.id = record->id,
                               .began_ms = state->totals.stamp_ms,
                               .timeout_ms = record->timeout_ms,
+                              .removes_owner = record->removes_owner,
                               .shards = record->shards,
                               .shards_count = record->shards_count};
     bool waits = record->epoch != 0;
@@ -124,9 +135,10 @@ void apply_seek_begun(struct apply *apply, const void *body)
         return;
     }
     const struct group *group = slot->committed;
+    inherit_ids(&state->arena, &seek, group_seek_of(group));
     if (!group_seek_is_valid(&seek)) {
         apply->result.error = KAFKA_INVALID_REQUEST;
-    } else if (group_seek_of(group) != NULL && span_equal(group_seek_of(group)->id, seek.id)) {
+    } else if (group_seek_has_id(group, seek.id)) {
         /* A retry was decided while the first record was in flight. It would destroy the undo. */
         apply->result.error = KAFKA_DUPLICATE_RESOURCE;
     } else if (waits) {

@@ -1,6 +1,7 @@
 #include "server/core/state/group/group_policy.h"
 
 #include "server/core/limits.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
 
@@ -127,7 +128,7 @@ bool group_policy_affects_assignment(const struct state *state, const struct gro
             return true;
         }
     }
-    return false;
+    return group_seek_is_waiting(group); /* even if all its shards were deleted */
 }
 
 bool group_policy_is_ignored(const struct state *state, const struct group *group)

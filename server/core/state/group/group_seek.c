@@ -1,10 +1,26 @@
 #include "server/core/state/group/group_seek.h"
 
-#include "server/core/limits.h"
 #include "server/core/state/group/group_pause.h"
 #include "server/core/state/state_edit.h"
 #include "server/core/state/state_size.h"
 #include "server/core/state/topic/shard_names.h"
+
+uint64_t group_seek_hash_id(struct span id)
+{
+    return hash_end(hash_span(hash_begin(RECORD_SEEK_BEGUN), id));
+}
+
+bool group_seek_has_id(const struct group *group, struct span id)
+{
+    const struct seek_state *seek = group_seek_of(group);
+    uint64_t hash = group_seek_hash_id(id);
+    for (int32_t i = 0; seek != NULL && i < seek->earlier_count; i++) {
+        if (seek->earlier[i] == hash) {
+            return true;
+        }
+    }
+    return seek != NULL && span_equal(seek->id, id);
+}
 
 bool group_seek_is_valid(const struct seek_state *seek)
 {
@@ -15,8 +31,8 @@ bool group_seek_is_valid(const struct seek_state *seek)
         }
     }
     return seek->shards_count > 0 && seek->shards_count <= LIMIT_SEEK_SHARDS &&
-           seek->id.len <= LIMIT_SEEK_ID_BYTES && seek->status >= 0 &&
-           seek->status < SEEK_STATUSES && seek->timeout_ms >= 0 &&
+           seek->earlier_count <= LIMIT_SEEK_EARLIER_IDS && seek->id.len <= LIMIT_SEEK_ID_BYTES &&
+           seek->status >= 0 && seek->status < SEEK_STATUSES && seek->timeout_ms >= 0 &&
            seek->timeout_ms <= LIMIT_SEEK_MS && seek->began_ms >= 0 &&
            seek->began_ms <= INT64_MAX - LIMIT_SEEK_MS;
 }
@@ -101,9 +117,14 @@ void group_seek_set(struct cow *cow, struct group *group, const struct seek_stat
     *seek = (struct group_seek){.size = size, .cow_epoch = cow->current, .state = *from};
     seek->state.id = memory_put(&strings, from->id);
     seek->state.shards = seek->shards;
+    seek->state.earlier = seek->earlier;
     uint64_t hash = hash_span(hash_word(hash_begin(RECORD_SEEK_BEGUN), group->id), from->id);
     hash = hash_word(hash, (uint64_t)from->status << 32 | (uint32_t)from->timeout_ms);
-    hash = hash_word(hash, (uint64_t)from->began_ms);
+    hash = hash_word(hash_word(hash, (uint64_t)from->began_ms), from->removes_owner);
+    for (int32_t i = 0; i < from->earlier_count; i++) {
+        seek->earlier[i] = from->earlier[i];
+        hash = hash_word(hash, from->earlier[i]);
+    }
     for (int32_t i = 0; i < from->shards_count; i++) {
         struct seek_shard shard = from->shards[i];
         shard.metadata = memory_put(&strings, shard.metadata);

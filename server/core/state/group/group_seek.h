@@ -9,6 +9,7 @@
 #ifndef SERVER_CORE_STATE_GROUP_GROUP_SEEK_H
 #define SERVER_CORE_STATE_GROUP_GROUP_SEEK_H
 
+#include "server/core/limits.h"
 #include "server/core/state/group/group.h"
 
 /* Only SEEK_DONE has changed offsets. */
@@ -20,6 +21,7 @@ struct group_seek {
     int64_t size;       /* state_size.h */
     uint32_t cow_epoch; /* see containers/cow.h */
     struct seek_state state;
+    uint64_t earlier[LIMIT_SEEK_EARLIER_IDS];
     struct seek_shard shards[];
 };
 
@@ -34,6 +36,10 @@ static inline bool group_seek_is_waiting(const struct group *group)
     return group_seek_of(group) != NULL && group_seek_of(group)->status == SEEK_WAITING;
 }
 
+/* The form in which seek_state.earlier has an id. */
+uint64_t group_seek_hash_id(struct span id);
+/* Whether the latest seek or one of the LIMIT_SEEK_EARLIER_IDS before it has this id. */
+bool group_seek_has_id(const struct group *group, struct span id);
 /* Whether the seek is well-formed and within the limits. */
 bool group_seek_is_valid(const struct seek_state *seek);
 /* The accounted size in bytes (state_size.h). */
