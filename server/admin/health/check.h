@@ -65,10 +65,11 @@ struct check {
     /* From check_members(). */
     bool is_settled; /* the members have been the same for longer than a step of a deploy */
     /* From check_shards(). */
-    int32_t shards_count;   /* that need an owner */
-    int32_t finished_count; /* without a lag, or consumed */
-    int32_t waiting_count;  /* the others that are not paused */
-    double lag;             /* of the running shards */
+    int32_t shards_count;              /* that need an owner */
+    int32_t finished_count;            /* without a lag, or consumed */
+    int32_t waiting_count;             /* the others that are not paused */
+    double lag;                        /* of the running shards */
+    int32_t strikes[FINDING_EXAMPLES]; /* of the shards of FINDING_BACKING_OFF, descending */
 };
 
 /* Counts steps and may yield. Afterwards only check->slot is a valid pointer into the state. */

@@ -122,6 +122,27 @@ static void report_moving(struct check *check, const struct sample *s, int64_t a
     stuck->count = stuck->members_count;
 }
 
+/* Lists the shards with the most strikes first: one that causes the crashes is hit by them all. */
+static void report_suspect(struct check *check, const struct sample *s, int32_t strikes)
+{
+    struct finding *finding = &check->findings[FINDING_BACKING_OFF];
+    report(check, FINDING_BACKING_OFF, s);
+    for (int32_t i = finding->shards_count - 1; i >= 0 && check->strikes[i] < strikes; i--) {
+        if (i + 1 < finding->shards_count) {
+            finding->shards[i + 1] = finding->shards[i];
+            check->strikes[i + 1] = check->strikes[i];
+        }
+        finding->shards[i] = (struct range){s->topic->id, s->partition, 1};
+        check->strikes[i] = strikes;
+    }
+    if (finding->count == 1) {
+        finding_set_detail(finding, "%d crashes", strikes);
+    } else {
+        finding_set_detail(finding, "%d crashes with the first shard, at most %d with any other",
+                           check->strikes[0], check->strikes[1]);
+    }
+}
+
 static void check_unowned(struct check *check, const struct sample *s, bool is_lasting)
 {
     const struct group *group = check->slot->committed;
@@ -161,9 +182,9 @@ static void check_status(struct check *check, const struct sample *s, enum shard
         check->result.unowned[UNOWNED_BACKING_OFF] += s->owner == NULL;
     }
     /* Also between back-offs, so that the finding lasts as long as the crash loop. */
-    if (status != SHARD_STATUS_PAUSED && status != SHARD_STATUS_INACTIVE &&
-        strikes_of(check->slot, s->topic->id, s->partition).is_crash_loop) {
-        report(check, FINDING_BACKING_OFF, s);
+    int32_t strikes = strikes_of(check->slot, s->topic->id, s->partition).strikes;
+    if (status != SHARD_STATUS_PAUSED && status != SHARD_STATUS_INACTIVE && strikes > 1) {
+        report_suspect(check, s, strikes);
     }
 }
 

@@ -10,10 +10,10 @@ class CrashBackoff(worker_api.Case):
         self.assertLess(answer.status, 300, answer)
         return answer
 
-    def crash(self, times):
+    def crash(self, times, shards=1):
         for _ in range(times):
             one = worker_api.Member(self.cluster)
-            self.settle([one], [1])
+            self.settle([one], [shards])
             worker_api.call(self.cluster, "DELETE", f"{one.path}?cause=crash")
 
     def wait_reported(self, shards):
@@ -29,6 +29,16 @@ class CrashBackoff(worker_api.Case):
         self.admin("POST", "resume", {"shards": ["jobs/0"]})
         self.settle([worker_api.Member(self.cluster)], [1])
         self.wait_reported([])
+
+    def test_the_shard_with_the_most_strikes_is_listed_first(self):
+        self.begin(shards=3, settings={"health.threshold.ms": 1200,
+                                       "group.shard.backoff.max.ms": 100})
+        self.admin("PUT", "settings", {"crash_backoff": True})
+        self.admin("POST", "pause", {"shards": ["jobs/0", "jobs/1"]})
+        self.crash(1)
+        self.admin("POST", "resume", {"shards": ["jobs/0", "jobs/1"]})
+        self.crash(2, shards=3)
+        self.wait_reported(["jobs/2", "jobs/0", "jobs/1"])
 
     def test_a_group_can_switch_it_off(self):
         self.begin(shards=1)

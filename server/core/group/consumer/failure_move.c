@@ -131,7 +131,7 @@ static struct range take(struct coordinator *c,
     return (struct range){shard->report.topic, shard->report.partition, 1};
 }
 
-/* Returns the first shard and the others that can move with it, and gives each a strike. */
+/* Returns the first shard and the others that can move with it, and starts their back-offs. */
 static struct range_set take_shards(struct coordinator *c,
                                     struct group_runtime *runtime,
                                     const struct move *move)

@@ -1,4 +1,4 @@
-/* Moves shards whose work keeps failing (failures.h) to another worker, and gives them a strike.
+/* Moves shards whose work keeps failing (failures.h) to another worker, with a back-off.
  *
  * A move only edits the target assignments of two members, so the handover is an ordinary release.
  * It bypasses the assignor, which would restore the balance by giving healthy shards to the failing

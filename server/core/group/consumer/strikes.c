@@ -7,6 +7,7 @@
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/consumer/job_subscriptions.h"
 #include "server/core/group/consumer/target.h"
+#include "server/core/group/runtime/rebalance_limiter.h"
 #include "server/core/state/consumer/consumer_owners.h"
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/topic/lineage.h"
@@ -16,6 +17,8 @@
 enum { SWEEP_MIN_MS = 250, SWEEP_MAX_MS = 5000 };
 /* Adjacent shards of a large assignment share a delay, so that it splits into few ranges. */
 enum { DELAYS_MAX = 128 };
+/* Bounds of a shard's excess. The upper one also applies to its moves. */
+enum { LEVEL_MIN = -2, LEVEL_MAX = 16 };
 
 struct topic_strikes {
     uint64_t id;
@@ -34,6 +37,47 @@ static void drop(struct coordinator *c, struct strikes *strikes, struct topic_st
     c->crash_shards -= topic->count;
     free(topic->shards);
     free(topic);
+}
+
+/* Between half and all of 4 s up to level 2, then of 12 s, 48 s and so on. Level 3 is short because
+ * a shard can reach it by chance during an outage. */
+static int64_t backoff_ms(const struct coordinator *c, int level, uint8_t jitter)
+{
+    int64_t full_ms =
+        min(level <= 2 ? 4000 : INT64_C(12000) << 2 * (level - 3), c->limits.backoff_max_ms);
+    return full_ms - full_ms / 2 * jitter / UINT8_MAX;
+}
+
+/* ---- The median ---- */
+
+/* The shards that run or have just crashed, by whether they have an excess. */
+struct tally {
+    int64_t above, total;
+};
+
+/* If most shards have an excess, lowers that of all by one and returns true. A majority of one does
+ * not suffice, since one of two workers may own that many. */
+static bool raise_median(struct coordinator *c, struct group_runtime *runtime, struct tally tally)
+{
+    if (tally.above == 0 || (2 * tally.above <= tally.total + 1 && tally.above < tally.total)) {
+        return false;
+    }
+    uint64_t at = 0;
+    for (struct topic_strikes *topic;
+         (topic = sorted_array_next(&runtime->consumer->strikes.topics, &at)) != NULL;) {
+        for (int32_t p = 0; p < topic->count; p++) {
+            struct shard_strikes *shard = &topic->shards[p];
+            if (shard->is_backing_off) {
+                shard->until_ms -= backoff_ms(c, shard->excess, shard->jitter) -
+                                   backoff_ms(c, shard->excess - 1, shard->jitter);
+            }
+            if (shard->strikes > 0 && shard->excess > LEVEL_MIN) {
+                shard->excess--;
+            }
+        }
+    }
+    rebalance_limiter_shorten(c, runtime);
+    return true;
 }
 
 /* ---- Expiry ---- */
@@ -71,7 +115,8 @@ static int64_t expired_ms(const struct coordinator *c,
 /* Returns when the topic needs its next sweep; INT64_MAX: no strike is left. */
 static int64_t sweep_topic(struct coordinator *c,
                            struct group_runtime *runtime,
-                           struct topic_strikes *topic)
+                           struct topic_strikes *topic,
+                           struct tally *tally)
 {
     const struct group *group = runtime->slot->committed;
     const struct topic *live = state_topic_by_id(c->state, topic->id);
@@ -82,7 +127,7 @@ static int64_t sweep_topic(struct coordinator *c,
     int64_t limit_ms = 0;
     for (int32_t p = 0; p < topic->count; p++) {
         struct shard_strikes *shard = &topic->shards[p];
-        if (shard->strikes == 0) {
+        if (shard->strikes == 0 && shard->moves == 0) {
             continue;
         }
         if (p >= owner.end) {
@@ -100,6 +145,10 @@ static int64_t sweep_topic(struct coordinator *c,
         } else {
             next_ms = min(next_ms, shard->until_ms);
         }
+        bool has_crashed = owner.member == 0 && shard->strikes > 0 &&
+                           shard->until_ms > c->now_ms - LIMIT_CRASH_RESET_MS;
+        tally->total += has_crashed;
+        tally->above += shard->excess > 0 && (has_crashed || owner.member != 0);
     }
     return next_ms;
 }
@@ -110,13 +159,18 @@ static void sweep(void *ctx, struct deadline *deadline)
     struct consumer_runtime *cg = container_of(deadline, struct consumer_runtime, strikes.sweep);
     struct strikes *strikes = &cg->strikes;
     int64_t wait_ms = SWEEP_MAX_MS;
+    struct tally tally = {
+        .total = consumer_owners_count(cg->runtime->slot->committed->consumer->owners)};
     uint64_t at = 0;
     for (struct topic_strikes *topic; (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
-        int64_t next_ms = sweep_topic(c, cg->runtime, topic);
+        int64_t next_ms = sweep_topic(c, cg->runtime, topic, &tally);
         wait_ms = min(wait_ms, next_ms - c->now_ms);
         if (next_ms == INT64_MAX) {
             drop(c, strikes, topic);
         }
+    }
+    if (raise_median(c, cg->runtime, tally)) {
+        wait_ms = 0;
     }
     if (cg->runtime->slot->committed->members_count == 0) {
         loads_expire(&cg->balance.loads, INT64_MAX); /* only the strikes outlive the members */
@@ -149,6 +203,9 @@ void strikes_reset(struct coordinator *c,
                    uint64_t topic,
                    int32_t partition)
 {
+    if (runtime == NULL || runtime->consumer == NULL) {
+        return;
+    }
     const struct sorted_array *topics = &runtime->consumer->strikes.topics;
     uint64_t at = topic;
     for (struct topic_strikes *found;
@@ -199,12 +256,12 @@ static struct shard_strikes *track(struct coordinator *c,
     return topic->shards;
 }
 
-/* Strike n > 1 costs between half and all of 4^(n - 1) seconds. */
 static void strike(const struct coordinator *c, struct shard_strikes *shard, uint64_t seed)
 {
-    int64_t full_ms = min(INT64_C(1000) << 2 * min(shard->strikes, 16), c->limits.backoff_max_ms);
-    int64_t jitter_ms = (int64_t)(hash_of_id(seed) % (uint64_t)(full_ms / 2 + 1));
-    shard->until_ms = c->now_ms + (++shard->strikes > 1 ? full_ms - jitter_ms : 0);
+    shard->excess = (int8_t)min(shard->excess + 1, LEVEL_MAX);
+    shard->jitter = (uint8_t)hash_of_id(seed);
+    shard->until_ms =
+        c->now_ms + (++shard->strikes > 1 ? backoff_ms(c, shard->excess, shard->jitter) : 0);
 }
 
 void strikes_add_move(struct coordinator *c,
@@ -216,7 +273,10 @@ void strikes_add_move(struct coordinator *c,
                                        ? track(c, &runtime->consumer->strikes, topic)
                                        : NULL;
     if (shards != NULL) {
-        strike(c, &shards[partition], (uint64_t)c->now_ms); /* one delay for the whole move */
+        struct shard_strikes *shard = &shards[partition];
+        uint8_t jitter = (uint8_t)hash_of_id((uint64_t)c->now_ms); /* one for the whole move */
+        shard->moves = (int8_t)min(shard->moves + 1, LEVEL_MAX);
+        shard->until_ms = c->now_ms + (shard->moves > 1 ? backoff_ms(c, shard->moves, jitter) : 0);
     }
 }
 
@@ -263,7 +323,7 @@ void strikes_add_crash(struct coordinator *c,
             strike(c, &shards[p], seed + (uint64_t)(sum.struck++ / block));
             if (shards[p].strikes > 1) {
                 strikes->withheld_count += !shards[p].is_backing_off;
-                shards[p].is_backing_off = shards[p].is_crash_loop = true;
+                shards[p].is_backing_off = true;
                 sum.withheld++;
             }
             if (shards[p].strikes > sum.strikes) {

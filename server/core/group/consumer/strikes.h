@@ -1,11 +1,15 @@
 /* Back-off for shards whose work fails.
  *
- * A shard gets a strike when its owner crashes, and when it is moved because its owner reports
- * failures (failure_move.h). From the second strike on, it gets no further owner for a
- * pseudo-random time that grows exponentially: after a move it stays where it is, and after a crash
- * it is withheld from the assignor. The jitter separates a shard that causes crashes from its
- * neighbors. Strikes are not replicated. They keep the runtime of an empty group alive, so that the
- * crash loop of a single worker is detected too. */
+ * A shard gets a strike when its owner crashes. From the second strike on, it is withheld from the
+ * assignor for a pseudo-random time. The jitter separates a shard that causes crashes from its
+ * neighbors. The time grows exponentially with the shard's *excess*, its strikes above the group's
+ * median, so it stays short in an outage that crashes all workers.
+ *
+ * Moves for reported failures (failure_move.h) are counted separately. They only delay the next
+ * such move, so they never leave a shard without an owner.
+ *
+ * Strikes are not replicated. They keep the runtime of an empty group alive, so that the crash loop
+ * of a single worker is detected too. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_STRIKES_H
 #define SERVER_CORE_GROUP_CONSUMER_STRIKES_H
 
@@ -17,7 +21,9 @@ struct job;
 struct shard_strikes {
     int64_t until_ms; /* the end of its last back-off, or its last failure if that is later */
     int32_t strikes;
-    bool is_crash_loop;  /* a crash has caused a back-off */
+    int8_t excess;
+    int8_t moves;
+    uint8_t jitter;      /* of its last back-off */
     bool is_backing_off; /* it is withheld */
 };
 
@@ -34,12 +40,14 @@ void strikes_close(struct coordinator *c, struct strikes *strikes);
 void strikes_add_crash(struct coordinator *c,
                        struct group_runtime *runtime,
                        const struct member *member);
-/* The same for one shard that is moved away from a worker. */
+/* Delays the next move of a shard that is moved for its failures, unless the back-off is disabled.
+ */
 void strikes_add_move(struct coordinator *c,
                       struct group_runtime *runtime,
                       const struct topic *topic,
                       int32_t partition);
-/* Ends back-offs and clears strikes. [topic] 0: of all topics; [partition] -1: of all shards. */
+/* Ends back-offs and clears strikes. [topic] 0: of all topics; [partition] -1: of all shards.
+ * [runtime] may be NULL, or that of a classic group. */
 void strikes_reset(struct coordinator *c,
                    struct group_runtime *runtime,
                    uint64_t topic,

@@ -205,6 +205,16 @@ void rebalance_limiter_count_leave(struct coordinator *c, struct member_session 
     }
 }
 
+void rebalance_limiter_shorten(const struct coordinator *c, struct group_runtime *runtime)
+{
+    for (int i = 0; runtime->limiter != NULL && i < LIMIT_BACKOFF_CLIENTS; i++) {
+        struct limited_client *client = &runtime->limiter->clients[i];
+        if (client->backoff_ms > LIMIT_BACKOFF_INITIAL_MS) {
+            start_backoff(c, client, LIMIT_BACKOFF_INITIAL_MS);
+        }
+    }
+}
+
 /* ---- Delaying requests ---- */
 
 static void log_backoff(struct coordinator *c,

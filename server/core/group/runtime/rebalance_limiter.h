@@ -32,6 +32,9 @@ void rebalance_limiter_record_join(const struct coordinator *c,
                                    struct span host);
 /* Call this before the session is freed, or when a worker's name is taken. It counts only once. */
 void rebalance_limiter_count_leave(struct coordinator *c, struct member_session *session);
+/* Call this when most of the group has crashed, which is no single client's fault. All backoffs
+ * return to LIMIT_BACKOFF_INITIAL_MS. */
+void rebalance_limiter_shorten(const struct coordinator *c, struct group_runtime *runtime);
 
 /* ---- Delaying requests ---- */
 

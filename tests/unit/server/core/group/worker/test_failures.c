@@ -69,7 +69,7 @@ Test(failures, a_single_shard_moves_to_a_healthy_worker_and_stays)
 
 Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
 {
-    static const int64_t backoffs_s[] = {0, 0, 4, 16, 64, 256, 300, 300};
+    static const int64_t backoffs_s[] = {0, 0, 4, 12, 48, 192, 300, 300};
     int visits[4] = {0};
     start(1, 4);
     for (int i = 0; i < 4; i++) {
@@ -84,7 +84,7 @@ Test(failures, a_shard_that_fails_everywhere_visits_all_workers_with_backoff)
         cr_assert_gt(fixture.harness.now_ms, due_ms - 500 * backoffs_s[i] - 2000);
         cr_assert_eq(visits[fixture.owner[0]]++, i / 4);
     }
-    cr_assert(first_shard().strikes == 8 && !first_shard().is_crash_loop);
+    cr_assert(first_shard().moves == 8 && first_shard().strikes == 0);
     resume(SPAN_LITERAL("t/s0"));
     run(2000);
     cr_assert_gt(fixture.moves, 8);
@@ -148,7 +148,7 @@ Test(failures, reports_are_limited_and_expire)
     cr_assert_eq(failing(), 1);
 }
 
-Test(failures, a_move_and_a_crash_add_up)
+Test(failures, the_first_crash_after_moves_has_no_backoff)
 {
     start(1, 2);
     fixture.workers[0].failures = LIMIT_FAILURE_ATTEMPTS;
@@ -156,19 +156,22 @@ Test(failures, a_move_and_a_crash_add_up)
     struct worker_leave_request request = {
         .group_id = SPAN_LITERAL("g"), .member_id = SPAN_LITERAL("B"), .cause = CAUSE_CRASH};
     fixture_request(WORKER_REQUEST_WorkerLeave, 0, &request);
-    cr_assert(first_shard().strikes == 2 && first_shard().is_backing_off);
+    cr_assert(first_shard().strikes == 1 && !first_shard().is_backing_off);
+    fixture.workers[1].capacity = 0;
+    fixture_add_workers(0, 0);
+    cr_assert_eq(fixture.owner[0], 0);
 }
 
-Test(failures, strikes_expire_only_when_the_work_has_stopped_failing)
+Test(failures, moves_expire_only_when_the_work_has_stopped_failing)
 {
     start(1, 2);
     fixture.workers[0].failures = LIMIT_FAILURE_ATTEMPTS;
     fixture.workers[1].failures = 1;
     run(2 * LIMIT_CRASH_RESET_MS);
-    cr_assert_eq(first_shard().strikes, 1);
+    cr_assert_eq(first_shard().moves, 1);
     fixture.workers[1].failures = 0;
     run(LIMIT_FAILURE_REPORT_MS + LIMIT_CRASH_RESET_MS + 10000);
-    cr_assert_eq(first_shard().strikes, 0);
+    cr_assert_eq(first_shard().moves, 0);
 }
 
 Test(failures, a_resume_ends_the_ejection_that_its_shard_caused)
