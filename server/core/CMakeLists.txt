@@ -110,6 +110,7 @@ add_library(core STATIC
     group/consumer/placement_assign.c
     group/consumer/placement_eject.c
     group/consumer/placement_limit.c
+    group/consumer/placement_pause.c
     group/consumer/placement_roles.c
     group/consumer/placement_warmup.c
     group/consumer/plan.c

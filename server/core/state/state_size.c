@@ -9,7 +9,9 @@ _Static_assert(sizeof(struct record_member_protocol) == STATE_SIZE_PROTOCOL &&
 
 int64_t state_size_of_target(const struct consumer_target *target)
 {
-    return target == NULL ? 0 : state_size_of_ranges(target->count, target->partitions);
+    return target == NULL
+               ? 0
+               : state_size_of_ranges(target->count + target->former_count, target->partitions);
 }
 
 int64_t state_size_of_current(const struct current_assignment *current)

@@ -291,6 +291,9 @@ bool batch_add_join(struct coordinator *c,
     if (record->is_rejoin && group_policy_drain(runtime->slot->committed, member) != NULL) {
         bumps_epoch = true; /* the drain ends, so the inherited target is stale */
     }
+    if (record->is_rejoin && placement_awaits(runtime->slot->committed, member)) {
+        bumps_epoch = true;
+    }
     if (bumps_epoch && rebalance_limiter_delays(c, runtime, member, req)) {
         return false;
     }

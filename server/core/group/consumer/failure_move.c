@@ -186,8 +186,13 @@ static struct record_member_target edit_target(struct coordinator *c,
     struct range_set set =
         consumer_subscribed(c->state, group, member, consumer_target_of(member), arena);
     set = gains ? range_set_or(arena, &set, moved) : range_set_minus(arena, &set, moved);
-    return (struct record_member_target){member->id, ranges_write(arena, set.ranges, set.count),
-                                         set.count, group_policy_retains(group, member)};
+    struct ranges former = consumer_former_of(member);
+    return (struct record_member_target){member->id,
+                                         ranges_write(arena, set.ranges, set.count),
+                                         set.count,
+                                         group_policy_retains(group, member),
+                                         ranges_write(arena, former.at, former.count),
+                                         former.count};
 }
 
 static void on_moved(struct coordinator *c,

@@ -47,6 +47,12 @@ static int64_t moved_to(const struct assignor_member *member,
 
 /* ---- Records ---- */
 
+static const struct plan_member *plan_of(const struct job *job, int32_t member)
+{
+    static const struct plan_member none;
+    return job->plan == NULL ? &none : &job->plan->members[member];
+}
+
 static struct record_member_target assignment_record(const struct job *job,
                                                      int32_t member,
                                                      const struct assignor_assignment *assignment,
@@ -62,9 +68,23 @@ static struct record_member_target assignment_record(const struct job *job,
             .count = (uint64_t)range->count,
         };
     }
+    const struct plan_member *planned = plan_of(job, member);
     return (struct record_member_target){
-        job->members[member], ranges, assignment->range_count,
-        job->plan != NULL && job->plan->members[member].is_retained};
+        job->members[member],
+        ranges,
+        assignment->range_count,
+        planned->is_retained,
+        ranges_write(scratch, planned->former.ranges, planned->former.count),
+        planned->former.count};
+}
+
+/* Whether the record must list the member even if its target is the same. Listing one that is away
+ * voids the record if the member has returned meanwhile: R14 (computed results). */
+static bool must_list(const struct plan_member *member)
+{
+    return member->is_away || member->is_retained != member->was_retained ||
+           !range_set_is_subset(&member->former, &member->old_former) ||
+           !range_set_is_subset(&member->old_former, &member->former);
 }
 
 static void write_target(struct job *job, struct assignor_result result, struct arena *scratch)
@@ -86,11 +106,14 @@ static void write_target(struct job *job, struct assignor_result result, struct 
     job->is_exhausted = result.is_exhausted;
     for (int32_t i = 0; i < job->input.member_count; i++) {
         const struct assignor_member *member = &job->input.members[i];
-        job->weight += state_size_of_ranges(result.assignments[i].range_count,
-                                            result.assignments[i].partition_count);
-        bool changes_drain = job->plan != NULL && job->plan->members[i].is_retained !=
-                                                      job->plan->members[i].was_retained;
-        if (job->is_reduced[i] || changes_drain || !is_same(member, &result.assignments[i])) {
+        const struct plan_member *planned = plan_of(job, i);
+        job->weight +=
+            state_size_of_ranges(result.assignments[i].range_count + planned->former.count,
+                                 result.assignments[i].partition_count);
+        if (planned->is_away && record.pending_cause == CAUSE_NONE) {
+            record.pending_cause = CAUSE_JOIN;
+        }
+        if (job->is_reduced[i] || must_list(planned) || !is_same(member, &result.assignments[i])) {
             job->moved += moved_to(member, &result.assignments[i]);
             record.targets[record.targets_count++] =
                 assignment_record(job, i, &result.assignments[i], scratch);

@@ -43,6 +43,11 @@ bool placement_is_drained(const struct group *group, const struct member *member
     return drain != NULL && !drain->is_retained && consumer_partitions_of(member) == 0;
 }
 
+bool placement_awaits(const struct group *group, const struct member *member)
+{
+    return member->consumer->is_away && group->consumer->pending_cause != CAUSE_NONE;
+}
+
 int32_t placement_room(const struct group_slot *slot, const struct member *member)
 {
     int32_t room = placement_max_shards(slot->committed) - target_size(member);
@@ -89,6 +94,15 @@ static int64_t drain_ms_of(const struct coordinator *c,
     return c->now_ms + (left_ms < delay_of(group) ? left_ms : delay_of(group));
 }
 
+static struct range_set copy_ranges(struct plan *plan, struct ranges ranges)
+{
+    struct range_set set = {0};
+    for (int32_t i = 0; i < ranges.count; i++) {
+        range_set_push(&set, &plan->arena, ranges.at[i]);
+    }
+    return set;
+}
+
 /* A plan in which all members have just joined. */
 static struct plan *list_members(const struct coordinator *c, const struct group *group)
 {
@@ -99,6 +113,7 @@ static struct plan *list_members(const struct coordinator *c, const struct group
         entry->is_away = group->members[i]->consumer->is_away;
         entry->joined_ms = c->now_ms;
         entry->was_retained = group_policy_retains(group, group->members[i]);
+        entry->old_former = copy_ranges(plan, consumer_former_of(group->members[i]));
         entry->drain_ms = drain_ms_of(c, group, group->members[i]);
     }
     return plan;
@@ -109,7 +124,8 @@ static struct plan *list_members(const struct coordinator *c, const struct group
 static struct plan *plan_of_target(const struct coordinator *c, const struct group *group)
 {
     struct plan *plan = list_members(c, group);
-    bool is_final = group->consumer->pending_cause == CAUSE_NONE &&
+    int8_t pending = group->consumer->pending_cause;
+    bool is_final = (pending == CAUSE_NONE || pending == CAUSE_JOIN) &&
                     group->consumer->assignment_epoch == group->generation;
     bool has_spares = false;
     for (int32_t i = 0; i < group->members_count && delay_of(group) > 0 && !is_final; i++) {
@@ -118,10 +134,7 @@ static struct plan *plan_of_target(const struct coordinator *c, const struct gro
     for (int32_t i = 0; i < group->members_count; i++) {
         struct plan_member *entry = &plan->members[i];
         struct ranges target = consumer_target_of(group->members[i]);
-        entry->shards = range_set_new(&plan->arena, target.count);
-        for (int32_t k = 0; k < target.count; k++) {
-            range_set_push(&entry->shards, &plan->arena, target.at[k]);
-        }
+        entry->shards = copy_ranges(plan, target);
         if (target.count > 0) {
             entry->joined_ms = INT64_MIN;
             entry->role = is_final && entry->drain_ms != PLAN_NEVER ? PLAN_EXCLUDED : PLAN_ACTIVE;
@@ -174,15 +187,18 @@ void placement_init(struct coordinator *c, struct group_runtime *runtime)
 
 /* ---- Jobs ---- */
 
+/* Without any control, a static Kafka consumer that is away is assigned to as in Kafka. */
 static bool is_needed(const struct group *group)
 {
     bool has_any = delay_of(group) > 0 || placement_max_shards(group) != INT32_MAX ||
+                   group_policy_rules(group, POLICY_PAUSE).count > 0 ||
                    group_policy_rules(group, POLICY_PIN).count > 0 ||
                    group_policy_rules(group, POLICY_DRAIN).count > 0;
-    for (int32_t i = 0; !has_any && group->consumer->workers_count > 0 && i < group->members_count;
-         i++) {
-        has_any = job_capacity(group->members[i]) == 0 ||
-                  consumer_worker_of(group->members[i])->prepare_ms > 0;
+    for (int32_t i = 0; !has_any && i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        const struct consumer_worker *worker = consumer_worker_of(member);
+        has_any = job_capacity(member) == 0 || worker->prepare_ms > 0 || worker->back_ms > 0 ||
+                  placement_awaits(group, member) || consumer_former_of(member).count > 0;
     }
     return has_any;
 }

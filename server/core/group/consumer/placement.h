@@ -1,5 +1,6 @@
-/* Applies a group's rebalance delay, drains, pins and max_shards to its target assignment
- * (docs/guides/deploys.md). This is the part in the event loop; placement_steps.h has the rules.
+/* Applies a group's rebalance delay, drains, pins, pauses, reservations and max_shards to its
+ * target assignment (docs/guides/deploys.md). This is the part in the event loop; placement_steps.h
+ * has the rules.
  *
  * Placement only chooses targets, so it cannot give a shard two owners. A new leader derives the
  * plan from the target. A group that uses none of these features has no plan. */
@@ -30,6 +31,9 @@ void placement_on_target_applied(struct coordinator *c, struct group_runtime *ru
 bool placement_is_spare(const struct group_slot *slot, const struct member *member);
 /* Whether the member is draining, has no shards and is not retained. It then gets none. */
 bool placement_is_drained(const struct group *group, const struct member *member);
+/* Whether the member is away, and the target may have left it out. Its return needs a new target.
+ */
+bool placement_awaits(const struct group *group, const struct member *member);
 /* How many shards may be added to the member's target without running the assignor. */
 int32_t placement_room(const struct group_slot *slot, const struct member *member);
 /* The shards whose moves wait for the member's warm-up. Valid until the next apply. */

@@ -53,7 +53,7 @@ static void list_shards(struct placement_run *run)
             struct placed_shard *shard = &run->shards[run->first[t] + p];
             shard->topic = t;
             shard->partition = p;
-            shard->target = shard->current = shard->planned = NO_MEMBER;
+            shard->target = shard->current = shard->planned = shard->former = NO_MEMBER;
             shard->is_withheld = assignable_shards_withheld(&input->topics[t], p, 1) > 0;
             shard->is_suspended = shard->is_withheld && resumed != NULL &&
                                   assignable_shards_withheld(&resumed[t], p, 1) == 0;
@@ -122,6 +122,7 @@ static void apply_pins(const struct placement_run *run)
         struct placed_shard *shard = placement_shard(run, pin.topic, pin.partition);
         if (shard != NULL && !shard->is_withheld &&
             run->members[pin.member].drain_ms == PLAN_NEVER &&
+            (!run->members[pin.member].is_away || shard->target == pin.member) &&
             placement_subscribes(run, pin.member, pin.topic)) {
             shard->is_pinned = true;
             shard->planned = pin.member;
@@ -129,14 +130,25 @@ static void apply_pins(const struct placement_run *run)
     }
 }
 
-static struct assignor_topic withhold_pinned(const struct placement_run *run, int32_t at)
+static bool is_reserved(const struct placement_run *run, const struct placed_shard *shard)
+{
+    return shard->target != NO_MEMBER && shard->current == shard->target && !shard->is_withheld &&
+           !shard->is_pinned && run->members[shard->target].is_away &&
+           run->members[shard->target].role == PLAN_ACTIVE;
+}
+
+/* Plans the topic's reserved shards. Withholds them and the pinned ones from the assignor. */
+static struct assignor_topic withhold_placed(const struct placement_run *run, int32_t at)
 {
     struct assignor_topic topic = run->job->input.topics[at];
     uint64_t *bits =
         arena_alloc(run->scratch, ((size_t)topic.partition_count + 63) / 64 * sizeof *bits);
     for (int32_t p = 0; p < topic.partition_count; p++) {
-        const struct placed_shard *shard = &run->shards[run->first[at] + p];
-        if (shard->is_withheld || shard->is_pinned) {
+        struct placed_shard *shard = &run->shards[run->first[at] + p];
+        if (is_reserved(run, shard)) {
+            shard->planned = shard->target;
+        }
+        if (shard->is_withheld || shard->is_pinned || is_reserved(run, shard)) {
             bits[p / 64] |= UINT64_C(1) << p % 64;
             topic.withheld = bits;
         }
@@ -151,7 +163,7 @@ static struct assignor_result assign_active(const struct placement_run *run)
     struct assignor_topic *topics =
         arena_alloc(run->scratch, (size_t)input.topic_count * sizeof *topics);
     for (int32_t t = 0; t < input.topic_count; t++) {
-        topics[t] = withhold_pinned(run, t);
+        topics[t] = withhold_placed(run, t);
     }
     const struct assignor_assignment *current = collect(run, current_owner);
     struct assignor_member *active =
@@ -159,7 +171,7 @@ static struct assignor_result assign_active(const struct placement_run *run)
     int32_t *indices = placement_ints(run, run->members_count, NO_MEMBER);
     int32_t count = 0;
     for (int32_t i = 0; i < run->members_count; i++) {
-        if (run->members[i].role == PLAN_ACTIVE) {
+        if (run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away) {
             active[count] = input.members[i];
             active[count].current = current[i].ranges;
             active[count].current_count = current[i].range_count;
@@ -212,7 +224,7 @@ static int32_t count_moves(const struct placement_run *run, int32_t max)
 {
     int32_t moves = 0;
     for (int32_t i = 0; i < run->shards_count && moves < max; i++) {
-        moves += run->shards[i].planned != run->shards[i].current;
+        moves += !run->shards[i].is_withheld && run->shards[i].planned != run->shards[i].current;
     }
     return moves;
 }
@@ -227,9 +239,11 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     for (int32_t i = 0; i < run.members_count; i++) {
         read_target(&run, i);
     }
+    placement_read_former(&run);
     placement_resume_moves(&run);
     placement_choose_roles(&run);
     apply_pins(&run);
+    placement_release_substitutes(&run);
     struct assignor_result result;
     do {
         result = assign_active(&run);
@@ -238,6 +252,7 @@ struct assignor_result placement_assign(const struct job *job, struct arena *scr
     placement_avoid_ejected(&run);
     placement_retain(&run);
     write_plan(&run);
+    placement_write_former(&run);
     result.moves = count_moves(&run, result.moves);
     if (!job->is_trial) {
         placement_defer_moves(&run);

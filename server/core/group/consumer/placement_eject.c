@@ -13,7 +13,7 @@ struct takers {
 static bool can_take(const struct placement_run *run, const struct takers *takers, int32_t member)
 {
     return member != NO_MEMBER && run->members[member].role == PLAN_ACTIVE &&
-           takers->room[member] > 0;
+           !run->members[member].is_away && takers->room[member] > 0;
 }
 
 static int32_t next_taker(const struct placement_run *run, struct takers *takers, int32_t topic)
@@ -22,8 +22,7 @@ static int32_t next_taker(const struct placement_run *run, struct takers *takers
         takers->topic = topic;
         takers->count = 0;
         for (int32_t i = 0; i < run->members_count; i++) {
-            if (!run->members[i].is_ejected && !run->members[i].is_away &&
-                placement_subscribes(run, i, topic)) {
+            if (!run->members[i].is_ejected && placement_subscribes(run, i, topic)) {
                 takers->members[takers->count++] = i;
             }
         }

@@ -13,10 +13,11 @@ static struct allocation allocation_new(const struct placement_run *run)
                                placement_ints(run, run->job->input.topic_count, 0)};
 }
 
-/* Plans the shard for the member, if that has room. */
+/* Plans the shard for the member, if that has room. One that is away gets no new shard. */
 static bool give(const struct allocation *allocation, struct placed_shard *shard, int32_t member)
 {
-    if (member == NO_MEMBER || allocation->room[member] == 0) {
+    if (member == NO_MEMBER || allocation->room[member] == 0 ||
+        (allocation->run->members[member].is_away && shard->target != member)) {
         return false;
     }
     allocation->room[member]--;
@@ -28,7 +29,8 @@ static bool give_to_any(const struct allocation *allocation, struct placed_shard
 {
     for (int32_t *at = &allocation->cursor[shard->topic]; *at < allocation->run->members_count;
          ++*at) {
-        if (allocation->room[*at] > 0 && placement_subscribes(allocation->run, *at, shard->topic)) {
+        if (allocation->room[*at] > 0 && !allocation->run->members[*at].is_away &&
+            placement_subscribes(allocation->run, *at, shard->topic)) {
             return give(allocation, shard, *at);
         }
     }
@@ -40,11 +42,16 @@ static bool is_unowned(const struct placed_shard *shard)
     return shard->planned == NO_MEMBER && !shard->is_withheld;
 }
 
-/* The order in which shards get room, so that none that is running stops for one that is not. */
-enum priority { STAYS, MOVES, STARTS, PRIORITIES };
+/* The order in which shards get room, so that a running shard stops only for a resumed one. */
+enum priority { RESUMES, STAYS, MOVES, STARTS, PRIORITIES };
 
-static enum priority priority_of(const struct placed_shard *shard, int32_t assigned)
+static enum priority priority_of(const struct placement_run *run,
+                                 const struct placed_shard *shard,
+                                 int32_t assigned)
 {
+    if (placement_is_resumed(run, shard)) {
+        return RESUMES;
+    }
     return shard->current == assigned ? STAYS : shard->current != NO_MEMBER ? MOVES : STARTS;
 }
 
@@ -63,18 +70,18 @@ int32_t placement_limit(const struct placement_run *run)
             run->shards[i].planned = NO_MEMBER;
         }
     }
-    for (enum priority priority = STAYS; priority < PRIORITIES; priority++) {
+    for (enum priority priority = RESUMES; priority < PRIORITIES; priority++) {
         for (int32_t i = 0; i < run->shards_count; i++) {
             struct placed_shard *shard = &run->shards[i];
-            if (priority_of(shard, assigned[i]) == priority && assigned[i] != NO_MEMBER &&
+            if (priority_of(run, shard, assigned[i]) == priority && assigned[i] != NO_MEMBER &&
                 !give(&allocation, shard, assigned[i])) {
                 give(&allocation, shard, shard->current);
             }
         }
         unowned = 0;
-        for (int32_t i = 0; i < run->shards_count && priority != STAYS; i++) {
+        for (int32_t i = 0; i < run->shards_count && priority > STAYS; i++) {
             struct placed_shard *shard = &run->shards[i];
-            if (priority_of(shard, assigned[i]) <= priority && assigned[i] != NO_MEMBER &&
+            if (priority_of(run, shard, assigned[i]) <= priority && assigned[i] != NO_MEMBER &&
                 is_unowned(shard)) {
                 unowned += !give_to_any(&allocation, shard);
             }
@@ -110,6 +117,11 @@ void placement_keep_unowned(const struct placement_run *run)
     for (int32_t i = 0; i < run->members_count; i++) {
         bool is_draining = run->members[i].role == PLAN_EXCLUDED && is_still_draining(run, i);
         allocation.room[i] = is_draining ? run->job->placement->max_shards : 0;
+    }
+    for (int32_t i = 0; i < run->shards_count; i++) {
+        if (is_unowned(&run->shards[i])) {
+            give(&allocation, &run->shards[i], run->shards[i].former); /* before substitutes */
+        }
     }
     for (int32_t i = 0; i < run->shards_count; i++) {
         if (is_unowned(&run->shards[i])) {

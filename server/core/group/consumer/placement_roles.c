@@ -181,12 +181,13 @@ static void replace_draining(const struct placement_run *run, const struct spare
     }
 }
 
-/* A spare also stops waiting if there is no member left to replace. */
+/* A spare also stops waiting if no member to replace is present. */
 static void end_waits(const struct placement_run *run)
 {
     int32_t *active = placement_ints(run, run->job->input.subscription_count, 0);
     for (int32_t i = 0; i < run->members_count; i++) {
-        active[subscription_of(run, i)] += run->members[i].role == PLAN_ACTIVE;
+        active[subscription_of(run, i)] +=
+            run->members[i].role == PLAN_ACTIVE && !run->members[i].is_away;
     }
     for (int32_t i = 0; i < run->members_count; i++) {
         struct plan_member *member = &run->members[i];

@@ -2,10 +2,13 @@
  *
  * 1. placement_roles.c chooses the active members. A spare inherits the shards of the member that
  * it replaces, so the assignor finds nothing else to move.
- * 2. placement_assign.c runs the assignor for the active members and the unpinned shards.
+ * 2. placement_assign.c runs the assignor for the active members and the unpinned shards. A member
+ * that is away only keeps its target.
  * 3. placement_limit.c enforces max_shards, and returns to draining members what nobody can take.
  * 4. placement_eject.c keeps new shards from workers on which work has kept failing.
  * 5. placement_warmup.c derives the target from the plan, without the moves that await a warm-up.
+ *
+ * Around these, placement_pause.c returns paused shards to their former owners.
  *
  * Members and topics are indices into the job's input. */
 #ifndef SERVER_CORE_GROUP_CONSUMER_PLACEMENT_STEPS_H
@@ -34,9 +37,10 @@ struct placed_shard {
     int32_t target;  /* in the group's target, if that member still subscribes */
     int32_t current; /* for the assignor: the same, or the member that will take over */
     int32_t planned; /* in the result */
+    int32_t former;  /* before a pause (consumer_former_of()) */
     int64_t due_ms;  /* the end of the warm-up for its move to [current]; 0: none */
     bool is_withheld;
-    bool is_suspended; /* withheld only for a pause or a back-off; false without drains */
+    bool is_suspended; /* withheld only for a pause or a back-off; see assignable.resumed */
     bool is_pinned;
 };
 
@@ -63,6 +67,13 @@ bool placement_subscribes(const struct placement_run *run, int32_t member, int32
 /* Returns [count] copies of [value] in the scratch arena. */
 int32_t *placement_ints(const struct placement_run *run, int32_t count, int32_t value);
 
+/* Sets [former], and [current] for the shards that are paused or were just resumed. */
+void placement_read_former(const struct placement_run *run);
+/* Whether the shard was paused, and now returns to an active member. */
+bool placement_is_resumed(const struct placement_run *run, const struct placed_shard *shard);
+/* For each resumed shard, clears [current] of one that its member has gained during the pause. */
+void placement_release_substitutes(const struct placement_run *run);
+void placement_write_former(const struct placement_run *run);
 /* Sets the roles, and changes [current] for inherited shards. */
 void placement_choose_roles(const struct placement_run *run);
 /* Returns the number of shards for which no active member has room. */

@@ -23,7 +23,7 @@ void placement_resume_moves(const struct placement_run *run)
 {
     for (int32_t i = 0; i < run->members_count; i++) {
         const struct plan_member *before = plan_find(run->job->previous_plan, &run->members[i]);
-        if (before == NULL || run->members[i].drain_ms != PLAN_NEVER) {
+        if (before == NULL || run->members[i].is_away || run->members[i].drain_ms != PLAN_NEVER) {
             continue;
         }
         const int64_t *due_ms = before->incoming_due_ms;

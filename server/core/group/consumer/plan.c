@@ -63,7 +63,7 @@ struct plan *plan_compact(struct plan *plan)
         put_set(&at, &member->shards);
         put_set(&at, &member->incoming);
         member->incoming_due_ms = put(&at, member->incoming_due_ms, due_bytes(member));
-        member->ready = (struct range_set){0};
+        member->ready = member->old_former = member->former = (struct range_set){0};
     }
     plan_release(plan);
     return copy;

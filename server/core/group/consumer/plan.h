@@ -28,6 +28,7 @@ struct plan_member {
     int64_t drain_ms;  /* when it stops waiting for a spare; PLAN_NEVER: it is not draining */
     bool was_retained, is_retained; /* group_policy_retains(), before and with this plan */
     struct range_set shards;
+    struct range_set old_former, former; /* consumer_former_of(), before and with this plan */
 
     /* Warm-up. */
     int32_t prepare_ms;

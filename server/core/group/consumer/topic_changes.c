@@ -77,7 +77,7 @@ static bool count_pins(const struct state *state,
         const struct topic *topic = state_topic_by_id(state, pin->subject);
         int32_t at = ids_find(subscriptions->topics, subscriptions->topics_count, pin->subject);
         if (member == NULL || topic == NULL || at < 0 ||
-            group_policy_drain(group, member) != NULL ||
+            group_policy_drain(group, member) != NULL || placement_awaits(group, member) ||
             !consumer_subscribes(group, member, topic) ||
             assignable_shards_withheld(&subscriptions->assignable.topics[at], pin->partition, 1) >
                 0) {
@@ -93,7 +93,8 @@ static bool count_pins(const struct state *state,
 }
 
 /* Whether a new target may have an owner for a missing partition. It has none if all subscribers
- * are at max_shards, drained or without capacity. A search that takes too long returns true. */
+ * are at max_shards, drained, away or without capacity. A search that takes too long returns true.
+ */
 static bool may_assign_missing(const struct state *state,
                                const struct group *group,
                                const struct subscription_scan *scan)
@@ -108,7 +109,7 @@ static bool may_assign_missing(const struct state *state,
         const struct member *member = group->members[i];
         int64_t size = member->consumer->target == NULL ? 0 : member->consumer->target->partitions;
         bool has_room = size - pinned[i] < placement_max_shards(group) &&
-                        job_capacity(member) > 0 &&
+                        job_capacity(member) > 0 && !placement_awaits(group, member) &&
                         (size > 0 || group_policy_drain(group, member) == NULL ||
                          group_policy_retains(group, member));
         for (int32_t t = 0; has_room && t < subscriptions->topics_count; t++) {

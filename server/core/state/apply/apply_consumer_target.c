@@ -8,7 +8,7 @@
 struct targets {
     const struct record_member_target *at;
     int32_t count;
-    struct range **ranges; /* per target, in the arena */
+    struct range **ranges, **former; /* per target, in the arena */
 };
 
 /* Decodes the targets. Sets the error and returns false for an unknown member or invalid ranges. */
@@ -16,6 +16,7 @@ static bool read_targets(struct apply *apply, const struct group *group, struct 
 {
     struct arena *arena = &apply->state->arena;
     targets->ranges = arena_alloc(arena, (size_t)targets->count * sizeof(struct range *));
+    targets->former = arena_alloc(arena, (size_t)targets->count * sizeof(struct range *));
     for (int32_t i = 0; i < targets->count; i++) {
         const struct record_member_target *target = &targets->at[i];
         if (group_member_by_id(group, target->member) == NULL) {
@@ -23,7 +24,8 @@ static bool read_targets(struct apply *apply, const struct group *group, struct 
             return false;
         }
         targets->ranges[i] = apply_consumer_ranges(apply, target->ranges, target->ranges_count);
-        if (targets->ranges[i] == NULL) {
+        targets->former[i] = apply_consumer_ranges(apply, target->former, target->former_count);
+        if (targets->ranges[i] == NULL || targets->former[i] == NULL) {
             return false;
         }
     }
@@ -39,7 +41,9 @@ static void set_targets(struct apply *apply,
     for (int32_t i = 0; i < targets->count; i++) {
         const struct record_member_target *target = &targets->at[i];
         const struct member *member = group_member_by_id(group, target->member);
-        consumer_set_target(cow, group, member, epoch, targets->ranges[i], target->ranges_count);
+        consumer_set_target(cow, group, member, epoch,
+                            (struct ranges){targets->ranges[i], target->ranges_count},
+                            (struct ranges){targets->former[i], target->former_count});
     }
 }
 

@@ -85,7 +85,8 @@ static bool convert_member(struct state *state,
     consumer_step_compare(&step, member, arena);
     consumer_step_member(cow, next, member, &step);
     struct ranges target = targets_of(held.at, held.count, arena);
-    consumer_set_target(cow, next, member, epoch, target.at, target.count);
+    consumer_set_target(cow, next, member, epoch, (struct ranges){target.at, target.count},
+                        (struct ranges){0});
     return true;
 }
 

@@ -282,19 +282,21 @@ void consumer_set_target(struct cow *cow,
                          struct group *group,
                          const struct member *member,
                          int32_t epoch,
-                         const struct range *ranges,
-                         int32_t count)
+                         struct ranges ranges,
+                         struct ranges former)
 {
+    int32_t count = ranges.count + former.count;
     struct consumer_target *target =
-        memory_resize(NULL, sizeof *target + (size_t)count * sizeof *ranges);
+        memory_resize(NULL, sizeof *target + (size_t)count * sizeof *ranges.at);
     *target = (struct consumer_target){
         .epoch = epoch,
-        .count = count,
+        .count = ranges.count,
         .cow_epoch = cow->current,
-        .partitions = (uint32_t)ranges_partitions(ranges, count),
+        .partitions = (uint32_t)ranges_partitions(ranges.at, ranges.count),
+        .former_count = former.count,
     };
     for (int32_t i = 0; i < count; i++) {
-        target->ranges[i] = ranges[i];
+        target->ranges[i] = i < ranges.count ? ranges.at[i] : former.at[i - ranges.count];
     }
     target->hash = consumer_target_hash(target);
     struct member *edited = edit_member(cow, group, member);

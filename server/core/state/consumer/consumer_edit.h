@@ -75,14 +75,14 @@ void consumer_step_member(struct cow *cow,
 
 /* ---- Targets ---- */
 
-/* Replaces the member's target by a copy of [ranges], which are in order. [epoch] is the assignment
- * epoch for which it was computed. */
+/* Replaces the member's target and former target by copies of sorted ranges. [epoch] is the
+ * assignment epoch for which it was computed. */
 void consumer_set_target(struct cow *cow,
                          struct group *group,
                          const struct member *member,
                          int32_t epoch,
-                         const struct range *ranges,
-                         int32_t count);
+                         struct ranges ranges,
+                         struct ranges former);
 /* O(members). */
 void consumer_set_assignment_epoch(struct group *group, int32_t epoch);
 

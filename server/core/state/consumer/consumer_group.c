@@ -48,6 +48,13 @@ struct ranges consumer_target_of(const struct member *member)
                           : (struct ranges){target->ranges, target->count};
 }
 
+struct ranges consumer_former_of(const struct member *member)
+{
+    const struct consumer_target *target = member->consumer->target;
+    return target == NULL ? (struct ranges){NULL, 0}
+                          : (struct ranges){target->ranges + target->count, target->former_count};
+}
+
 int64_t consumer_partitions_of(const struct member *member)
 {
     const struct consumer_target *target = member->consumer->target;

@@ -58,8 +58,9 @@ struct consumer_target {
     int32_t count;
     uint64_t hash;
     uint32_t cow_epoch;
-    uint32_t partitions;   /* of all ranges */
-    struct range ranges[]; /* in order */
+    uint32_t partitions; /* of the first [count] ranges */
+    int32_t former_count;
+    struct range ranges[]; /* the target, then the former target; each part is sorted */
 };
 
 /* The additional state of a worker (workers.md), whose name is its instance id. A worker without
@@ -120,8 +121,9 @@ struct consumer_sizes {
 
 struct consumer_group {
     int32_t assignment_epoch;
-    /* CAUSE_BACKOFF, CAUSE_WARMUP or CAUSE_DELAY if the target awaits the end of one, else
-     * CAUSE_NONE. Only the leader that wrote it knows the details, so the next one replaces it. */
+    /* CAUSE_BACKOFF, CAUSE_WARMUP or CAUSE_DELAY if the target awaits the end of one. Only the
+     * leader that wrote it knows the details, so the next one replaces it. Otherwise CAUSE_JOIN if
+     * it awaits the return of a member that is away, or else CAUSE_NONE. */
     int8_t pending_cause;
     struct span assignor;    /* computed the target assignment; empty before the first one */
     uint64_t topics_version; /* the topics version that the group epoch reflects */
@@ -153,6 +155,9 @@ int32_t consumer_count_ranges(const struct member *member); /* in both lists */
 struct range_set consumer_held(const struct member *member, struct arena *arena);
 /* The member's target assignment. */
 struct ranges consumer_target_of(const struct member *member);
+/* The shards that a pause has taken from its target, and those that it has kept since then. Empty
+ * if none are paused. It grants nothing, and only guides the placement after the resume. */
+struct ranges consumer_former_of(const struct member *member);
 
 /* The partition counts of the current and the target assignment, added up. O(1). */
 int64_t consumer_partitions_of(const struct member *member);

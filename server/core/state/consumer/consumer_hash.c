@@ -34,7 +34,7 @@ uint64_t consumer_target_hash(const struct consumer_target *target)
 {
     uint64_t hash = hash_begin(HASH_TARGET);
     hash = hash_word(hash, (uint64_t)(uint32_t)target->epoch << 32 | (uint32_t)target->count);
-    for (int32_t i = 0; i < target->count; i++) {
+    for (int32_t i = 0; i < target->count + target->former_count; i++) {
         hash = hash_range(hash, &target->ranges[i]);
     }
     return hash_end(hash);

@@ -138,7 +138,7 @@ static bool targets_are_valid(const struct group *group, const struct snapshot_c
 {
     bool has_target = row->target_epoch != 0;
     return row->target_epoch >= 0 && row->target_epoch <= group->consumer->assignment_epoch &&
-           (has_target || row->target_count == 0);
+           (has_target || row->target_count + row->former_count == 0);
 }
 
 bool consumer_restore_member(struct state *state,
@@ -149,8 +149,9 @@ bool consumer_restore_member(struct state *state,
     struct cow *cow = &state->cow;
     struct consumer_step step;
     struct range *target = ranges_read(&state->arena, row->target, row->target_count);
+    struct range *former = ranges_read(&state->arena, row->former, row->former_count);
     if (!subscription_is_valid(group, base, row) || !targets_are_valid(group, row) ||
-        target == NULL || !read_step(state, group, row, &step)) {
+        target == NULL || former == NULL || !read_step(state, group, row, &step)) {
         return false;
     }
     struct consumer_subscription subscription = {
@@ -179,7 +180,9 @@ bool consumer_restore_member(struct state *state,
     consumer_step_member(cow, group, member, &step);
     consumer_owners_clear_changes(group->consumer->owners);
     if (row->target_epoch != 0) {
-        consumer_set_target(cow, group, member, row->target_epoch, target, row->target_count);
+        consumer_set_target(cow, group, member, row->target_epoch,
+                            (struct ranges){target, row->target_count},
+                            (struct ranges){former, row->former_count});
     }
     return true;
 }

@@ -45,6 +45,7 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
     const struct consumer_member *consumer = member->consumer;
     const struct consumer_worker *worker = consumer_worker_of(member);
     struct ranges target = consumer_target_of(member);
+    struct ranges former = consumer_former_of(member);
     struct assigned_ranges owned = consumer_owned(member);
     struct assigned_ranges revoking = consumer_revoking(member);
     return (struct snapshot_consumer_member){
@@ -65,6 +66,8 @@ struct snapshot_consumer_member consumer_member_row(const struct member *member,
         .target_epoch = consumer->target == NULL ? 0 : consumer->target->epoch,
         .target = ranges_write(arena, target.at, target.count),
         .target_count = target.count,
+        .former = ranges_write(arena, former.at, former.count),
+        .former_count = former.count,
         .capacity = consumer->worker != NULL && worker->capacity == 0 ? STORED_CAPACITY_ZERO
                                                                       : worker->capacity,
         .address = worker->address,

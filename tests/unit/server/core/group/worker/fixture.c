@@ -161,6 +161,7 @@ static void send_heartbeat(int worker)
     codec_set_defaults(worker_heartbeat_request_schema(), &request);
     request.group_id = SPAN_LITERAL("g");
     request.member_id = span_of(&"ABCDEFGH"[worker], 1);
+    request.name = fixture.workers[worker].is_named ? request.member_id : request.name;
     request.topics = &topic;
     request.topics_count = 1;
     request.session_ms = MINUTE_MS;

@@ -14,6 +14,7 @@ enum { FIXTURE_WORKERS = 8, FIXTURE_SHARDS = 1001, MINUTE_MS = 60000 };
 struct fixture_worker {
     int32_t capacity; /* 0: it does not run; -1: it has the capacity 0 */
     bool is_draining, is_drained;
+    bool is_named; /* its id is also its name */
     int64_t version;
     int32_t failures; /* the count that it reports for each of its shards; 0: no report */
 };

@@ -296,3 +296,145 @@ Test(placement, after_random_changes_a_shard_is_unowned_only_if_all_are_full)
         cr_assert(held == SHARDS || !has_room, "step %d", (int)step);
     }
 }
+
+/* ---- Former owners ---- */
+
+static void set_shard_paused(int shard, bool is_paused)
+{
+    char text[16];
+    snprintf(text, sizeof text, "t/s%d", shard);
+    struct span name = span_from_cstr(text);
+    fixture_policy((struct group_policy_request){
+        .kind = POLICY_PAUSE, .removes = !is_paused, .shards = &name, .shards_count = 1});
+    fixture_add_workers(0, 0);
+}
+
+struct owners {
+    char of[SHARDS + 1]; /* '-': none */
+};
+
+static struct owners owners(void)
+{
+    struct owners all = {""};
+    fixture_add_workers(0, 0);
+    uint64_t topic = state_topic(coordinator_state(fixture.harness.core), SPAN_LITERAL("t"))->id;
+    for (int i = 0; i < SHARDS; i++) {
+        const struct member *owner = consumer_owner(group(), topic, i);
+        all.of[i] = (char)(owner == NULL ? '-' : owner->member_id.data[0]);
+    }
+    return all;
+}
+
+static void expect_owners(struct owners expected)
+{
+    struct owners found = owners();
+    cr_assert_str_eq(found.of, expected.of, "%s is not %s", found.of, expected.of);
+}
+
+Test(placement, a_resume_restores_the_owners_under_any_limit_and_leader)
+{
+    begin(3, 0);
+    for (int32_t max = 5; max > 0; max--) {
+        fixture_set(GROUP_SETTING_MAX_SHARDS, max % 5);
+        struct owners before = owners();
+        set_paused(true);
+        expect("0 0 0");
+        fail_over();
+        set_paused(false);
+        expect_owners(before);
+        for (int i = 0; i < SHARDS; i++) {
+            set_shard_paused(i, true);
+            fail_over();
+            set_shard_paused(i, false);
+            expect_owners(before);
+        }
+    }
+}
+
+Test(placement, overlapping_pauses_return_their_shards_also_to_draining_members)
+{
+    begin(2, 0);
+    fixture_set(GROUP_SETTING_MAX_SHARDS, 3);
+    struct owners before = owners();
+    for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < 2 * SHARDS; i++) {
+            if (before.of[i % SHARDS] != '-') {
+                set_shard_paused(i % SHARDS, i < SHARDS);
+                expect("3 3");
+            }
+        }
+        expect_owners(before);
+        set_drained(A, true);
+        set_drained(B, true);
+    }
+}
+
+Test(placement, a_member_that_joins_during_a_pause_gets_its_share)
+{
+    begin(3, 0);
+    set_paused(true);
+    expect("0 0 0");
+    fixture_add_workers(1, 1);
+    set_paused(false);
+    expect("3 3 3 3");
+    cr_assert_eq(fixture.moves, 3);
+}
+
+/* ---- Reservations ---- */
+
+static void begin_with_b_away(int workers, int32_t delay_ms)
+{
+    fixture.workers[B].is_named = true;
+    begin(workers, delay_ms);
+    fixture_request(
+        WORKER_REQUEST_WorkerLeave, 0,
+        &(struct worker_leave_request){
+            .group_id = SPAN_LITERAL("g"), .member_id = id_of(B), .back_ms = 10 * MINUTE_MS});
+    fixture.workers[B].capacity = 0;
+}
+
+Test(placement, a_drain_gives_nothing_to_a_member_that_is_away)
+{
+    begin_with_b_away(3, 0);
+    set_drained(A, true);
+    expect("0 0 8");
+    set_drained(C, true);
+    expect("0 0 8");
+    int32_t epoch = group()->generation;
+    fail_over();
+    expect("0 0 8");
+    cr_assert_eq(group()->generation, epoch);
+}
+
+Test(placement, a_leave_or_a_new_shard_gives_nothing_to_a_member_that_is_away)
+{
+    begin_with_b_away(3, 0);
+    leave(A);
+    expect("0 0 8");
+    fixture_create(SHARDS, 2, -1);
+    expect("0 0 10");
+    leave(C);
+    expect("0 0 0");
+    fixture_add_workers(1, 1);
+    expect("0 0 0 10");
+}
+
+Test(placement, a_pin_or_a_resume_gives_nothing_to_a_member_that_is_away)
+{
+    begin_with_b_away(3, 0);
+    set_pinned(B, true);
+    expect("4 0 4");
+    set_paused(true);
+    expect("0 0 0");
+    set_paused(false);
+    expect("6 0 6");
+}
+
+Test(placement, a_spare_does_not_wait_for_a_member_that_is_away)
+{
+    begin_with_b_away(2, DELAY_MS);
+    leave(A);
+    expect("0 0");
+    fixture_add_workers(1, 1);
+    expect("0 0 6");
+}

@@ -62,7 +62,8 @@ struct apply_result consumers_target(struct state_fixture *fixture,
                                      struct part part)
 {
     struct record_range range = run_of(part);
-    struct record_member_target target = {member, &range, part.count > 0, false};
+    struct record_member_target target = {
+        .member = member, .ranges = &range, .ranges_count = part.count > 0};
     struct record_consumer_target record = {
         .group = group,
         .epoch = state_fixture_facts(fixture, group)->generation,

@@ -114,6 +114,8 @@ static void put_target(struct random_log *h,
             targets[count] = (struct record_member_target){.member = group->members[i]->id};
             targets[count].ranges = ranges[count];
             targets[count].ranges_count = choose_ranges(h, state, ranges[count]);
+            targets[count].former = ranges[0];
+            targets[count].former_count = count % 2 * targets[0].ranges_count;
             count++;
         }
     }
