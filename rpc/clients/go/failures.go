@@ -9,7 +9,7 @@ import (
 
 const (
 	backoff       = time.Second // after an error, and before work that has returned is called again
-	maxBackoff    = 30 * time.Second
+	maxBackoff    = 10 * time.Second
 	recoveryTime  = time.Minute // Work that runs for this long counts as a success.
 	maxErrorBytes = 512
 	maxFailures   = 100 // per heartbeat, to bound its size

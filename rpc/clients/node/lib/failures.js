@@ -5,7 +5,7 @@ const { inspect } = require('node:util');
 const { now } = require('./watchdog');
 
 const BACKOFF_MS = 1000; // after an error, and before work that has returned is called again
-const MAX_BACKOFF_MS = 30000;
+const MAX_BACKOFF_MS = 10000;
 const RECOVERY_MS = 60000; // Work that runs for this long counts as a success.
 const MAX_ERROR_LENGTH = 512;
 

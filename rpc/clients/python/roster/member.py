@@ -26,7 +26,7 @@ from .warmup import Warmup
 from .watchdog import Watchdog, now
 
 BACKOFF_S = 1  # after an error, and before work that has ended by itself is called again
-MAX_BACKOFF_S = 30  # The back-off doubles with each consecutive failure of the work.
+MAX_BACKOFF_S = 10  # The back-off doubles with each consecutive failure of the work.
 RECOVERED_S = 60  # Work that has run this long no longer counts as failing.
 MAX_ERROR_BYTES, MAX_ERRORS_BYTES = 512, 65536  # of one shard, and of one heartbeat
 MAX_OFFSETS_BYTES = 512 * 1024  # of one heartbeat; a node accepts requests of 1 MiB

@@ -4,7 +4,7 @@ import java.util.Map;
 
 /** Counts the consecutive failures of the work on one shard. The member's lock guards it. */
 final class Failures {
-    private static final long MAX_BACKOFF_MS = 30_000;
+    private static final long MAX_BACKOFF_MS = 10_000;
     private static final long RECOVERY_MS = 60_000; // Work that runs this long counts as a success.
     private static final int MAX_ERROR_LENGTH = 512;
 
