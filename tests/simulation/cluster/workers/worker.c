@@ -58,7 +58,7 @@ void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog)
                        &request);
     }
     *worker = (struct worker){.heartbeat = worker->heartbeat, .machine = worker->machine};
-    schedule(sim, worker, rng_below(&sim->rng, 2000), begin);
+    schedule(sim, worker, rng_below(&sim->rng, WORKER_SET_RESTART_MS), begin);
 }
 
 static void give_up(struct sim *sim, void *who, uint64_t tag)
@@ -134,7 +134,7 @@ static void apply_assignment(struct sim *sim,
     }
 }
 
-static bool has_nothing(const struct worker *worker)
+bool worker_has_nothing(const struct worker *worker)
 {
     int s = 0;
     while (s < WORKER_SET_SHARDS && worker->owned_shards[s].epoch == 0) {
@@ -176,7 +176,8 @@ static void on_response(struct sim *sim, void *who, uint64_t tag, const void *re
     }
     worker->end_ms = worker->sent_ms + told->valid_ms;
     worker_oracle_check_owners(sim);
-    schedule(sim, worker, 0, worker->is_leaving && has_nothing(worker) ? give_up : heartbeat);
+    schedule(sim, worker, 0,
+             worker->is_leaving && worker_has_nothing(worker) ? give_up : heartbeat);
 }
 
 /* ---- Heartbeats ---- */

@@ -1,4 +1,6 @@
 /* Injects worker faults and admin requests, in addition to the node faults (worker_set.h). */
+#include <inttypes.h>
+
 #include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 #include "server/core/topics/shard_requests.h"
@@ -58,6 +60,30 @@ static void seek(struct sim *sim, int shard)
                                                  .generation_id_or_member_epoch = -1,
                                                  .topics = &topic,
                                                  .topics_count = 1});
+}
+
+/* Begins or cancels a GroupSeek, and never follows it up, like a caller that has died. */
+static void seek_running(struct sim *sim)
+{
+    char id[TEXT];
+    struct group_seek_request_offset offsets[3];
+    snprintf(id, sizeof id, "%" PRId64, sim->now_ms);
+    struct group_seek_request request = {
+        .group_id = WORKER_SET_GROUP, .id = span_from_cstr(id), .offsets = offsets, .force = true};
+    int first = (int)rng_below(&sim->rng, WORKER_SET_SHARDS);
+    request.offsets_count = (int32_t)rng_between(&sim->rng, 1, 3);
+    for (int32_t i = 0; i < request.offsets_count; i++) {
+        int shard = (first + i) % WORKER_SET_SHARDS;
+        offsets[i] = (struct group_seek_request_offset){.topic = worker_set_topic(shard),
+                                                        .name = worker_set_name(shard),
+                                                        .offset = rng_below(&sim->rng, 20),
+                                                        .metadata = SPAN_EMPTY};
+    }
+    request.timeout_ms = (int32_t)rng_between(&sim->rng, 1, 2 * sim->options.session_ms);
+    request.remove_owner = rng_per_mille(&sim->rng, 150);
+    request.cancels = rng_per_mille(&sim->rng, 150);
+    send_request(sim, request.cancels ? SHARD_REQUEST_GroupSeekStatus : SHARD_REQUEST_GroupSeek, 0,
+                 &request);
 }
 
 static void remove_member(struct sim *sim, const struct worker *worker)
@@ -136,6 +162,9 @@ static void change_policy(struct sim *sim, void *who, uint64_t what)
     send_request(sim, SHARD_REQUEST_GroupPolicy, 0, &request);
     arena_close(&arena);
     seek(sim, (int)rng_below(&sim->rng, WORKER_SET_SHARDS));
+    if (rng_per_mille(&sim->rng, 300)) {
+        seek_running(sim);
+    }
     events_add(sim, sim->now_ms + rng_below(&sim->rng, 2000), change_policy, who, what);
 }
 

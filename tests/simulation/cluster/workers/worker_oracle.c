@@ -2,6 +2,8 @@
 #include <inttypes.h>
 
 #include "server/core/state/consumer/consumer_group.h"
+#include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/records/record.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/shard_names.h"
@@ -53,17 +55,60 @@ static const struct worker *find_owner(struct sim *sim, int shard)
     return owner;
 }
 
+/* Returns the GroupSeek that the last proposal has completed, or NULL. */
+static const struct seek_state *completed_seek(struct sim *sim)
+{
+    const struct group_slot *slot =
+        state_group(coordinator_state(sim->reference), WORKER_SET_GROUP);
+    const struct seek_state *seek = slot == NULL ? NULL : group_seek_of(slot->committed);
+    char *done = sim->worker_set->done_seek;
+    if (seek == NULL || seek->status == SEEK_WAITING) {
+        done[0] = '\0';
+        return NULL;
+    }
+    struct policy_rules pauses = group_policy_rules(slot->committed, POLICY_PAUSE);
+    for (int32_t i = 0; i < pauses.count; i++) {
+        if (pauses.at[i].is_for_seek) {
+            sim_fail(sim, "a pause has outlasted its seek");
+        }
+    }
+    if (seek->status != SEEK_DONE || span_equal(seek->id, span_from_cstr(done))) {
+        return NULL;
+    }
+    oracle_text(done, seek->id);
+    return seek;
+}
+
+/* Returns whether [seek], which may be NULL, names the shard. */
+static bool check_sought(struct sim *sim, const struct seek_state *seek, int shard)
+{
+    const struct shard_model *now = &sim->worker_set->shard_models[shard];
+    for (int32_t i = 0; seek != NULL && now->topic != 0 && i < seek->shards_count; i++) {
+        if (seek->shards[i].topic != now->topic || seek->shards[i].partition != now->partition) {
+            continue;
+        }
+        if (now->offset != seek->shards[i].offset || now->epoch != 0) {
+            sim_fail(sim, "a seek leaves %.3s at offset %" PRId64 " and owner epoch %" PRId64,
+                     worker_set_shard(shard).data, now->offset, now->epoch);
+        }
+        return true;
+    }
+    return false;
+}
+
 void worker_oracle_applied(struct sim *sim, struct span records)
 {
     char key[TEXT];
     struct dict *dict = sim->oracle->dict;
     int type = records.len == 0 ? 0 : records.data[0];
-    bool is_seek = type == RECORD_OFFSETS || type == RECORD_GROUP_CREATED;
-    sim->worker_set->seeks += type == RECORD_OFFSETS;
+    bool is_commit = type == RECORD_OFFSETS || type == RECORD_GROUP_CREATED;
+    const struct seek_state *seek = completed_seek(sim);
+    sim->worker_set->seeks += type == RECORD_OFFSETS || seek != NULL;
     sim->worker_set->fencings += type == RECORD_CONSUMER_FENCED;
     for (int s = 0; s < WORKER_SET_SHARDS; s++) {
         struct shard_model was = sim->worker_set->shard_models[s];
         struct shard_model now = sim->worker_set->shard_models[s] = look_up(sim, s);
+        bool is_seek = check_sought(sim, seek, s) || is_commit;
         bool is_same = now.topic != 0 && now.topic == was.topic && now.partition == was.partition;
         bool was_deleted =
             was.epoch != 0 && dict_number(dict, key_of(key, "saved", s, was.epoch), 0) == INT64_MAX;

@@ -9,6 +9,7 @@
 
 enum {
     WORKER_SET_SIZE = 5,
+    WORKER_SET_RESTART_MS = 2000, /* the longest time until a crashed worker runs again */
     WORKER_SET_TOPICS = 2,
     WORKER_SET_NAMES = 6,
     WORKER_SET_SHARDS = WORKER_SET_TOPICS * WORKER_SET_NAMES
@@ -50,6 +51,8 @@ struct worker_set {
     struct worker workers[WORKER_SET_SIZE];
     struct shard_model shard_models[WORKER_SET_SHARDS];
     bool reports_load;
+    int32_t backoff_max_ms;
+    char done_seek[TEXT]; /* the id of the latest GroupSeek, if it is done */
     uint64_t members, handovers, saves, fencings, seeks;
     int64_t idle_ms_max;
 };
@@ -75,6 +78,7 @@ static inline struct span worker_set_name(int shard)
  * reports the crash. */
 void worker_crash(struct sim *sim, struct worker *worker, bool has_watchdog);
 bool worker_is_processing(const struct sim *sim, const struct worker *worker, int shard);
+bool worker_has_nothing(const struct worker *worker);
 struct span worker_member_id(const struct worker *worker, char text[TEXT]);
 
 /* ---- worker_oracle.c ---- */

@@ -1,6 +1,7 @@
 /* The stages of the "workers" workload. See README.md. */
 #include <inttypes.h>
 
+#include "server/core/state/group/group_seek.h"
 #include "tests/simulation/cluster/clients/policy_admin.h"
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/cluster/oracle/tap.h"
@@ -12,6 +13,9 @@
 #include "tests/simulation/cluster/world/node.h"
 
 enum { STEP_MS = 100, DEATHS = 3 };
+enum { BACKOFF_SHORT_MS = 500, BACKOFF_DEFAULT_MS = 300000 };
+/* After an outage, all shards are assigned within RETURN_MS of the workers' return. */
+enum { OUTAGE_MS = 120000, RETURN_MS = 15000 };
 
 static struct worker_set worker_set;
 
@@ -34,23 +38,41 @@ static void configure(struct sim *sim)
     sim->options.session_ms = election_ms > 300 ? 10000 : sessions[rng_below(&sim->rng, 3)];
     worker_set.reports_load = rng_per_mille(&sim->rng, 300);
     sim->options.has_policies = sim->seed % 2 == 0;
+    worker_set.backoff_max_ms = sim->seed % 4 < 2 ? BACKOFF_SHORT_MS : BACKOFF_DEFAULT_MS;
     snprintf(
         sim->cluster->config, sizeof sim->cluster->config,
         "raft.election.timeout.ms=%d\nraft.heartbeat.interval.ms=%d\n"
         "raft.snapshot.threshold.bytes=65536\nraft.snapshot.trailing.bytes=4096\n"
         "disk.free.min.bytes=8388608\ncluster.nodes.strict=false\ngroup.balance.interval.ms=200\n"
-        "group.shard.backoff.max.ms=500\n"
+        "group.shard.backoff.max.ms=%d\n"
         "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000\ngroup.max."
         "rebalances.per.minute=%d\n",
-        election_ms, election_ms / 6, rng_per_mille(&sim->rng, 200) ? 30 : 0);
+        election_ms, election_ms / 6, worker_set.backoff_max_ms,
+        rng_per_mille(&sim->rng, 200) ? 30 : 0);
+}
+
+static const struct group *committed_group(const struct sim *sim)
+{
+    return state_group(coordinator_state(sim->reference), WORKER_SET_GROUP)->committed;
+}
+
+/* Seeks and back-offs must end without an operator. */
+static void await_deadlines(struct sim *sim)
+{
+    int64_t end_ms = sim->now_ms + worker_set.backoff_max_ms + 2 * sim->options.session_ms;
+    while (committed_group(sim)->consumer->pending_cause != CAUSE_NONE ||
+           group_seek_is_waiting(committed_group(sim))) {
+        if (sim->now_ms > end_ms) {
+            sim_fail(sim, "after recovery, a seek, back-off or delay does not end");
+        }
+        run_for(sim, STEP_MS, INT64_MAX);
+    }
 }
 
 static void check_policy(struct sim *sim)
 {
     run_for(sim, 2 * sim->options.session_ms + POLICY_ADMIN_DELAY_MS_MAX, INT64_MAX);
-    const struct group_slot *slot =
-        state_group(coordinator_state(sim->reference), WORKER_SET_GROUP);
-    const char *why = oracle_policy_unmet(sim, slot->committed);
+    const char *why = oracle_policy_unmet(sim, committed_group(sim));
     if (why != NULL) {
         sim_fail(sim, "after recovery, %s", why);
     }
@@ -65,13 +87,21 @@ static void run_recovery_stage(struct sim *sim)
     nemesis_heal(sim);
     run_for(sim, LOSSY_RPC_LATE_MS + 2 * session_ms, INT64_MAX);
     sim_trace(sim, "---- recovery, and the last late request has come");
+    if (tap_leader(sim) < 0) {
+        sim_fail(sim, "after recovery, there is no leader");
+    }
     worker_nemesis_make_shards(sim);
+    run_for(sim, session_ms, INT64_MAX);
+    await_deadlines(sim);
     if (sim->options.has_policies) {
         check_policy(sim);
     }
     int64_t since_ms = sim->now_ms;
     run_for(sim, 2 * session_ms + STEP_MS, since_ms);
     for (int i = 0; i < DEATHS; i++) {
+        if (worker_set.backoff_max_ms == BACKOFF_DEFAULT_MS) {
+            worker_nemesis_lift_policy(sim); /* only a first crash is taken over at once */
+        }
         worker_crash(sim, &worker_set.workers[i], false);
         run_for(sim, 2 * session_ms + 2000, since_ms);
     }
@@ -85,6 +115,29 @@ static void run_recovery_stage(struct sim *sim)
     run_for(sim, 2 * session_ms, since_ms);
     if (worker_set.handovers != handovers) {
         sim_fail(sim, "shards have moved although only the leader has changed");
+    }
+}
+
+/* Every worker crashes as soon as it has a shard, as if a database were down. The back-off must not
+ * prolong that. */
+static void run_outage_stage(struct sim *sim)
+{
+    sim_trace(sim, "---- outage");
+    for (int64_t end_ms = sim->now_ms + OUTAGE_MS; sim->now_ms < end_ms;) {
+        for (int i = 0; i < WORKER_SET_SIZE; i++) {
+            if (!worker_has_nothing(&worker_set.workers[i])) {
+                worker_crash(sim, &worker_set.workers[i], true);
+            }
+        }
+        run_for(sim, STEP_MS, INT64_MAX);
+    }
+    int64_t since_ms = sim->now_ms;
+    sim_trace(sim, "---- the outage is over");
+    run_for(sim, WORKER_SET_RESTART_MS + RETURN_MS, INT64_MAX);
+    for (int s = 0; s < WORKER_SET_SHARDS; s++) {
+        if (worker_set.shard_models[s].worked_ms <= since_ms) {
+            sim_fail(sim, "nobody has worked on %.3s since the outage", worker_set_shard(s).data);
+        }
     }
 }
 
@@ -104,6 +157,9 @@ static void run(const struct workload_config *setting)
     reconfig_start(&sim);
     run_for(&sim, sim.options.chaos_ms, INT64_MAX);
     run_recovery_stage(&sim);
+    if (worker_set.backoff_max_ms == BACKOFF_DEFAULT_MS) {
+        run_outage_stage(&sim);
+    }
     workload_kafka_stop_nodes(&sim);
     lossy_rpc_close();
     workload_kafka_close(&sim);
