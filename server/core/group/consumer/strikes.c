@@ -320,9 +320,14 @@ void strikes_add_crash(struct coordinator *c,
         const struct topic *topic = state_topic_by_id(c->state, range.topic);
         struct shard_strikes *shards = topic == NULL ? NULL : track(c, strikes, topic);
         for (int32_t p = range.first; shards != NULL && p < range.first + range.count; p++) {
+            /* A shard that was moving reaches its next owner before a new target withholds it.
+             * Counting that crash too would single it out during an outage. */
+            if (shards[p].is_backing_off) {
+                continue;
+            }
             strike(c, &shards[p], seed + (uint64_t)(sum.struck++ / block));
             if (shards[p].strikes > 1) {
-                strikes->withheld_count += !shards[p].is_backing_off;
+                strikes->withheld_count++;
                 shards[p].is_backing_off = true;
                 sum.withheld++;
             }

@@ -107,6 +107,18 @@ Test(crashes, strikes_expire_when_an_owner_survives)
     cr_assert(strikes() == 0 && fixture.harness.core->crash_shards == 0);
 }
 
+/* It can have an owner until the next target, if it was moving when the previous one crashed. */
+Test(crashes, a_shard_gets_no_strike_during_its_backoff)
+{
+    fixture_create(0, 1, 0);
+    crash_with(1);
+    heartbeat();
+    for (int i = 0; i < 2; i++) {
+        strikes_add_crash(fixture.harness.core, slot()->runtime, slot()->committed->members[0]);
+        cr_assert_eq(strikes(), 2);
+    }
+}
+
 Test(crashes, an_empty_group_keeps_its_strikes_for_a_while)
 {
     fixture_create(0, 1, 0);
