@@ -3,6 +3,7 @@ add_library(sim_core OBJECT
     ../../unit/rpc/dump.c
     ../cluster/runner/events.c
     cluster.c
+    incidents.c
     stages.c
     nemesis.c
     options.c

@@ -118,6 +118,11 @@ enum kind {
     KIND_LATEST       /* also groups with start=latest */
 };
 void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced);
+void stages_run_until(struct sim *sim, int64_t end_ms);
+/* Runs until all groups have settled, and sets sim->settled_ms. Fails if that takes too long. */
+void stages_settle(struct sim *sim);
+/* incidents.c: runs a random incident. All groups are settled before and after it. */
+void incidents_run(struct sim *sim);
 /* options.c */
 void options_draw(struct sim *sim);
 /* Later draws of a seed, for runs that also have consumer groups. */

@@ -130,5 +130,7 @@ void options_draw_policy(struct sim *sim)
 {
     options_draw_mixed(sim);
     sim->options.has_policies = true;
+    sim->options.has_starts = sim->options.has_shards && coin(&sim->rng);
+    sim->options.limits.backoff_max_ms = coin(&sim->rng) ? 1000 : 60000;
     sim->options.admins = 2;
 }

@@ -41,7 +41,7 @@ void sim_trace(struct sim *sim, const char *format, ...)
 
 /* ---- Time ---- */
 
-static void run_until(struct sim *sim, int64_t end_ms)
+void stages_run_until(struct sim *sim, int64_t end_ms)
 {
     int ticks = 0;
     for (;;) {
@@ -70,13 +70,13 @@ static void run_until(struct sim *sim, int64_t end_ms)
 /* ---- After the faults ---- */
 
 /* A group must settle within 10 s after the longer of session timeout and rebalance timeout. */
-static void settle(struct sim *sim)
+void stages_settle(struct sim *sim)
 {
     int64_t began_ms = liveness_last_resume_ms(sim);
     const char *why = "";
     int64_t calm_ms = 0;
     while (calm_ms < 3000) {
-        run_until(sim, sim->now_ms + 250);
+        stages_run_until(sim, sim->now_ms + 250);
         why = liveness_unmet(sim);
         calm_ms = why == NULL && !pool_is_late(sim) ? calm_ms + 250 : 0;
         if (why != NULL && liveness_is_overdue(sim, began_ms)) {
@@ -101,7 +101,7 @@ static void run_failover_stage(struct sim *sim)
             int64_t stale_ms = rng_below(&sim->rng, 500);
             cluster_take_over(sim, machine, is_committed, stale_ms, rng_below(&sim->rng, 300));
         }
-        run_until(sim, sim->now_ms + rng_between(&sim->rng, 1000, 6000));
+        stages_run_until(sim, sim->now_ms + rng_between(&sim->rng, 1000, 6000));
     }
     liveness_check_epochs(sim, &numbers);
 }
@@ -110,7 +110,7 @@ static void end_members(struct sim *sim)
 {
     int64_t ms = sim->options.session_ms + 10000;
     liveness_end_members(sim);
-    run_until(sim, sim->now_ms + ms);
+    stages_run_until(sim, sim->now_ms + ms);
     liveness_check_ended(sim, ms);
 }
 
@@ -183,14 +183,18 @@ void sim_run(struct sim *sim, uint64_t seed, enum kind kind, bool is_traced)
 {
     begin(sim, seed, kind, is_traced);
     standalones_create_topics(sim);
-    run_until(sim, sim->options.chaos_ms);
+    stages_run_until(sim, sim->options.chaos_ms);
     sim_trace(sim, "---- recovery");
     sim->stage = STAGE_RECOVERY;
     nemesis_heal(sim);
-    settle(sim);
+    stages_settle(sim);
     sim_trace(sim, "---- failover");
     sim->stage = STAGE_FAILOVER;
     run_failover_stage(sim);
+    if (sim->options.has_policies) {
+        sim->stage = STAGE_RECOVERY;
+        incidents_run(sim);
+    }
     sim_trace(sim, "---- end");
     sim->stage = STAGE_END;
     end_members(sim);

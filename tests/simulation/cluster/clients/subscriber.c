@@ -116,6 +116,11 @@ static void draw_kind(struct subscriber *subscriber)
 void subscriber_start(struct subscriber *subscriber)
 {
     draw_kind(subscriber);
+    subscriber_restart(subscriber);
+}
+
+void subscriber_restart(struct subscriber *subscriber)
+{
     forget(subscriber);
     subscriber->paused_ms = 0;
     subscriber->is_asleep = false;

@@ -84,6 +84,8 @@ void subscribers_draw_groups(struct options *options, struct rng *rng);
 void subscribers_init(struct sim *sim);
 void subscribers_close(struct sim *sim);
 void subscriber_start(struct subscriber *subscriber);
+/* The same, but it keeps its protocol and subscription. */
+void subscriber_restart(struct subscriber *subscriber);
 /* Crashes the subscriber, which does not leave its group. */
 void subscriber_die(struct subscriber *subscriber);
 /* The subscriber stops its work and leaves. With [returns], a static member says that it will come

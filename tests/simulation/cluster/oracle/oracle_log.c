@@ -102,6 +102,7 @@ struct applying {
     uint64_t group; /* what 0 means */
     bool is_after;
     bool is_about_owners; /* consumer groups may have changed */
+    bool is_about_rules;  /* an operator's rules may have changed */
 };
 
 static const struct state *reference(const struct sim *sim)
@@ -160,6 +161,11 @@ static void check_expiry(struct sim *sim,
     int64_t due_ms = offset_row_expire_ms(row) >= 0
                          ? offset_row_expire_ms(row)
                          : base_ms + sim->options.limits.offsets_retention_ms;
+    if (offset_row_expire_ms(row) < 0) {
+        int64_t kept_ms = oracle_policy_used_ms(sim, group, topic->id, row->partition) +
+                          sim->options.limits.offsets_retention_ms;
+        due_ms = kept_ms > due_ms ? kept_ms : due_ms;
+    }
     bool is_protected = group->members_count > 0 &&
                         (group_phase(group) != GROUP_STABLE || group_subscribes(group, topic));
     if (due_ms > now_ms || is_protected) {
@@ -293,6 +299,9 @@ static void after_apply(struct sim *sim, void *ctx, const struct record *record)
     applying->is_about_owners |=
         (record->type >= RECORD_GROUP_UPGRADED && record->type <= RECORD_GROUP_DOWNGRADED) ||
         (sim->options.classics > 0 && record->type != RECORD_OFFSETS);
+    applying->is_about_rules |= record->type == RECORD_GROUP_POLICY ||
+                                record->type == RECORD_GROUP_DELETED ||
+                                record->type == RECORD_TOPIC_DELETED;
     switch (record->type) {
         case RECORD_GROUP_CREATED:
             group = state_group(reference(sim),
@@ -372,6 +381,7 @@ void oracle_applied(struct sim *sim, struct span records)
     }
     if (sim->options.has_policies) {
         oracle_policy_applied(sim);
+        oracle_policy_check_rules(sim, applying.is_about_rules);
     }
     if (sim->options.has_starts) {
         oracle_start_applied(sim);

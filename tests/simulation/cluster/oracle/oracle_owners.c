@@ -38,6 +38,8 @@ struct owners {
     struct claim *claims;
     struct ownership *ownerships;
     uint64_t scans;
+    uint64_t epoch_max;    /* the highest owner epoch of any group, even a deleted one */
+    uint64_t epoch_before; /* the same before this proposal */
 };
 
 static struct owners *owners_of(struct sim *sim)
@@ -304,6 +306,13 @@ static void scan_range(struct sim *sim,
                      p, range->topic, ownership->member, ownership->position, member->id,
                      range->owner_epoch);
         }
+        if (!is_same && range->owner_epoch <= owners->epoch_before) {
+            sim_fail(sim, "owner epoch %" PRIu64 " is granted after %" PRIu64, range->owner_epoch,
+                     owners->epoch_before);
+        }
+        if (range->owner_epoch > owners->epoch_max) {
+            owners->epoch_max = range->owner_epoch;
+        }
         const struct topic *topic =
             state_topic_by_id(coordinator_state(sim->reference), range->topic);
         bool is_given = !is_same && !is_revoking && topic != NULL;
@@ -462,6 +471,7 @@ static void scan(struct sim *sim, const struct group *group)
 void owners_applied(struct sim *sim)
 {
     struct owners *owners = owners_of(sim);
+    owners->epoch_before = owners->epoch_max;
     for (int g = 0; g < sim->options.server_groups_count; g++) {
         const struct group *group = state_of(sim, g);
         if (group != NULL && group->consumer != NULL) {

@@ -6,7 +6,8 @@
  *
  * - A partition has at most one claim that is not void.
  * - The state assigns the partition to the member with that claim.
- * - A partition has one owner, and each new owner has a higher epoch: R15 (owner epochs).
+ * - A partition has one owner, and each grant has a higher epoch than all earlier ones, even of
+ *   other or deleted groups: R15 (owner epochs).
  * - Epochs never decrease, and the target of an epoch never changes (guarantee 2).
  * - A commit is stored only if it comes from the owner, or if the partition has none.
  * - A member is removed only if it leaves, its session expires, it exceeds its rebalance timeout in

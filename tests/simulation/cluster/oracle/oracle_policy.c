@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "server/core/containers/hash.h"
 #include "server/core/state/topic/lineage.h"
 #include "server/core/state/topic/shard_names.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
@@ -46,6 +47,24 @@ static bool has_current_target(const struct group *group)
     return group->consumer->assignment_epoch == group->generation;
 }
 
+static void set_now(struct sim *sim, const char *key)
+{
+    dict_set_number(sim->oracle->dict, key,
+                    state_totals(coordinator_state(sim->reference))->stamp_ms);
+}
+
+int64_t oracle_policy_used_ms(const struct sim *sim,
+                              const struct group *group,
+                              uint64_t topic,
+                              int32_t partition)
+{
+    char key[TEXT];
+    const struct dict *dict = sim->oracle->dict;
+    int64_t paused_ms = dict_number(dict, key_of(key, "paused", group, topic, partition), 0);
+    int64_t active_ms = dict_number(dict, key_of(key, "active", group, 0, 0), 0);
+    return group->members_count == 0 && active_ms > paused_ms ? active_ms : paused_ms;
+}
+
 static void check_shard(struct sim *sim, const struct group *group, uint64_t topic, int32_t p)
 {
     char key[TEXT];
@@ -65,11 +84,31 @@ static void check_shard(struct sim *sim, const struct group *group, uint64_t top
             sim_fail(sim, "%s: the paused shard is in the target", key);
         }
     }
+    if (is_paused) {
+        set_now(sim, key_of(key, "paused", group, topic, p));
+    }
     /* As after a reset of an empty group's offsets, later members may commit what they like. */
     bool is_free = is_owned || (group->members_count == 0 && !is_paused);
     if (is_free && dict_number(dict, key_of(key, "sought", group, topic, p), 0) == INT64_MAX) {
         dict_set_number(dict, key, (int64_t)sim->oracle->ops_count);
     }
+}
+
+/* A target of the epoch in which the member went away may have been computed before that. */
+static void check_away(struct sim *sim, const struct group *group, const struct member *member)
+{
+    char key[TEXT];
+    struct dict *dict = sim->oracle->dict;
+    int64_t since = dict_number(dict, key_of(key, "away", group, member->id, 0), group->generation);
+    dict_set_number(dict, key, since);
+    int64_t size =
+        member->consumer->target == NULL ? 0 : (int64_t)member->consumer->target->partitions;
+    if (size > dict_number(dict, key_of(key, "reserved", group, member->id, 0), size) &&
+        has_current_target(group) && group->generation > since &&
+        group_policy_rules(group, POLICY_DRAIN).count > 0) {
+        sim_fail(sim, "%s: during a drain, a member that is away gets a shard", key);
+    }
+    dict_set_number(dict, key, size);
 }
 
 static void check_members(struct sim *sim, const struct group *group)
@@ -91,7 +130,13 @@ static void check_members(struct sim *sim, const struct group *group)
         if (has_current_target(group) && room_of(group, member) < 0) {
             sim_fail(sim, "the target of member %" PRIu64 " exceeds max_shards", member->id);
         }
+        if (member->consumer->is_away) {
+            check_away(sim, group, member);
+        }
         drains += is_draining;
+    }
+    if (group->members_count > 0) {
+        set_now(sim, key_of(key, "active", group, 0, 0));
     }
     if (drains != group_policy_rules(group, POLICY_DRAIN).count) {
         sim_fail(sim, "a drain has outlasted its member");
@@ -118,6 +163,28 @@ void oracle_policy_applied(struct sim *sim)
             }
         }
     }
+}
+
+void oracle_policy_check_rules(struct sim *sim, bool may_change)
+{
+    const struct state *state = coordinator_state(sim->reference);
+    uint64_t hash = 0;
+    uint64_t at = 0;
+    for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+        struct policy_rules rules = group_policy_all(slot->committed);
+        for (int32_t i = 0; i < rules.count; i++) {
+            const struct policy_rule *rule = &rules.at[i];
+            if (rule->kind != POLICY_DRAIN && rule->kind != POLICY_SEEK &&
+                group_policy_is_live(state, slot->committed, rule)) {
+                hash = hash_word(hash_word(hash + 1, rule->subject), (uint64_t)rule->partition);
+                hash = hash_span(hash_word(hash, (uint64_t)rule->value), rule->text);
+            }
+        }
+    }
+    if (!may_change && (int64_t)hash != dict_number(sim->oracle->dict, "rules", 0)) {
+        sim_fail(sim, "a setting, pause or pin has changed without a request");
+    }
+    dict_set_number(sim->oracle->dict, "rules", (int64_t)hash);
 }
 
 bool oracle_policy_check_commit(struct sim *sim,

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "server/core/state/group/group_policy.h"
 #include "server/core/state/state.h"
 #include "tests/simulation/cluster/clients/classic_client.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
@@ -59,12 +60,25 @@ const char *liveness_unmet(const struct sim *sim)
  * been read to their ends, one after the other. */
 enum { PATTERNS_MS = 10000, SHARDS_MS = 60000 };
 
+static bool has_backoff(const struct sim *sim)
+{
+    const struct state *state = coordinator_state(sim->reference);
+    uint64_t at = 0;
+    for (const struct group_slot *slot; (slot = state_next_group(state, &at)) != NULL;) {
+        if (group_policy_setting(slot->committed, GROUP_SETTING_CRASH_BACKOFF, false)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int64_t bound_ms(const struct sim *sim)
 {
     int64_t session_ms = sim->options.session_ms;
     int64_t rebalance_ms = sim->options.rebalance_ms;
     int64_t more_ms = sim->options.subscribers > 0 ? PATTERNS_MS : 0;
     more_ms += sim->options.has_shards ? SHARDS_MS : 0;
+    more_ms += has_backoff(sim) ? sim->options.limits.backoff_max_ms : 0;
     return (session_ms > rebalance_ms ? session_ms : rebalance_ms) + 10000 + more_ms;
 }
 
