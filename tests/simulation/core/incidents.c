@@ -5,15 +5,17 @@
 
 #include "rpc/kafka/errors.h"
 #include "server/core/group/worker/shard_id.h"
+#include "server/core/state/group/group_seek.h"
 #include "server/core/topics/shard_requests.h"
 #include "tests/simulation/cluster/clients/classic_leader.h"
+#include "tests/simulation/cluster/clients/policy_admin.h"
 #include "tests/simulation/cluster/clients/standalone.h"
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
 #include "tests/simulation/core/cluster.h"
 
 #define GROUP SPAN_LITERAL("c0")
 
-enum { STEP_MS = 100, ELECTION_MS = 1000, CRASHES = 4, RETURN_MS = 15000 };
+enum { STEP_MS = 100, ELECTION_MS = 1000, SEEK_MS = 2000, CRASHES = 4, RETURN_MS = 15000 };
 
 /* ---- Steps ---- */
 
@@ -67,6 +69,7 @@ static void call(struct sim *sim, int16_t key, const void *request)
 static void control(struct sim *sim, struct group_policy_request request)
 {
     request.group_id = GROUP;
+    request.force = true;
     request.wall_ms = cluster_wall_ms(sim);
     call(sim, SHARD_REQUEST_GroupPolicy, &request);
 }
@@ -157,6 +160,41 @@ static void pause_shard(struct sim *sim)
     arena_close(&arena);
 }
 
+/* A seek ends without its caller, even if the owners hang or the leader changes. */
+static void seek_shard(struct sim *sim)
+{
+    set(sim, GROUP_SETTING_MAX_SHARDS, (int32_t)rng_between(&sim->rng, 1, 4));
+    struct shard_id id = running_shard(sim);
+    if (id.topic == NULL) {
+        return;
+    }
+    uint64_t topic = id.topic->id;
+    bool hangs = rng_per_mille(&sim->rng, 500);
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct group_seek_request seek = policy_admin_seek(sim, GROUP, id, 1, &arena);
+    seek.timeout_ms = hangs ? SEEK_MS : 0;
+    for (int i = 0; hangs && i < sim->options.subscribers; i++) {
+        if (is_running(&sim->subscribers[i])) {
+            subscriber_pause(&sim->subscribers[i], 3 * SEEK_MS, true);
+        }
+    }
+    call(sim, SHARD_REQUEST_GroupSeek, &seek);
+    maybe_fail_over(sim);
+    run_for(sim, SEEK_MS + STEP_MS);
+    if (hangs && group_seek_is_waiting(group_of(sim))) {
+        sim_fail(sim, "a seek waits beyond its deadline");
+    }
+    stages_settle(sim);
+    if (!hangs && oracle_op(sim, seek.offsets->offset)->position == 0) {
+        sim_fail(sim, "the seek of a healthy group took no effect");
+    }
+    if (!hangs && consumer_owner(group_of(sim), topic, id.partition) == NULL) {
+        sim_fail(sim, "a shard ran before its seek, and has no owner after it");
+    }
+    arena_close(&arena);
+}
+
 /* One member is drained while the static ones restart. oracle_policy.h checks who gets its shards.
  */
 static void drain_during_restart(struct sim *sim)
@@ -218,8 +256,8 @@ static void delete_group(struct sim *sim)
 
 void incidents_run(struct sim *sim)
 {
-    static void (*const incidents[])(struct sim *) = {pause_shard, drain_during_restart, crash_all,
-                                                      stop_when_quiet, delete_group};
+    static void (*const incidents[])(struct sim *) = {
+        pause_shard, seek_shard, drain_during_restart, crash_all, stop_when_quiet, delete_group};
     /* At a limit, controls and joins may be rejected. */
     if (group_of(sim) != NULL && group_of(sim)->members_count > 0 &&
         !sim->options.has_small_limits) {

@@ -1,8 +1,8 @@
 #include "tests/simulation/cluster/clients/policy_admin.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "server/core/group/worker/shard_id.h"
 #include "server/core/state/group/group_policy.h"
 #include "tests/simulation/cluster/clients/commit.h"
 #include "tests/simulation/cluster/oracle/oracle.h"
@@ -84,8 +84,8 @@ struct group_policy_request policy_admin_draw(struct sim *sim,
                                    POLICY_DRAIN};
     const struct state *state = coordinator_state(sim->reference);
     const struct group_slot *slot = state_group(state, group);
-    struct group_policy_request request = {.group_id = group,
-                                           .wall_ms = state_totals(state)->stamp_ms};
+    struct group_policy_request request = {
+        .group_id = group, .force = true, .wall_ms = state_totals(state)->stamp_ms};
     request.kind = kinds[rng_below(&sim->rng, sizeof kinds)];
     request.removes = rng_per_mille(&sim->rng, 450);
     request.wait_for_spare = rng_per_mille(&sim->rng, 500);
@@ -100,6 +100,54 @@ struct group_policy_request policy_admin_draw(struct sim *sim,
     return request;
 }
 
+struct group_seek_request policy_admin_seek(struct sim *sim,
+                                            struct span group,
+                                            struct shard_id first,
+                                            int32_t count,
+                                            struct arena *arena)
+{
+    char text[TEXT];
+    struct group_seek_request request = {.group_id = group, .offsets_count = count, .force = true};
+    request.offsets = arena_alloc(arena, (size_t)count * sizeof *request.offsets);
+    for (int32_t i = 0; i < count; i++) {
+        struct op *op = oracle_new_op(sim);
+        op->generation = -1;
+        op->is_seek = true;
+        snprintf(text, sizeof text, "op%" PRIu64, op->id);
+        request.offsets[i] = (struct group_seek_request_offset){
+            .topic = first.topic->name,
+            .partition = (first.partition + i) % first.topic->partitions_count,
+            .offset = (int64_t)op->id,
+            .metadata = arena_copy(arena, span_from_cstr(text))};
+    }
+    snprintf(text, sizeof text, "%" PRId64 " %d", request.offsets[0].offset, count);
+    request.id = arena_copy(arena, span_from_cstr(text));
+    return request;
+}
+
+/* Begins or cancels a seek. The operator never follows it up, like a caller that has died. */
+static void send_seek(struct sim *sim,
+                      struct channel *channel,
+                      const struct group *group,
+                      message_fn *done,
+                      void *owner)
+{
+    struct rng *rng = &sim->rng;
+    struct shard_id first = random_shard(sim, group, POLICY_PAUSE, rng_per_mille(rng, 400));
+    struct group_seek_request request = {.group_id = group->name,
+                                         .cancels = rng_per_mille(rng, 150)};
+    int16_t key = request.cancels ? SHARD_REQUEST_GroupSeekStatus : SHARD_REQUEST_GroupSeek;
+    struct message *message = message_new(sim, channel, key, 0, "operator");
+    if (!request.cancels) {
+        request = policy_admin_seek(sim, group->name, first, (int32_t)rng_between(rng, 1, 3),
+                                    &message->arena);
+        request.timeout_ms = rng_per_mille(rng, 500) ? 0 : (int32_t)rng_between(rng, 1, 5000);
+        request.remove_owner = rng_per_mille(rng, 150);
+        request.force = rng_per_mille(rng, 800);
+    }
+    message_send(sim, message, &request, done, owner, 0);
+}
+
 void policy_admin_act(struct sim *sim, struct channel *channel, message_fn *done, void *owner)
 {
     char name[TEXT];
@@ -109,7 +157,11 @@ void policy_admin_act(struct sim *sim, struct channel *channel, message_fn *done
         state_group(coordinator_state(sim->reference), span_from_cstr(name));
     struct shard_id id = slot == NULL ? (struct shard_id){0}
                                       : random_shard(sim, slot->committed, POLICY_PAUSE, true);
-    if (id.topic != NULL && rng_per_mille(&sim->rng, 250)) {
+    if (id.topic != NULL && rng_per_mille(&sim->rng, 200)) {
+        send_seek(sim, channel, slot->committed, done, owner);
+        return;
+    }
+    if (id.topic != NULL && rng_per_mille(&sim->rng, 200)) {
         oracle_text(topic, id.topic->name);
         struct commit seek = {.version = 9,
                               .client = "operator",

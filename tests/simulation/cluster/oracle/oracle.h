@@ -14,6 +14,7 @@ struct op {
     int32_t generation;
     char member_id[TEXT];
     char instance_id[TEXT];
+    bool is_seek; /* part of a GroupSeek, not of a commit */
     bool is_acknowledged;
     bool is_refused;
     bool may_be_ignored; /* owners_may_ignore(), where it stands in the log */

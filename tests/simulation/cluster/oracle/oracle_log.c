@@ -8,6 +8,7 @@
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
 #include "tests/simulation/cluster/oracle/oracle_policy.h"
+#include "tests/simulation/cluster/oracle/oracle_seek.h"
 #include "tests/simulation/cluster/oracle/oracle_shards.h"
 #include "tests/simulation/cluster/oracle/oracle_start.h"
 
@@ -380,6 +381,7 @@ void oracle_applied(struct sim *sim, struct span records)
         owners_applied(sim);
     }
     if (sim->options.has_policies) {
+        oracle_seek_applied(sim);
         oracle_policy_applied(sim);
         oracle_policy_check_rules(sim, applying.is_about_rules);
     }

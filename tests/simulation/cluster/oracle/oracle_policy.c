@@ -174,7 +174,7 @@ void oracle_policy_check_rules(struct sim *sim, bool may_change)
         struct policy_rules rules = group_policy_all(slot->committed);
         for (int32_t i = 0; i < rules.count; i++) {
             const struct policy_rule *rule = &rules.at[i];
-            if (rule->kind != POLICY_DRAIN && rule->kind != POLICY_SEEK &&
+            if (rule->kind != POLICY_DRAIN && rule->kind != POLICY_SEEK && !rule->is_for_seek &&
                 group_policy_is_live(state, slot->committed, rule)) {
                 hash = hash_word(hash_word(hash + 1, rule->subject), (uint64_t)rule->partition);
                 hash = hash_span(hash_word(hash, (uint64_t)rule->value), rule->text);
@@ -198,8 +198,9 @@ bool oracle_policy_check_commit(struct sim *sim,
     if (op->generation >= 0 && (int64_t)op->id <= dict_number(sim->oracle->dict, key, 0)) {
         sim_fail(sim, "%s: commit %" PRIu64 " of %s undoes the seek", key, op->id, op->member_id);
     }
-    if (op->generation >= 0 || group_policy_pause(group, topic->id, partition) == NULL ||
-        consumer_owner(group, topic->id, partition) != NULL) {
+    /* The record that stores the offsets of a GroupSeek also ends its pauses. */
+    bool was_paused = op->is_seek || group_policy_pause(group, topic->id, partition) != NULL;
+    if (op->generation >= 0 || !was_paused || consumer_owner(group, topic->id, partition) != NULL) {
         return false;
     }
     dict_set_number(sim->oracle->dict, key, INT64_MAX);

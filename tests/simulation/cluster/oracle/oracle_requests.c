@@ -11,6 +11,7 @@
 #include "tests/simulation/cluster/oracle/oracle.h"
 #include "tests/simulation/cluster/oracle/oracle_mixed.h"
 #include "tests/simulation/cluster/oracle/oracle_owners.h"
+#include "tests/simulation/cluster/oracle/oracle_seek.h"
 
 enum { FIRST_TARGET_MS = 3000 }; /* how long a join waits for partitions */
 
@@ -155,6 +156,8 @@ static int64_t bound_ms(const struct sim *sim, const struct message *message)
         case API_ConsumerGroupHeartbeat:
             return 2 * proposal_ms + FIRST_TARGET_MS;
         case SHARD_REQUEST_GroupPolicy: /* a read barrier, creation, upgrade, and its own write */
+        case SHARD_REQUEST_GroupSeek:
+        case SHARD_REQUEST_GroupSeekStatus:
             return 4 * proposal_ms;
         default:
             return proposal_ms;
@@ -529,6 +532,12 @@ void oracle_answered(struct sim *sim,
             break;
         case API_OffsetFetch:
             check_fetch(sim, machine, message, response);
+            break;
+        case SHARD_REQUEST_GroupSeek:
+        case SHARD_REQUEST_GroupSeekStatus:
+            if (!is_unknown(((const struct group_seek_response *)response)->error_code)) {
+                oracle_seek_answered(sim, message, response);
+            }
             break;
         case API_DeleteGroups:
             check_deleted_groups(sim, machine, response);

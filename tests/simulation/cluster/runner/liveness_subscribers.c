@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "server/core/state/group/group_seek.h"
 #include "server/core/state/state.h"
 #include "server/core/state/topic/lineage.h"
 #include "tests/simulation/cluster/clients/subscriber.h"
@@ -208,6 +209,9 @@ static const char *missing_in(const struct sim *sim, int group)
     }
     if ((committed == NULL ? 0 : committed->members_count) != alive) {
         return "somebody who is gone is a member";
+    }
+    if (committed != NULL && group_seek_is_waiting(committed)) {
+        return "a seek has not ended";
     }
     bool is_settled = alive == 0 || (committed->consumer != NULL
                                          ? consumer_phase(committed) == CONSUMER_RECONCILED
