@@ -165,7 +165,15 @@ static void propose_waiting(struct coordinator *c,
     }
     for (int32_t i = 0; record->removes_owner && i < seek->shards_count; i++) {
         const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
-        if (owner != NULL && !consumer_is_fenced(owner)) {
+        if (owner != NULL && !consumer_is_fenced(owner) &&
+            session_of(runtime, owner)->removal == CAUSE_NONE) {
+            effects_log(&c->effects, EFFECT_INFO,
+                        "member_left group=%s member=%s client_id=%s by=%s host=%s reason=seek",
+                        effect_text(&c->effects, runtime->slot->committed->name),
+                        effect_text(&c->effects, owner->member_id),
+                        effect_text(&c->effects, owner->client_id),
+                        effect_text(&c->effects, req->client_id),
+                        effect_text(&c->effects, req->client_host));
             session_schedule_removal(c, session_of(runtime, owner), CAUSE_OPERATOR);
         }
     }
