@@ -9,6 +9,7 @@
 #include "server/kafka/api_versions.h"
 
 #include <ctype.h>
+#include <string.h>
 
 #include "rpc/kafka/api.h"
 #include "rpc/kafka/codec.h"
@@ -82,6 +83,24 @@ static enum client_library library_named(struct span name)
     return span_is_empty(name) ? LIBRARY_UNNAMED : LIBRARY_OTHER;
 }
 
+static bool contains(struct span text, struct span part)
+{
+    for (size_t i = 0; i + part.len <= text.len; i++) {
+        if (memcmp(text.data + i, part.data, part.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Bindings replace the library's name, and often mention it in their version. */
+static bool is_librdkafka(const struct api_versions_request *request)
+{
+    return contains(request->client_software_name, SPAN_LITERAL("rdkafka")) ||
+           contains(request->client_software_name, SPAN_LITERAL("confluent-kafka")) ||
+           contains(request->client_software_version, SPAN_LITERAL("rdkafka"));
+}
+
 void api_versions_handle(const struct local_context *ctx,
                          const struct request *req,
                          struct local_reply *out)
@@ -103,10 +122,11 @@ void api_versions_handle(const struct local_context *ctx,
         ctx->memo->library = library_named(request->client_software_name);
         out->response = answer_all(req);
         /* R20 (follower responses). After this response, librdkafka may choose this node for the
-         * Metadata that precedes a join. It retries only there, and then waits five minutes. Older
-         * clients take a disconnect for an old broker, and a gateway serves Kafka's topics even
-         * without a leader. */
-        out->needs_current_state = req->api_version >= 3 && ctx->id_base == 0;
+         * Metadata that precedes a join. It retries only there, and then waits five minutes. Other
+         * clients, such as kafka-python 2.1, take a disconnect for an old broker. Without a leader,
+         * no node may be able to catch up, and a gateway must still serve Kafka's topics. */
+        out->needs_current_state = req->api_version >= 3 && is_librdkafka(request) &&
+                                   (ctx->id_base == 0 || ctx->leader_id != 0);
     }
 }
 

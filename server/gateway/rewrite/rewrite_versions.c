@@ -123,7 +123,7 @@ enum rewrite_step rewrite_versions_begin(struct rewrite *a)
         request->cluster_id = span_from_cstr(a->local.cluster_id);
     }
     struct api_versions_response *response = rewrite_message_local(a, request);
-    if (response->error_code == KAFKA_NONE) {
+    if (response != NULL && response->error_code == KAFKA_NONE) {
         fill_from_state(a, response);
         restrict_versions(a, response);
     }

@@ -93,7 +93,7 @@ Test(catching_up, it_does_not_count_the_partitions_of_a_topic)
     cr_assert_null(ask_metadata("jobs"));
 }
 
-Test(catching_up, it_rejects_the_handshake_except_of_old_clients_and_at_a_gateway)
+Test(catching_up, it_rejects_the_handshake_of_librdkafka_except_at_a_gateway_without_a_leader)
 {
     struct api_versions_request request = {.client_software_name = SPAN_LITERAL("librdkafka"),
                                            .client_software_version = SPAN_LITERAL("2"),
@@ -102,7 +102,17 @@ Test(catching_up, it_rejects_the_handshake_except_of_old_clients_and_at_a_gatewa
     f.ctx.has_caught_up = false;
     cr_assert_null(fixture_ask(&f, API_ApiVersions, 3, &request));
     cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 2, &request));
+    request.client_software_name = SPAN_LITERAL("kafka-python");
+    cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 4, &request));
+    request.client_software_name = SPAN_LITERAL("confluent-kafka-go");
+    cr_assert_null(fixture_ask(&f, API_ApiVersions, 3, &request));
+    request.client_software_name = SPAN_LITERAL("binding");
+    request.client_software_version = SPAN_LITERAL("1-librdkafka-2");
+    cr_assert_null(fixture_ask(&f, API_ApiVersions, 3, &request));
     f.ctx.id_base = 1000;
+    f.ctx.leader_id = 2;
+    cr_assert_null(fixture_ask(&f, API_ApiVersions, 3, &request));
+    f.ctx.leader_id = 0;
     cr_assert_not_null(fixture_ask(&f, API_ApiVersions, 3, &request));
 }
 
