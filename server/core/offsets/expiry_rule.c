@@ -73,7 +73,7 @@ enum expiry_reason expiry_rule_of(struct expiry_rule *rule, const struct offset_
     bool is_due = offset_row_expire_ms(row) >= 0
                       ? offset_row_expire_ms(row) <= now
                       : base <= now - rule->c->limits.offsets_retention_ms;
-    if (!is_due || group_policy_pause(rule->group, row->topic, row->partition) != NULL ||
+    if (!is_due || group_policy_stored_pause(rule->group, row->topic, row->partition) != NULL ||
         (rule->scope == EXPIRES_UNSUBSCRIBED && is_subscribed(rule, topic))) {
         return EXPIRY_KEEP;
     }

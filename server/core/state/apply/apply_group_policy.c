@@ -70,12 +70,12 @@ void apply_group_policy(struct apply *apply, const void *body)
     struct group *group = state_edit_group(state, slot);
     group_policy_set(&state->cow, group, merged);
     group_policy_prune(state, group); /* a resume may end the seek rules of an empty group */
+    if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
+        group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
+    }
     if (!rebalances) { /* keeps the version, on which a membership write in flight depends */
         state_account_group(state, group, group->members_count);
         return;
-    }
-    if (changes.at->kind == POLICY_PAUSE && changes.at->is_removed) {
-        group_edit_ext(group)->retained_since_ms = state->totals.stamp_ms;
     }
     track(state, group, changes.at);
     apply_consumer_raise(apply, group, record->epoch);

@@ -151,7 +151,14 @@ const struct policy_rule *group_policy_pause(const struct group *group,
                                              uint64_t topic,
                                              int32_t partition)
 {
-    if (group_ext(group)->policy == NULL || group->consumer == NULL) {
+    return group->consumer == NULL ? NULL : group_policy_stored_pause(group, topic, partition);
+}
+
+const struct policy_rule *group_policy_stored_pause(const struct group *group,
+                                                    uint64_t topic,
+                                                    int32_t partition)
+{
+    if (group_ext(group)->policy == NULL) {
         return NULL;
     }
     const struct policy_rule *rule = group_policy_find(group, POLICY_PAUSE, 0, -1);

@@ -95,6 +95,10 @@ int32_t group_policy_setting(const struct group *group,
 const struct policy_rule *group_policy_pause(const struct group *group,
                                              uint64_t topic,
                                              int32_t partition);
+/* The same, including a pause that a classic group ignores. */
+const struct policy_rule *group_policy_stored_pause(const struct group *group,
+                                                    uint64_t topic,
+                                                    int32_t partition);
 /* Appends the topic's paused partitions to [set], which must end before the topic. */
 void group_policy_paused(const struct group *group,
                          const struct topic *topic,
