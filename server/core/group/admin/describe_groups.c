@@ -39,12 +39,13 @@ static void fill_member(struct group_reader *reader,
     out->group_instance_id = group_reader_copy(reader, member->instance_id);
     out->client_id = group_reader_copy(reader, member->client_id);
     out->client_host = group_reader_copy(reader, member->client_host);
-    struct span metadata = group->consumer == NULL ? group_member_metadata(group, member)
-                                                   : member->protocols->at[0].metadata;
+    struct span metadata = group->consumer == NULL      ? group_member_metadata(group, member)
+                           : consumer_is_fenced(member) ? SPAN_EMPTY
+                                                        : member->protocols->at[0].metadata;
     if (is_stable) {
         out->member_metadata = group_reader_copy(reader, metadata);
     }
-    if (group->consumer != NULL) {
+    if (group->consumer != NULL && !consumer_is_fenced(member)) {
         out->member_assignment =
             consumer_assignment_write(reader->state, consumer_owned(member),
                                       consumer_protocol_version(metadata), reader->req->arena);
@@ -83,7 +84,8 @@ static void fill_group(struct group_reader *reader,
 {
     const struct group *group = slot->committed;
     enum group_phase phase = runtime_phase(slot);
-    if (group->consumer != NULL && group_state_all[group_state_of(slot)].is_rebalancing) {
+    if (group->consumer != NULL && (group_state_all[group_state_of(slot)].is_rebalancing ||
+                                    group->consumer->classic_count < group->members_count)) {
         phase = GROUP_PREPARING;
     }
     bool is_stable = phase == GROUP_STABLE;
@@ -130,6 +132,19 @@ static struct request_error explain_dead(struct request *req,
         REPLY_SPAN(group_id));
 }
 
+/* A fenced member has no protocols, and no longer counts as classic. */
+static bool appears_classic(const struct group *group)
+{
+    for (int32_t i = 0; group->consumer != NULL && i < group->members_count; i++) {
+        const struct member *member = group->members[i];
+        if (consumer_is_worker(member) ||
+            (!member->consumer->is_classic && !consumer_is_fenced(member))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void fill_requested(struct group_reader *reader, const struct group_slot *slot, void *group)
 {
     struct describe_groups_response_group *out = group;
@@ -139,15 +154,14 @@ static void fill_requested(struct group_reader *reader, const struct group_slot 
     codec_set_defaults(describe_groups_response_group_schema(), out);
     out->group_id = name;
     reader->bytes += GROUP_BYTES;
-    if (slot != NULL &&
-        (slot->committed->consumer == NULL ||
-         slot->committed->consumer->classic_count == slot->committed->members_count)) {
+    if (slot != NULL && appears_classic(slot->committed)) {
         fill_group(reader, slot, out);
     } else {
         out->group_state = SPAN_LITERAL("Dead");
         if (req->api_version >= 6) {
             set_error(out, explain_dead(req, slot, out->group_id));
         }
+        yield_steps(reader->yield, slot == NULL ? 0 : slot->committed->consumer->classic_count);
     }
     if (request->include_authorized_operations) {
         out->authorized_operations =
