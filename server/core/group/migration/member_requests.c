@@ -15,6 +15,7 @@
 #include "server/core/group/consumer/consumer_reply.h"
 #include "server/core/group/consumer/consumer_runtime.h"
 #include "server/core/group/migration/migration.h"
+#include "server/core/group/runtime/join_request.h"
 #include "server/core/group/runtime/rejection_log.h"
 #include "server/core/group/runtime/runtime.h"
 #include "server/core/handlers.h"
@@ -34,8 +35,7 @@ static void charge(struct coordinator *c,
 
 /* ---- JoinGroup ---- */
 
-/* Whether the group has a policy that the server can enforce for this client. Rejecting any other
- * first member would end its application, so it gets a classic group that ignores the policy. */
+/* Whether the group has a policy that the server can enforce for this client. */
 static bool policy_applies(const struct coordinator *c,
                            const struct group *group,
                            const struct join_group_request *request)
@@ -45,6 +45,28 @@ static bool policy_applies(const struct coordinator *c,
            span_equal(request->protocol_type, SPAN_LITERAL("consumer")) &&
            (request->protocols_count == 0 ||
             consumer_protocol_is_builtin(request->protocols[0].name));
+}
+
+static bool has_operator_pause(const struct state *state, const struct group *group)
+{
+    struct policy_rules pauses = group_policy_rules(group, POLICY_PAUSE);
+    for (int32_t i = 0; i < pauses.count; i++) {
+        if (!pauses.at[i].is_for_seek && group_policy_is_live(state, group, &pauses.at[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Rejecting a first member to which the policy cannot apply would end its application, so it gets a
+ * classic group that ignores the policy. It must not lift a pause meant for earlier members. */
+static bool may_downgrade(const struct coordinator *c,
+                          const struct group *group,
+                          const struct join_group_request *request)
+{
+    bool had_members = group_ext(group)->empty_since_ms >= 0;
+    return group->members_count == 0 && !policy_applies(c, group, request) &&
+           !(had_members && has_operator_pause(c->state, group));
 }
 
 void join_group_handle(struct coordinator *c, struct request *req)
@@ -59,10 +81,17 @@ void join_group_handle(struct coordinator *c, struct request *req)
     } else if (slot->committed->consumer == NULL && runtime_phase(slot) == GROUP_EMPTY &&
                policy_applies(c, slot->committed, request)) {
         upgrade_for(c, slot, req);
+    } else if (slot->committed->consumer == NULL && policy_applies(c, slot->committed, request) &&
+               has_operator_pause(c->state, slot->committed)) {
+        /* The client retries until the group is empty or resumed. */
+        join_request_log_invalid(c, req,
+                                 "The group is paused, and a member uses a custom assignor: "
+                                 "stop that member, or resume the group.",
+                                 "");
+        request_reject(c, req, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     } else if (slot->committed->consumer == NULL) {
         join_group(c, slot, req);
-    } else if (slot->committed->members_count == 0 &&
-               !policy_applies(c, slot->committed, request)) {
+    } else if (may_downgrade(c, slot->committed, request)) {
         downgrade_empty(c, slot, req);
     } else {
         charge(c, slot->committed, request->member_id, request->group_instance_id);

@@ -337,7 +337,10 @@ struct request_error upgrade_for_policy(struct coordinator *c,
                                         struct group_slot *slot,
                                         struct request *req)
 {
-    if (runtime_phase(slot) == GROUP_EMPTY) {
+    /* Without migration, the classic members of a stopped group could not return to it. */
+    bool stays_classic = c->limits.consumer_migration == MIGRATION_DISABLED &&
+                         group_protocol_type(slot->committed).len > 0;
+    if (runtime_phase(slot) == GROUP_EMPTY && !stays_classic) {
         upgrade_empty(c, slot, req);
         return REQUEST_ERROR_NONE;
     }
