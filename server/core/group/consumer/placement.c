@@ -242,7 +242,9 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
 {
     const struct group *group = runtime->slot->committed;
     const struct member *without = group_member_by_id(group, job->without);
-    if (without == NULL && !is_needed(group) && runtime->consumer->failures.shards.count == 0) {
+    bool keeps_blocks = job->assignor == ASSIGNOR_RANGE && job->pending_cause == CAUSE_BACKOFF;
+    if (without == NULL && !keeps_blocks && !is_needed(group) &&
+        runtime->consumer->failures.shards.count == 0) {
         return;
     }
     job->previous_plan = runtime->consumer->placement.plan;

@@ -137,18 +137,35 @@ static bool is_reserved(const struct placement_run *run, const struct placed_sha
            run->members[shard->target].role == PLAN_ACTIVE;
 }
 
+/* `range` splits each topic by count, so withholding a suspended partition would shift the others
+ * and break co-partitioning. It stays in its block, and is omitted from the result. The block of a
+ * member that is away is withheld as a whole, even after a resume. */
+static bool is_offered(const struct placement_run *run, const struct placed_shard *shard)
+{
+    if (shard->is_pinned || is_reserved(run, shard)) {
+        return false;
+    }
+    if (run->job->assignor != ASSIGNOR_RANGE) {
+        return !shard->is_withheld;
+    }
+    bool is_away = shard->current != NO_MEMBER && run->members[shard->current].is_away &&
+                   run->members[shard->current].role == PLAN_ACTIVE;
+    return !is_away && (!shard->is_withheld || shard->is_suspended);
+}
+
 /* Plans the topic's reserved shards. Withholds them and the pinned ones from the assignor. */
 static struct assignor_topic withhold_placed(const struct placement_run *run, int32_t at)
 {
     struct assignor_topic topic = run->job->input.topics[at];
     uint64_t *bits =
         arena_alloc(run->scratch, ((size_t)topic.partition_count + 63) / 64 * sizeof *bits);
+    topic.withheld = NULL;
     for (int32_t p = 0; p < topic.partition_count; p++) {
         struct placed_shard *shard = &run->shards[run->first[at] + p];
         if (is_reserved(run, shard)) {
             shard->planned = shard->target;
         }
-        if (shard->is_withheld || shard->is_pinned || is_reserved(run, shard)) {
+        if (!is_offered(run, shard)) {
             bits[p / 64] |= UINT64_C(1) << p % 64;
             topic.withheld = bits;
         }
@@ -186,7 +203,8 @@ static struct assignor_result assign_active(const struct placement_run *run)
         for (int32_t k = 0; k < result.assignments[i].range_count; k++) {
             struct assignor_range range = result.assignments[i].ranges[k];
             for (int32_t p = range.first; p < range.first + range.count; p++) {
-                run->shards[run->first[range.topic] + p].planned = indices[i];
+                struct placed_shard *shard = &run->shards[run->first[range.topic] + p];
+                shard->planned = shard->is_withheld ? NO_MEMBER : indices[i];
             }
         }
     }

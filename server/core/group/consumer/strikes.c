@@ -363,13 +363,20 @@ static void withhold(const struct topic_strikes *topic, struct assignor_topic *o
 
 void strikes_withhold(const struct strikes *strikes, struct job *job)
 {
+    struct assignable_shards *assignable = &job->subscriptions->assignable;
+    size_t size = (size_t)job->input.topic_count * sizeof *assignable->topics;
+    /* For `range`, placement must tell these shards from consumed ones. */
+    if (strikes->withheld_count > 0 && job->assignor == ASSIGNOR_RANGE &&
+        assignable->resumed == NULL && size > 0) {
+        assignable->resumed = memcpy(arena_alloc_raw(&job->arena, size), assignable->topics, size);
+    }
     uint64_t at = 0;
     for (const struct topic_strikes *topic;
          strikes->withheld_count > 0 &&
          (topic = sorted_array_next(&strikes->topics, &at)) != NULL;) {
         int32_t index = ids_find(job->topics, job->input.topic_count, topic->id);
         if (index >= 0) {
-            withhold(topic, &job->subscriptions->assignable.topics[index], job);
+            withhold(topic, &assignable->topics[index], job);
         }
     }
 }
