@@ -7,6 +7,7 @@
 #include "server/core/group/consumer/placement_steps.h"
 #include "server/core/group/consumer/target.h"
 #include "server/core/state/group/group_policy.h"
+#include "server/core/state/group/group_seek.h"
 
 static int32_t delay_of(const struct group *group)
 {
@@ -224,6 +225,19 @@ static void copy_pins(const struct group *group, struct job *job)
     }
 }
 
+static void copy_sought(const struct group *group, struct job *job)
+{
+    const struct seek_state *seek = group_seek_of(group);
+    if (seek == NULL || job->placement->max_shards == INT32_MAX) {
+        return;
+    }
+    struct range *shards = arena_alloc(&job->arena, (size_t)seek->shards_count * sizeof *shards);
+    for (int32_t i = 0; i < seek->shards_count; i++) {
+        shards[i] = (struct range){seek->shards[i].topic, seek->shards[i].partition, 1};
+    }
+    job->placement->sought = range_set_of_unsorted(&job->arena, shards, seek->shards_count);
+}
+
 static void copy_readiness(const struct group_runtime *runtime, struct plan *plan)
 {
     for (int32_t i = 0; i < plan->members_count; i++) {
@@ -262,6 +276,7 @@ void placement_prepare(struct coordinator *c, struct group_runtime *runtime, str
     job->placement->delay_ms = delay_of(group);
     job->placement->max_shards = placement_max_shards(group);
     copy_pins(group, job);
+    copy_sought(group, job);
     copy_readiness(runtime, job->plan);
     failure_move_mark_ejected(runtime, job->plan);
 }

@@ -42,8 +42,9 @@ static bool is_unowned(const struct placed_shard *shard)
     return shard->planned == NO_MEMBER && !shard->is_withheld;
 }
 
-/* The order in which shards get room, so that a running shard stops only for a resumed one. */
-enum priority { RESUMES, STAYS, MOVES, STARTS, PRIORITIES };
+/* The order in which shards get room, so that a running shard stops only for a resumed one. A seek
+ * often ends a hung owner, so its shards restart before those that were waiting anyway. */
+enum priority { RESUMES, STAYS, MOVES, RESTARTS, STARTS, PRIORITIES };
 
 static enum priority priority_of(const struct placement_run *run,
                                  const struct placed_shard *shard,
@@ -52,7 +53,13 @@ static enum priority priority_of(const struct placement_run *run,
     if (placement_is_resumed(run, shard)) {
         return RESUMES;
     }
-    return shard->current == assigned ? STAYS : shard->current != NO_MEMBER ? MOVES : STARTS;
+    if (shard->current != NO_MEMBER) {
+        return shard->current == assigned ? STAYS : MOVES;
+    }
+    struct range_set sought = run->job->placement->sought;
+    uint64_t topic = run->job->topics[shard->topic];
+    return ranges_find(sought.ranges, sought.count, topic, shard->partition) != NULL ? RESTARTS
+                                                                                     : STARTS;
 }
 
 int32_t placement_limit(const struct placement_run *run)

@@ -29,6 +29,7 @@ struct placement_input {
     int32_t max_shards; /* INT32_MAX: no limit */
     struct placement_pin *pins;
     int32_t pins_count;
+    struct range_set sought; /* under max_shards: the shards of the group's latest seek */
 };
 
 struct placed_shard {
