@@ -197,6 +197,12 @@ static void commit(struct subscriber *subscriber)
     if (count == 0 || rng_per_mille(rng, 60)) { /* a wrong one */
         partitions[0] = (int32_t)rng_below(rng, 6);
         count = 1;
+        /* It could finish a shard that max_shards leaves unowned, and so start a rebalance. */
+        if (sim->stage != STAGE_CHAOS && sim->options.has_policies &&
+            partitions[0] < known->partitions_count &&
+            lineage_shard(known, partitions[0])->state == SHARD_SEALED) {
+            return;
+        }
     }
     bool is_old = subscriber->older_epoch > 0 && rng_per_mille(rng, 200);
     subscriber_group_name(subscriber, group);
