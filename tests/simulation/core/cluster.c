@@ -259,8 +259,8 @@ static void submit(struct sim *sim, struct machine *machine)
     int64_t most =
         rng_per_mille(&sim->rng, 20) ? 10 * cluster->commit_ms_max : cluster->commit_ms_max;
     most = most > 8000 ? 8000 : most;
-    events_add(sim, sim->now_ms + rng_below(&sim->rng, most + 1), commit_event, machine,
-               machine->term);
+    sim->cluster->commit_due_ms = sim->now_ms + rng_below(&sim->rng, most + 1);
+    events_add(sim, cluster->commit_due_ms, commit_event, machine, machine->term);
 }
 
 /* ---- Time ---- */

@@ -63,6 +63,7 @@ struct cluster {
     int refusing; /* in this many of 1000 cases the log has no room for a proposal */
     bool refuses_as_follower;
     int64_t commit_ms_max; /* how long a batch takes */
+    int64_t commit_due_ms; /* when the latest batch commits */
     int64_t lag_ms_max;    /* maximum lag of the followers */
     int64_t wall_ahead_ms;
     bool is_wall_off;
