@@ -24,8 +24,10 @@ static const struct member *pinned_to(const struct group *group, uint64_t topic,
     return pin == NULL ? NULL : group_policy_member(group, pin->text);
 }
 
-/* How many more shards the member's target may have. */
-static int32_t room_of(const struct group *group, const struct member *member)
+/* How many more shards the member's target may have. Those of deleted topics do not count. */
+static int32_t room_of(const struct state *state,
+                       const struct group *group,
+                       const struct member *member)
 {
     int32_t room = group_policy_setting(group, GROUP_SETTING_MAX_SHARDS, 0);
     struct ranges target = consumer_target_of(member);
@@ -33,7 +35,8 @@ static int32_t room_of(const struct group *group, const struct member *member)
         return INT32_MAX;
     }
     for (int32_t i = 0; i < target.count; i++) {
-        for (int32_t k = 0; k < target.at[i].count; k++) {
+        bool exists = state_topic_by_id(state, target.at[i].topic) != NULL;
+        for (int32_t k = 0; exists && k < target.at[i].count; k++) {
             room -= pinned_to(group, target.at[i].topic, target.at[i].first + k) != member;
         }
     }
@@ -127,7 +130,8 @@ static void check_members(struct sim *sim, const struct group *group)
             }
             dict_set_number(sim->oracle->dict, key, is_drained);
         }
-        if (has_current_target(group) && room_of(group, member) < 0) {
+        if (has_current_target(group) &&
+            room_of(coordinator_state(sim->reference), group, member) < 0) {
             sim_fail(sim, "the target of member %" PRIu64 " exceeds max_shards", member->id);
         }
         if (member->consumer->is_away) {
@@ -218,7 +222,10 @@ static bool is_eligible(const struct group *group,
            group_policy_drain(group, member) == NULL;
 }
 
-static const char *unmet_shard(const struct group *group, const struct topic *topic, int32_t p)
+static const char *unmet_shard(const struct state *state,
+                               const struct group *group,
+                               const struct topic *topic,
+                               int32_t p)
 {
     const struct member *owner = consumer_owner(group, topic->id, p);
     const struct member *pinned = pinned_to(group, topic->id, p);
@@ -236,7 +243,8 @@ static const char *unmet_shard(const struct group *group, const struct topic *to
         return owner == pinned ? NULL : "a pinned shard is not at its member";
     }
     for (int32_t i = 0; i < group->members_count && !is_eligible(group, owner, topic); i++) {
-        if (is_eligible(group, group->members[i], topic) && room_of(group, group->members[i]) > 0) {
+        if (is_eligible(group, group->members[i], topic) &&
+            room_of(state, group, group->members[i]) > 0) {
             return owner == NULL ? "a shard is unowned although a member has room"
                                  : "a draining member keeps a shard that another could take";
         }
@@ -251,7 +259,7 @@ const char *oracle_policy_unmet(const struct sim *sim, const struct group *group
     uint64_t at = 0;
     for (const struct topic *topic; (topic = state_next_topic(state, &at)) != NULL;) {
         for (int32_t p = 0; why == NULL && p < topic->partitions_count; p++) {
-            why = unmet_shard(group, topic, p);
+            why = unmet_shard(state, group, topic, p);
         }
     }
     return why;
