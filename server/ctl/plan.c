@@ -1,6 +1,7 @@
 #include "server/ctl/plan.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -124,6 +125,14 @@ static bool names_each_once(const json_t *plan)
 
 /* ---- Running it ---- */
 
+static volatile sig_atomic_t is_interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    is_interrupted = true;
+}
+
 static bool has_status(const json_t *seek, const char *status)
 {
     return strcmp(ctl_text(seek, "status"), status) == 0;
@@ -167,7 +176,8 @@ static enum ctl_status await_end(struct ctl *ctl, const char *group, json_t **se
         }
         usleep(POLL_MS * 1000);
         json_decref(*seek);
-        if (client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
+        *seek = NULL;
+        if (is_interrupted || client_request(ctl->client, "GET", path, NULL, seek) != CTL_OK) {
             status = CTL_UNKNOWN;
         } else if (!json_equal(id, json_object_get(*seek, "id"))) {
             ctl_error("another seek has replaced or followed this one");
@@ -210,6 +220,10 @@ static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct se
     enum ctl_status status = CTL_OK;
     json_array_clear(report->rows);
     for (size_t sent = 0; sent < json_array_size(plan) && status == CTL_OK;) {
+        if (is_interrupted) {
+            status = CTL_UNKNOWN;
+            break;
+        }
         json_t *seek;
         json_t *part = part_of(plan, sent);
         json_t *body = request_of(ctl, part, !report->is_done);
@@ -233,6 +247,10 @@ static enum ctl_status send_parts(struct ctl *ctl, const json_t *plan, struct se
 
 static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_report *report)
 {
+    /* The server keeps only the latest seek, so the undo of earlier parts exists only here. */
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
     report->is_done = true;
     enum ctl_status status = send_parts(ctl, plan, report);
     size_t done = json_array_size(report->rows);
@@ -241,7 +259,7 @@ static enum ctl_status execute(struct ctl *ctl, const json_t *plan, struct seek_
         fflush(stdout);
     }
     if (status == CTL_UNKNOWN || status == CTL_UNREACHABLE) {
-        ctl_error("the outcome is unknown; rosterctl group seek %s --status shows the latest seek",
+        ctl_error("the latest seek may still complete; rosterctl group seek %s --status shows it",
                   report->group);
         status = CTL_UNKNOWN;
     }
@@ -277,7 +295,8 @@ enum ctl_status plan_run_latest(struct ctl *ctl, const char *group)
     if (status == CTL_OK && ctl->cancels) {
         ctl_print_done(ctl, "seek", ctl_text(seek, "id"), ctl_text(seek, "status"));
     } else if (status == CTL_OK) {
-        ctl_error("the latest seek began at %s", ctl_time(seek, "began_ms"));
+        ctl_error("the latest seek began at %s; of a change in several batches, it is only one",
+                  ctl_time(seek, "began_ms"));
         status = await_end(ctl, group, &seek);
     }
     if (status == CTL_OK && !ctl->cancels) {

@@ -1,14 +1,16 @@
 """A seek past the record on which a worker hangs, while its caller and the leader die."""
 
+import json
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import unittest
 
 import http_api
 import worker_api
-from programs import OK, REFUSED, ROSTERCTL, rosterctl
+from programs import OK, REFUSED, ROSTERCTL, UNKNOWN, rosterctl
 
 LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "rpc/clients/python"
 WORKER = """
@@ -70,11 +72,26 @@ class HungOwner(worker_api.Case):
         self.assertEqual(self.pauses(), [])
         self.assertIn("was cancelled", self.seek("--status", status=REFUSED))
 
-        self.interrupt_seek("--remove-owner")
+        self.interrupt_seek("--remove-owner", "--timeout", "600")
         self.cluster.kill(self.cluster.wait_leader())
         self.assertRegex(self.seek("--status"), r'(?s)jobs +0 +5 +6\n.*"offset": 5}')
         self.assertEqual(self.pauses(), [])
         self.wait(lambda: worker.poll() is not None, 30, "the hung worker still runs")
+
+    def test_an_interrupted_series_prints_the_undo_of_its_finished_seeks(self):
+        self.begin(shards=1).create_topic("idle", 500)
+        self.seek("5", "idle", "jobs", "--execute")
+        self.settle([worker_api.Member(self.cluster, session_ms=600_000)], [1])
+        caller = self.spawn(
+            ROSTERCTL, *self.seek_words("6", "idle", "jobs", "--execute", "-o", "json"))
+        self.wait(lambda: [pause["shard"] for pause in self.pauses()] == ["jobs/0"], 30,
+                  "the second seek does not begin")
+        caller.send_signal(signal.SIGINT)
+        output, errors = caller.communicate()
+        self.assertEqual(caller.returncode, UNKNOWN, errors)
+        self.assertIn("only 500 of 501", errors)
+        undo = json.loads(output)["undo"]["offsets"]
+        self.assertEqual([row["offset"] for row in undo], [5] * 500)
 
 
 if __name__ == "__main__":

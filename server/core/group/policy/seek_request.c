@@ -89,22 +89,26 @@ static struct request_error reserve_quota(struct coordinator *c,
 
 /* ---- Beginning a seek ---- */
 
-/* Long enough for an owner that hangs to lose the shard: it learns of the revocation within one
- * session, is fenced after its rebalance timeout, and keeps the shard for another session. */
-static int32_t default_timeout_ms(const struct coordinator *c,
-                                  struct group_runtime *runtime,
-                                  const struct seek_state *seek)
+/* By default a seek outlasts an owner that hangs: that learns of the revocation within one session,
+ * is fenced after its rebalance timeout, and keeps the shard for another session.
+ *
+ * A seek always outlasts an owner that it removes, even if a failover restarts the session.
+ * Otherwise the next owner would get the record on which this one hangs. */
+static int32_t timeout_of(const struct coordinator *c,
+                          struct group_runtime *runtime,
+                          const struct seek_state *seek,
+                          bool removes_owner)
 {
-    int64_t longest_ms = 0;
-    for (int32_t i = 0; i < seek->shards_count; i++) {
+    int64_t longest_ms = seek->timeout_ms > 0 ? seek->timeout_ms : LIMIT_SEEK_MARGIN_MS;
+    for (int32_t i = 0; (removes_owner || seek->timeout_ms == 0) && i < seek->shards_count; i++) {
         const struct member *owner = seek_owner(runtime->slot->committed, &seek->shards[i]);
         if (owner != NULL) {
             int64_t session_ms = consumer_session_timeout_ms(c, session_of(runtime, owner), owner);
-            int64_t ms = owner->rebalance_timeout_ms + 2 * session_ms;
+            int64_t ms = 2 * session_ms + LIMIT_SEEK_MARGIN_MS +
+                         (removes_owner ? 0 : owner->rebalance_timeout_ms);
             longest_ms = ms > longest_ms ? ms : longest_ms;
         }
     }
-    longest_ms += LIMIT_SEEK_MARGIN_MS;
     return longest_ms < LIMIT_SEEK_MS ? (int32_t)longest_ms : LIMIT_SEEK_MS;
 }
 
@@ -158,8 +162,7 @@ static void propose_waiting(struct coordinator *c,
         return;
     }
     record->epoch = batch_next_epoch(runtime);
-    record->timeout_ms =
-        seek->timeout_ms > 0 ? seek->timeout_ms : default_timeout_ms(c, runtime, seek);
+    record->timeout_ms = timeout_of(c, runtime, seek, record->removes_owner);
     if (!policy_add_record(c, runtime, req, RECORD_SEEK_BEGUN, record, CAUSE_PAUSE)) {
         return;
     }
