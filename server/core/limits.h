@@ -49,7 +49,7 @@ enum {
     LIMIT_SHARD_WAITS = 1000,          /* none: further deletions complete without waiting */
     LIMIT_SHARD_WAIT_MS = 25000,       /* none: longer waits are capped */
     LIMIT_SHARD_REST_MS = 3600000, /* before a number is reused. Apply uses it: never change it */
-
+    /* ACLs (state/security/acl.h). Apply uses the first three, so they must never change. */
     LIMIT_ACLS = 20000,               /* POLICY_VIOLATION */
     LIMIT_ACL_NAME_BYTES = 249,       /* INVALID_REQUEST */
     LIMIT_ACL_PRINCIPAL_BYTES = 1024, /* INVALID_REQUEST */

@@ -134,7 +134,7 @@ class Audit(AuditTest):
             link.close()
         self.until(lambda: len(http_api.get(self.cluster, 1, "/v1/groups").json["groups"]) == 10)
         self.assertEqual(sorted(brief(line)[2] for line in self.end() if brief(line)[0] == "admin"),
-                         sorted(paths))
+                         sorted([*paths, *(f"g{i}" for i in range(10))]))  # request and change
 
     def test_sighup_opens_the_file_again(self):
         self.begin()
