@@ -24,7 +24,7 @@ static const struct member *pinned_to(const struct group *group, uint64_t topic,
     return pin == NULL ? NULL : group_policy_member(group, pin->text);
 }
 
-/* How many more shards the member's target may have. Those of deleted topics do not count. */
+/* How many more shards the member's target may have. Deleted ones do not count. */
 static int32_t room_of(const struct state *state,
                        const struct group *group,
                        const struct member *member)
@@ -35,9 +35,11 @@ static int32_t room_of(const struct state *state,
         return INT32_MAX;
     }
     for (int32_t i = 0; i < target.count; i++) {
-        bool exists = state_topic_by_id(state, target.at[i].topic) != NULL;
-        for (int32_t k = 0; exists && k < target.at[i].count; k++) {
-            room -= pinned_to(group, target.at[i].topic, target.at[i].first + k) != member;
+        const struct topic *topic = state_topic_by_id(state, target.at[i].topic);
+        for (int32_t k = 0; topic != NULL && k < target.at[i].count; k++) {
+            int32_t partition = target.at[i].first + k;
+            room -= shard_names_phase(topic, partition) == SHARD_LIVE &&
+                    pinned_to(group, topic->id, partition) != member;
         }
     }
     return room;
