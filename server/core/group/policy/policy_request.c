@@ -112,6 +112,9 @@ bool policy_add_record(struct coordinator *c,
         return false;
     }
     runtime->consumer->batch.cause = cause;
+    /* This batch has no removals. If a target followed at once, it would lock the epoch again, and
+     * queued controls could keep a dead member in the group. */
+    runtime->consumer->yields = runtime->consumer->yields || runtime->removals != NULL;
     req->is_audited = true;
     return true;
 }
